@@ -88,8 +88,7 @@ import Testing
             _ = await client.picker(for: "b")
             #expect(await lists.next()?.hosts == ["h9"])
             let question = transport.asked.first { $0.node != first }
-            // Of `a` a list is known: whoever has none says so.
-            #expect(question?.values("latest_timestamp") == ["0", "1", "0"])
+            #expect(question?.values("latest_timestamp") == ["0", "0", "0"])
         }
     }
 
@@ -189,10 +188,9 @@ import Testing
         #expect(Set(names) == ["infra.discovery", "a"])
     }
 
-    /// -400 or -403, or a request line that is too long for the node.
+    /// -400, or a request line that is too long for the node.
     @Test(arguments: [
-        #"{"code":-400,"message":"no such name","ttl":1}"#,
-        #"{"code":-403,"message":"shop may not read it","ttl":1}"#, nil,
+        #"{"code":-400,"message":"no such name","ttl":1}"#, nil,
     ])
     func `an app that a node refuses costs no other app`(_ refusal: String?) async throws {
         let transport = ScriptedTransport { asked in
@@ -214,6 +212,27 @@ import Testing
                 asked.count { $0.values("appid") == ["bad"] } >= 3
             }
             #expect(Set(transport.asked.map(\.node)).count == 1)
+        }
+    }
+
+    /// Defect: a hundred apps were asked for one by one from then on.
+    @Test func `a client whose rights end for a while keeps one poll`() async throws {
+        let transport = ScriptedTransport { asked in
+            if asked.values("appid").allSatisfy({ $0 == "infra.discovery" }) {
+                return .body(newsJSON([]))
+            }
+            return .body(#"{"code":-403,"message":"shop may not read it","ttl":1}"#)
+        }
+        let client = try Scripted.makeClient(transport)
+        for app in 0..<20 { _ = await client.picker(for: "app\(app)") }
+        try await Scripted.running(client) { client in
+            await transport.wait { asked in asked.count { $0.values("appid").count > 20 } >= 3 }
+            transport.answer { asked in
+                .body(newsJSON(asked.values("appid").map { ($0, 5, ["h"]) }))
+            }
+            var lists = client.instances(of: "app7").makeAsyncIterator()
+            #expect(await lists.next()?.hosts == ["h"])
+            #expect(await client.polls.count == 1)
         }
     }
 

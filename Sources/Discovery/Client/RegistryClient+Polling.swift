@@ -222,7 +222,8 @@ extension RegistryClient {
     }
 
     /// Splits a refused poll into halves, until the refused app has a poll of its own and does not
-    /// affect the others. If the node refuses every poll, the client moves on to the next node.
+    /// affect the others. If the client may read none of its apps (-403), the poll stays whole. If
+    /// the node refuses every poll, the client moves on to the next node.
     private func notePollRefused(_ number: Int, at node: String, _ error: any Error) async {
         polls[number].cursor.forgetTimestamps(of: node)
         let isOnlyNodes = polls[number].appIDs == [RegistryClient.nodesAppID]
@@ -230,14 +231,18 @@ extension RegistryClient {
             if !Task.isCancelled { noteLoss(of: node, number, error) }
             return
         }
-        polls[number].isClosed = true
         let appIDs = polls[number].appIDs
-        if appIDs.count > 1 {
+        let isForbidden =
+            if case DiscoveryError.refused(code: -403, _) = error { true } else { false }
+        if !isForbidden { polls[number].isClosed = true }
+        if appIDs.count > 1, !isForbidden {
             let half = appIDs.count / 2
             polls[number].appIDs = Array(appIDs[..<half])
             polls.append(Poll(appIDs: Array(appIDs[half...]), isClosed: true))
             start(polls.count - 1)
-        } else if let appID = appIDs.first, apps[appID]?.isRefused == false {
+            return
+        }
+        for appID in appIDs where apps[appID]?.isRefused == false {
             logger.warning(
                 "the registry refuses to give the instances of an app",
                 metadata: ["appid": "\(appID)", "reason": "\(error)"])

@@ -6,22 +6,30 @@ package struct PollCursor: Sendable {
     /// The node that gave the timestamps, host:port; nil: there are none.
     package private(set) var node: String?
     private var latest: [String: Int64] = [:]
+    /// When this node gave its first answer.
+    private var nodeSince = ContinuousClock.now
 
     package init() {}
 
     /// The timestamp to send for an app in the next poll. `hasList`: whether the consumer knows
-    /// instances of the app. If it does, the node says at the end of the poll if none are left.
-    package func latest(of app: String, at node: String?, hasList: Bool) -> Int64 {
-        let unknown: Int64 = hasList ? PollCursor.older : 0
-        return node == self.node ? latest[app] ?? unknown : unknown
+    /// instances of the app. If it does, the node says if none are left.
+    package func latest(
+        of app: String, at node: String?, hasList: Bool, now: ContinuousClock.Instant = .now
+    ) -> Int64 {
+        guard node == self.node else { return 0 }
+        // Providers that have renewed only at the former node come to this one with their next
+        // renewal, and until then it must not say that the app has no instances.
+        let mayLack = now < nodeSince + PollCursor.renewalInterval
+        return latest[app] ?? (hasList && !mayLack ? PollCursor.older : 0)
     }
 
     /// Older than any timestamp, but not 0: nodes take 0 for "knows nothing".
     private static let older: Int64 = 1
+    private static let renewalInterval = Duration.seconds(30)
 
     /// To be called after every answer. If another node gave the timestamps, they are forgotten.
-    package mutating func answered(by node: String) {
-        if node != self.node { (self.node, latest) = (node, [:]) }
+    package mutating func answered(by node: String, now: ContinuousClock.Instant = .now) {
+        if node != self.node { (self.node, latest, nodeSince) = (node, [:], now) }
     }
 
     /// Stores the timestamp of an app. Returns false if the app had the same one already.
