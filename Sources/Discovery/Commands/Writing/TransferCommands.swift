@@ -123,7 +123,7 @@ struct ImportCommand: ClientCommand {
         }
         let instances = try read(text)
         let registry = try nodes.connect()
-        let held = Set(try HeldInstances(registry).all.map(HeldInstances.key))
+        let held = try held(of: Set(instances.map { App(of: $0.instance) }), by: registry)
         let missing = instances.filter { !held.contains(HeldInstances.key(of: $0.instance)) }
         for (done, (line, instance)) in missing.enumerated() {
             do throws(CommandFailure) {
@@ -143,6 +143,32 @@ struct ImportCommand: ClientCommand {
         }
         let rest = known == 0 ? "" : "; left \(known) as they are, because they are registered"
         try CommandOutput.write(line: "registered \(missing.count) instances\(rest)")
+    }
+
+    private struct App: Hashable {
+        let env: String
+        let appID: String
+
+        init(of instance: JSONTree) {
+            (env, appID) = (instance["env"].text, instance["appid"].text)
+        }
+    }
+
+    /// The instances that the registry has already. Asks for each app, because a token may be good
+    /// for some apps only.
+    private func held(
+        of apps: Set<App>, by registry: RegistryConnection
+    ) throws(CommandFailure) -> Set<[String]> {
+        var held: Set<[String]> = []
+        for app in apps {
+            let fields = [("env", app.env), ("appid", app.appID), ("status", "3")]
+            let answer = try registry.get(.fetch, fields)
+            if answer.code == -404 { continue }
+            for zone in try answer.checked("").data.instancesByZone {
+                held.formUnion(zone.value.items.map(HeldInstances.key))
+            }
+        }
+        return held
     }
 
     /// The instances, with the numbers of their lines.
