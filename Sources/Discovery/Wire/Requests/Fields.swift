@@ -68,19 +68,11 @@ struct Fields {
 extension Fields {
     /// Whether the value is one that Go parses as true. Any other value is false, without an error.
     func flag(_ name: FieldName) -> Bool {
-        let range = first(name).bounds
-        let value = bytes.span.extracting(range)
-        switch value.count {
-        case 1: return value[0] == 0x31 || value[0] | 0x20 == UInt8(ascii: "t")
-        case 4:
-            // true, True, TRUE.
-            let isUpper = value[1] == UInt8(ascii: "R")
-            let tail: (UInt8, UInt8, UInt8) = isUpper ? (0x52, 0x55, 0x45) : (0x72, 0x75, 0x65)
-            let isHead = value[0] == 0x54 || (value[0] == 0x74 && !isUpper)
-            return isHead && value[1] == tail.0 && value[2] == tail.1 && value[3] == tail.2
-        default: return false
-        }
+        let value = bytes.span.extracting(first(name).bounds)
+        return !value.isEmpty && Self.wordsForTrue.contains { value.holds($0) }
     }
+
+    private static let wordsForTrue = ["1", "t", "T", "true", "True", "TRUE"]
 
     /// The sender of a write. `replication=true` means a node of this zone. Otherwise
     /// `from_zone=true` means a node of another zone.

@@ -58,51 +58,11 @@ extension RequestReader {
 
     /// Empties each range in `items` that holds the same name as an earlier one.
     mutating func clearDuplicates() {
-        Duplicates.empty(in: &items, of: fields.bytes, scratch: &order)
-    }
-}
-
-/// Finds equal names in one request. The first one counts.
-private enum Duplicates {
-    /// Compares all pairs if there are few names, and sorts them otherwise. So no client can make a
-    /// request slow by sending many names.
-    static func empty(in items: inout [ByteRange], of bytes: [UInt8], scratch order: inout [Int]) {
-        if items.count <= 16 {
-            for index in items.indices.dropFirst() {
-                let isKnown = items[..<index].contains { earlier in
-                    !earlier.isEmpty && bytes.span.compare(earlier, items[index]) == 0
-                }
-                if isKnown { items[index] = .empty }
-            }
-            return
+        if items.count < 2 { return }
+        var names: Set<[UInt8]> = []
+        for index in items.indices {
+            let isNew = names.insert(Array(fields.bytes[items[index].range])).inserted
+            if !isNew { items[index] = .empty }
         }
-        order.removeAll(keepingCapacity: true)
-        order.append(contentsOf: items.indices)
-        order.sort { left, right in
-            let comparison = bytes.span.compare(items[left], items[right])
-            return comparison == 0 ? left < right : comparison < 0
-        }
-        var kept = order[0]
-        for index in order.dropFirst() {
-            if bytes.span.compare(items[kept], items[index]) == 0 {
-                items[index] = .empty
-            } else {
-                kept = index
-            }
-        }
-    }
-}
-
-extension Span<UInt8> {
-    /// Compares two parts byte by byte. Returns a number below, equal to or above 0.
-    func compare(_ left: ByteRange, _ right: ByteRange) -> Int {
-        let shared = Swift.min(Int(left.count), Int(right.count))
-        let leftStart = left.bounds.lowerBound
-        let rightStart = right.bounds.lowerBound
-        for offset in 0..<shared {
-            let (one, other) = (self[leftStart &+ offset], self[rightStart &+ offset])
-            if one != other { return one < other ? -1 : 1 }
-        }
-        return Int(left.count) - Int(right.count)
     }
 }

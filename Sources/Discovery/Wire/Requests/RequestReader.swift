@@ -8,9 +8,8 @@ package import DiscoveryCore
 package struct RequestReader {
     let settings: WireSettings
     var fields = Fields()
-    /// Buffers for the list that is being read.
+    /// Buffer for the list that is being read.
     var items: [ByteRange] = []
-    var order: [Int] = []
     private let form = FormReader()
 
     var limits: WireLimits { settings.limits }
