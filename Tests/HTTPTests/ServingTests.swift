@@ -221,9 +221,10 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
     }
 
     @Test func `each listener is told apart`() throws {
+        var reserved = ListenerConfiguration(host: "127.0.0.1", port: 0)
+        reserved.isReserved = true
         let server = try TestServer(listeners: [
-            ListenerConfiguration(host: "127.0.0.1", port: 0),
-            ListenerConfiguration(host: "127.0.0.1", port: 0, sharedByLoops: false),
+            ListenerConfiguration(host: "127.0.0.1", port: 0), reserved,
         ])
         for position in 0...1 {
             let socket = server.connect(port: server.group.ports[position])

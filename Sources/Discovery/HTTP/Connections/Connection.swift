@@ -107,7 +107,7 @@ internal import Glibc
         case .reading where !ahead.isEmpty:
             let bytes = ahead
             ahead = []
-            take(bytes.span)
+            readRequest(bytes.span)
         case .reading, .queued, .parked, .lingering: read()
         // The socket stays ready. In the next turn the request is parked, or answered.
         case .answering, .closed: break
@@ -121,7 +121,7 @@ internal import Glibc
         case .bytes(let count):
             let inbox = loop.inbox
             switch state {
-            case .reading: take(inbox.span.extracting(..<count))
+            case .reading: readRequest(inbox.span.extracting(..<count))
             case .queued, .parked: keepAhead(inbox.span.extracting(..<count))
             default: drop(count)
             }
@@ -130,7 +130,7 @@ internal import Glibc
 
     /// Looks for the end of the request. A whole request is parsed by evhttp, but a large one waits
     /// in line first.
-    private func take(_ bytes: Span<UInt8>) {
+    private func readRequest(_ bytes: Span<UInt8>) {
         let wasInBody = partial?.frames.isInBody
         do throws(Violation) {
             if let partial {
@@ -150,7 +150,7 @@ internal import Glibc
         ahead += partial.takeSurplus()
         state = .queued
         if isSmall(partial.bytes.count, partial.frames) {
-            takeWaiting()
+            parseQueued()
         } else {
             replyOptions = ReplyOptions(partial.frames.head)
             timeLimit = .none
@@ -174,7 +174,7 @@ internal import Glibc
         return nil
     }
 
-    /// Whether parsing the request keeps nobody waiting.
+    /// Whether the request is parsed at once. Any other waits in `EventLoop.largeRequests` first.
     private func isSmall(_ byteCount: Int, _ frames: FrameGuard) -> Bool {
         byteCount <= loop.limits.smallBytesMax && frames.bodyLineCount <= FrameGuard.fewBodyLines
     }
@@ -182,7 +182,7 @@ internal import Glibc
     /// Parses the request that has waited for its end, or in line. Returns how many bytes it has: 0
     /// if its client has gone.
     @discardableResult
-    func takeWaiting() -> Int {
+    func parseQueued() -> Int {
         guard state == .queued, let request = partial else { return 0 }
         partial = nil
         state = .reading
@@ -299,7 +299,7 @@ internal import Glibc
         state = .writing
         if head.closes { replyOptions.insert(.close) }
         loop.writeHead(head, byteCount: byteCount, replyOptions: replyOptions)
-        let start = loop.head.bytes
+        let start = loop.headWriter.bytes
         switch send(start.span) {
         case .all: replySent()
         case .part:
@@ -350,7 +350,7 @@ internal import Glibc
             refuse(partial.delay)
         case .writing where isReadingOn(): allow(seconds: loop.limits.writeSecondsMax)
         case .writing, .lingering: close()
-        case .queued: takeWaiting()
+        case .queued: parseQueued()
         // These wait for the delegate.
         case .answering, .parked, .closed: break
         }

@@ -31,17 +31,17 @@ extension EventLoop {
     /// Answers with a copy of `bytes`. A stale ticket, or one of another loop, is counted and
     /// otherwise ignored. Loop thread only; every method of the delegate may call it.
     package func reply(_ ticket: Ticket, _ head: ReplyHead, _ bytes: Span<UInt8>) {
-        take(ticket)?.reply(head, bytes)
+        askingConnection(ticket)?.reply(head, bytes)
     }
 
     /// Answers with `body` by reference: it is not copied, however many clients receive it.
     package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
-        take(ticket)?.reply(head, body)
+        askingConnection(ticket)?.reply(head, body)
     }
 
     /// Returns the connection whose unanswered request the ticket names. If there is none, counts a
     /// stale reply.
-    private func take(_ ticket: Ticket) -> Connection? {
+    private func askingConnection(_ ticket: Ticket) -> Connection? {
         preconditionOnLoop()
         let connection = connection(of: ticket)
         if connection == nil { statistics.staleReplies &+= 1 }

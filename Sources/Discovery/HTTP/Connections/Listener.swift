@@ -3,11 +3,14 @@ internal import Glibc
 
 /// One listening socket. Loop thread only.
 @safe final class Listener {
+    /// Connections that the kernel keeps until they are accepted. It may keep fewer, see
+    /// net.core.somaxconn.
+    private static let backlog: Int32 = 4096
+
     fileprivate let loop: EventLoop
     /// Position in `LoopConfiguration.listeners`.
     let position: Int
     private let address: SocketAddress
-    private let backlog: Int32
     /// The bound socket. `socket` owns it once there is one.
     private let descriptor: Int32
     /// nil until `open`.
@@ -23,7 +26,7 @@ internal import Glibc
     /// Binds; connections are refused until `open`.
     init(
         _ loop: EventLoop, position: Int, at address: SocketAddress, shared: Bool, reserved: Bool,
-        certificate: Certificate?, backlog: Int32
+        certificate: Certificate?
     ) throws(LoopError) {
         let descriptor = try address.bind(sharesPort: shared)
         guard let port = SocketAddress.port(of: descriptor) else {
@@ -32,7 +35,6 @@ internal import Glibc
         }
         self.loop = loop
         self.address = address
-        self.backlog = backlog
         self.descriptor = descriptor
         isReserved = reserved
         self.certificate = certificate
@@ -50,7 +52,7 @@ internal import Glibc
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         guard
             let socket = unsafe evconnlistener_new(
-                loop.base.pointer, connectionAccepted, context, flags, backlog, descriptor)
+                loop.base.pointer, connectionAccepted, context, flags, Self.backlog, descriptor)
         else {
             let failure = address.failure(errno)
             SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0)

@@ -19,7 +19,7 @@ internal import Glibc
     private(set) var idleTime: timeval
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     var inbox = [UInt8](repeating: 0, count: 64 * 1024)
-    private(set) var head = HeadWriter()
+    private(set) var headWriter = HeadWriter()
     /// nil before `start` and after `close`.
     private(set) var parser: RequestParser?
     private let thread = pthread_self()
@@ -246,9 +246,9 @@ internal import Glibc
         return lastNumber
     }
 
-    /// Writes the head of a reply to `head`.
+    /// Writes the head of a reply with `headWriter`.
     func writeHead(_ reply: ReplyHead, byteCount: Int, replyOptions: Connection.ReplyOptions) {
-        head.write(
+        headWriter.write(
             reply, byteCount: byteCount, replyOptions: replyOptions,
             wallNanoseconds: wallNanoseconds)
     }
@@ -286,7 +286,7 @@ extension EventLoop {
     func takeLargeRequests() {
         var byteCount = 0
         while byteCount < limits.turnBytesMax, let connection = largeRequests.next() {
-            byteCount += connection.takeWaiting()
+            byteCount += connection.parseQueued()
         }
         // Without a wake-up the loop would sleep until a client sends something.
         if !largeRequests.isEmpty { handle.wake() }

@@ -3,8 +3,6 @@ package struct LoopConfiguration: Sendable {
     /// `Request.listener` is a position here. If empty, the loops only make calls.
     package var listeners: [ListenerConfiguration]
     package var limits: HTTPLimits
-    /// Pending connections the kernel holds per listening socket (capped by net.core.somaxconn).
-    package var backlog: Int32 = 4096
     package var memory = MemoryBudget(bytesMax: .max)
 
     package init(listeners: [ListenerConfiguration], limits: HTTPLimits = HTTPLimits()) {
@@ -19,11 +17,10 @@ package struct ListenerConfiguration: Sendable {
     package var host: String
     /// 0 asks the system for a free port; `LoopGroup.ports` has the one it chose.
     package var port: UInt16
-    /// Whether every loop of a group listens here, with the kernel spreading the connections
-    /// (SO_REUSEPORT). Otherwise only the first loop does.
-    package var sharedByLoops: Bool
     /// Whether connections are exempt from `connectionsMax` and the other limits on their number
-    /// and memory: an operator must get in just when those are reached.
+    /// and memory: an operator must get in just when those are reached. Only the first loop listens
+    /// here. At other addresses every loop does, and the kernel spreads the connections
+    /// (SO_REUSEPORT).
     package var isReserved = false
     /// Whether connections are refused until `LoopHandle.openListeners`. The port is bound at start
     /// all the same, so a taken port is an error at once, and a chosen one is known.
@@ -31,10 +28,9 @@ package struct ListenerConfiguration: Sendable {
     /// Set: clients connect over TLS, and are shown this certificate.
     package var certificate: Certificate?
 
-    package init(host: String, port: UInt16, sharedByLoops: Bool = true) {
+    package init(host: String, port: UInt16) {
         self.host = host
         self.port = port
-        self.sharedByLoops = sharedByLoops
     }
 }
 

@@ -150,7 +150,7 @@ private final class LoopPlan: Sendable {
     private func listen(_ loop: EventLoop) throws(LoopError) -> [UInt16] {
         var bound = ports
         for (position, listener) in configuration.listeners.enumerated() {
-            let isShared = listener.sharedByLoops && handles.count > 1
+            let isShared = !listener.isReserved && handles.count > 1
             if index > 0, !isShared { continue }
             let address = try SocketAddress(host: listener.host, port: ports[position])
             if index == 0, isShared || listener.opensLater, address.port != 0 {
@@ -158,8 +158,7 @@ private final class LoopPlan: Sendable {
             }
             let opened = try Listener(
                 loop, position: position, at: address, shared: isShared,
-                reserved: listener.isReserved, certificate: listener.certificate,
-                backlog: configuration.backlog)
+                reserved: listener.isReserved, certificate: listener.certificate)
             loop.listeners.append(opened)
             if !listener.opensLater { try opened.open() }
             bound[position] = opened.port

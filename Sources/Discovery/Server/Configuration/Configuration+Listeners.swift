@@ -6,8 +6,7 @@ extension Configuration {
         service.opensLater = true
         var listeners = [service]
         if let admin {
-            var listener = ListenerConfiguration(
-                host: admin.host, port: admin.port, sharedByLoops: false)
+            var listener = ListenerConfiguration(host: admin.host, port: admin.port)
             listener.isReserved = true
             listeners.append(listener)
         }
