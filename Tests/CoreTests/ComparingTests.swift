@@ -91,12 +91,12 @@ struct ComparingTests {
         func change(_ settings: inout NodeSettings) { settings.cluster.replyBytesMax = 400 }
         let full = cluster.start("d1", seeds: seeds) {
             change(&$0)
-            $0.instancesMax = 5
+            $0.instanceBytesMax = 1
         }
         let other = cluster.start("d2", seeds: seeds, change)
         for host in 0..<60 { _ = other.register("h\(host)") }
         cluster.wait(Duration.minute)
-        #expect(full.node.instanceCount == 5)
+        #expect(full.node.instanceCount == 1, "itself")
         let asked = entries(cluster.traffic.filter { $0.from == "d1" }[...]).count
         #expect((1...100).contains(asked), "\(asked) times in a minute")
     }

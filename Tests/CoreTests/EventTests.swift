@@ -26,7 +26,7 @@ struct EventTests {
     }
 
     @Test func `clients that are refused again and again displace no other event`() {
-        let node = TestNode { $0.instancesMax = 1 }
+        let node = TestNode { $0.instanceBytesMax = 1 }
         _ = node.register("h1")
         for _ in 0..<100 { #expect(node.register("h2")?.code != 0) }
         #expect(kinds(node.why("h2")) == [.refused])

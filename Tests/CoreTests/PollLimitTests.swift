@@ -41,17 +41,9 @@ struct PollLimitTests {
         #expect(test.node.statistics.wokenByHangUp + test.node.statistics.wokenByChange == 40)
     }
 
-    @Test func `waiters are bounded; the one too many is told`() {
-        let test = TestNode { $0.waitersMax = 3 }
-        _ = test.register("h1")
-        let ids = (0..<4).map { _ in test.poll([("a.b", test.latest())]) }
-        #expect(test.take(ids[3])?.code == -503)
-        #expect(test.node.waiterCount == 3)
-    }
-
     /// Defect: who polled for enough names that he had made up kept everybody else from polling.
     @Test func `what polls wait for is no limit for others, and counts as memory`() {
-        let test = TestNode { $0.appsMax = 10 }
+        let test = TestNode { $0.instanceBytesMax = 10_000 }
         let before = test.node.byteCount
         let names = test.poll((0..<100).map { ("made.up.\($0)", 0) })
         #expect(test.take(names) == nil)

@@ -186,6 +186,9 @@ import Testing
         while test.register("h\(count)", metadata: [("a", value)])?.code == 0 { count += 1 }
         #expect((19...21).contains(count))
         #expect(test.register("small")?.code == -503)
+        let told = test.notes.filter { if case .limitReached = $0 { true } else { false } }
+        #expect(told.count == 1)
+        #expect(test.node.statistics.refusedForMemory == 2)
         #expect(test.renew("h0")?.code == 0)
         #expect(test.register("h0", metadata: [("a", value + "y")])?.code == -503)
         #expect(test.register("h0")?.code == 0, "it takes less than before")
@@ -285,21 +288,6 @@ import Testing
         if case .unknownWithData? = test.renew("h1", zone: "x") {} else { Issue.record("zone") }
         if case .unknownWithData? = test.renew("h1", app: "x") {} else { Issue.record("app") }
         if case .unknownWithData? = test.renew("h1", env: "x") {} else { Issue.record("env") }
-    }
-
-    @Test func `instances and applications are bounded, with an answer and one note`() {
-        let test = TestNode {
-            $0.instancesMax = 2
-            $0.appsMax = 5
-        }
-        #expect(test.register("h1")?.code == 0)
-        #expect(test.register("h2")?.code == 0)
-        #expect(test.register("h3")?.code == -503)
-        #expect(test.register("h4")?.code == -503)
-        #expect(test.register("h2", release: "2")?.code == 0, "what is there may change")
-        let told = test.notes.filter { if case .limitReached = $0 { true } else { false } }
-        #expect(told.count == 1)
-        #expect(test.node.statistics.refusedByLimit == 2)
     }
 
     /// Defect: each write and read looked through all zones, of which clients may make up any.

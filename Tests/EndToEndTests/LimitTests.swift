@@ -60,49 +60,6 @@ extension EndToEndTests {
             #expect(try node.adminPage("/livez").status == 200)
         }
 
-        @Test func `one poll more than waiters_max is told to go elsewhere`() throws {
-            let node = try NodeProcess("[polls]\nwaiters_max = 3\n")
-            let request = HTTPRequest.get(
-                "/discovery/polls?env=dev&appid=nope&latest_timestamp=0")
-            let held = try (0..<3).map { _ in try node.connect() }
-            for client in held { try client.send(request) }
-            #expect(try node.holds(3))
-            let reply = try node.connect().exchange(request)
-            #expect(try reply.code == -503)
-            #expect(reply.status == 200)
-            #expect(reply.header("Kratos-Status-Code") == "-503")
-            #expect(try reply.message.contains("waiters_max"))
-            #expect(try node.metric("discovery_limit_refusals_total") == 1)
-            #expect(
-                node.child.errors.wait(within: 2) { lines in
-                    lines.first { $0.contains("WARNING requests are refused") }
-                } != nil)
-            held[0].close()
-            #expect(try node.holds(2))
-            let next = try node.connect()
-            try next.send(request)
-            #expect(try node.holds(3))
-        }
-
-        @Test func `more instances or apps than allowed are refused`() throws {
-            // The node itself is one instance of one app.
-            let node = try NodeProcess("[registry]\ninstances_max = 4\napps_max = 3\n")
-            #expect(try node.register("a").code == 0)
-            #expect(try node.register("a", [("appid", "second.app")]).code == 0)
-            let apps = try node.register("a", [("appid", "third.app")])
-            #expect(try apps.code == -503)
-            #expect(try apps.message.contains("apps_max"))
-            #expect(try node.register("b").code == 0)
-            let instances = try node.register("c")
-            #expect(try instances.code == -503)
-            #expect(try instances.message.contains("instances_max"))
-            // What is there can still change and go, and makes room.
-            #expect(try node.register("a", [("version", "v2")]).code == 0)
-            #expect(try node.post("/discovery/cancel", Form.key("a")).code == 0)
-            #expect(try node.register("c").code == 0)
-            #expect(try node.metric("discovery_limit_refusals_total") == 2)
-        }
-
         @Test func `a head that comes byte by byte is cut off`() throws {
             let node = try NodeProcess("[limits]\nhead_seconds = 1\n")
             let client = try node.connect()

@@ -20,7 +20,7 @@ struct TargetWriterTests {
                 + #""__meta_discovery_zone":"sh001","__meta_discovery_hostname":"h1","#
                 + #""__meta_discovery_region":"sh","__meta_discovery_version":"1","#
                 + #""__meta_discovery_metadata_rack_no":"r\"1","#
-                + #""__meta_discovery_metadata_weight":"10"}}]"#)
+                + #""__meta_discovery_metadata_weight":"10","__scheme__":"http"}}]"#)
     }
 
     @Test func `the question narrows the answer`() throws {
@@ -51,5 +51,12 @@ struct TargetWriterTests {
         #expect(text.contains(#""__metrics_path__":"/m","__scheme__":"https""#))
         #expect(try targets([Sample(metadata: [("metrics", "none")])]) == "[]")
         #expect(try targets([Sample()], "scheme=grpc").contains("1.1.1.1:90"))
+    }
+
+    @Test func `an address with https is asked over TLS`() throws {
+        let text = try targets([Sample(addrs: ["grpc://10.0.0.1:90", "https://10.0.0.1:443"])])
+        #expect(text.contains(#""targets":["10.0.0.1:443"]"#))
+        #expect(text.contains(#""__scheme__":"https""#))
+        #expect(try !targets([Sample()], "scheme=grpc").contains("__scheme__"))
     }
 }

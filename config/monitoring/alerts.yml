@@ -45,6 +45,7 @@ groups:
           (sum by (instance, env) (discovery_instances) or 0 * sum by (instance, env)
           (discovery_instances offset 10m)) < 0.8 * sum by (instance, env)
           (discovery_instances offset 10m) and on (instance) up{job="discovery"} == 1
+        for: 1m
         labels: { severity: warning }
         annotations:
           summary: >-
@@ -163,7 +164,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $labels.instance }}: requests are refused because of a limit; the log names it
+            {{ $labels.instance }}: new instances are refused: raise limits.memory_megabytes
       - alert: DiscoveryAcceptPaused
         expr: sum by (instance) (increase(discovery_accept_pauses_total[5m])) > 0
         labels: { severity: critical }

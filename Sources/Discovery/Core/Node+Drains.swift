@@ -75,7 +75,7 @@ extension Node {
     }
 
     private func refusal(of request: DrainRequest, _ key: InstanceKey, isKnown: Bool) -> Answer? {
-        if request.appid == Node.selfAppID {
+        if request.appid == Node.nodesAppID {
             return .refused(.invalid, "the nodes of the registry cannot be drained")
         }
         if !isKnown, registry.drains.isFull {

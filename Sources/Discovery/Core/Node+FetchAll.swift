@@ -42,7 +42,7 @@ extension Node {
         // Some may be in the copy already. Readers of the copy keep one row for each instance.
         for slot in registry.endCopy() { copy(Int(slot)) }
         let view = RegistryView(
-            rows: fullCopy.rows, number: fullCopy.number, byteCount: registry.byteCount,
+            rows: fullCopy.rows, number: fullCopy.number,
             attachment: registry.makeAttachment?())
         for asker in fullCopy.askers { effects.append(.answer(asker, .fetchedAll(view))) }
         fullCopy = FullCopy(waiting: fullCopy.waiting, number: fullCopy.number + 1)

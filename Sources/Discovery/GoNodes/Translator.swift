@@ -25,6 +25,8 @@ package struct Translator {
         var nextFetch = Int64.min
         /// What the Go node held at that time; kept until the next comparison.
         var holdings: GoHoldings?
+        /// When `holdings` came, or a comparison last needed them.
+        var holdingsUsed = Int64.min
         /// The value of `fetched` when `verifySoon` last brought a fetch forward.
         var lastEarlyFetchAfter = Int64.min / 2
     }
@@ -117,6 +119,7 @@ package struct Translator {
             nodes[call.address]?.holdings = nil
             send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         case .entries(let entries):
+            nodes[call.address]?.holdingsUsed = now
             let differences = node.holdings?.differences(
                 from: entries, recordsMax: settings.recordsMax)
             if differences?.wanted.isEmpty == false { verifySoon(call.address) }
@@ -195,6 +198,7 @@ package struct Translator {
             return finish(call, PeerReply(wall: answer.wall, outcome: .answered(.later)))
         }
         nodes[call.address]?.holdings = holdings
+        nodes[call.address]?.holdingsUsed = now
         nodes[call.address]?.fetched = now
         dropOldHoldings(at: now)
         nodes[call.address]?.nextFetch = now.addingSaturated(
@@ -209,10 +213,10 @@ package struct Translator {
     /// comparison, which would free it.
     private mutating func dropOldHoldings(at now: Int64) {
         let held = nodes.filter { $0.value.holdings != nil }
-            .sorted { ($0.value.fetched ?? 0, $0.key) > ($1.value.fetched ?? 0, $1.key) }
+            .sorted { ($0.value.holdingsUsed, $0.key) > ($1.value.holdingsUsed, $1.key) }
         for (place, node) in held.enumerated()
         where place >= Translator.holdingsMax
-            || (node.value.fetched ?? now) < now - settings.fetchAllPause
+            || node.value.holdingsUsed < now - settings.fetchAllPause
         {
             nodes[node.key]?.holdings = nil
         }

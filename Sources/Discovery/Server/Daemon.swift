@@ -95,9 +95,9 @@ struct Daemon {
 
     private func makeReloader(
         _ loops: [LoopHandle], _ rights: Rights, _ audit: Logger, _ rates: [ClientRates]
-    ) -> Reloader {
+    ) -> SettingsReloader {
         let level = level
-        return Reloader(loaded, logger: logger, load: load) { configuration, keys in
+        return SettingsReloader(loaded, logger: logger, load: load) { configuration, keys in
             audit.info("the settings were read again")
             let limits = configuration.http
             let peers = PeerGuard(configuration.admission)
@@ -115,7 +115,7 @@ struct Daemon {
         _ loops: [LoopHandle], _ memory: MemoryBudget, _ scheduler: SchedulerWatch,
         _ store: StoreWriter,
         _ rights: Rights, _ audit: Logger, _ tls: WatchedFiles<NodeTLS>?,
-        _ reloader: Reloader, _ rates: [ClientRates],
+        _ reloader: SettingsReloader, _ rates: [ClientRates],
         onJoined: @escaping @Sendable () -> Void
     ) -> HandlerContext {
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
@@ -229,7 +229,7 @@ struct Daemon {
 
     /// Returns the name of the signal that ends the node. SIGHUP makes it read its settings again.
     /// But it ends a node that was started in a terminal, if that is gone.
-    private func wait(for signals: sigset_t, _ reloader: Reloader) -> String {
+    private func wait(for signals: sigset_t, _ reloader: SettingsReloader) -> String {
         var signals = signals
         let hasTerminal = isatty(STDIN_FILENO) == 1
         while true {

@@ -138,19 +138,14 @@ import Testing
         #expect(configuration.advertise == Endpoint(host: "10.9.9.9", port: 7171))
     }
 
-    @Test func `limits that depend on each other give way to the smaller one`() throws {
+    @Test func `a poll is held no longer than a request may take`() throws {
         let text =
             Samples.least + """
                 [httpServer]
                 timeout = "5s"
-                [limits]
-                connections_max = 10
-                [polls]
-                waiters_max = 20
                 """
         let configuration = try Samples.load(text).configuration
         #expect(configuration.node.pollHold == 5 * Duration.second)
-        #expect(configuration.node.waitersMax == 10)
     }
 
     @Test func `a short lease is allowed with a warning`() throws {

@@ -12,9 +12,6 @@ final class BoundChecker: Checker {
         if own.node.tombstoneCount > settings.tombstonesMax {
             return "\(host.name) has \(own.node.tombstoneCount) tombstones"
         }
-        if own.node.waiterCount > settings.waitersMax {
-            return "\(host.name) has \(own.node.waiterCount) waiters"
-        }
         if let what = tooMuch(host, own, world) { return what }
         // One delivery (many writes, if the peer is a Go node) and one question per node, and as
         // many calls that were given up together with their peer.

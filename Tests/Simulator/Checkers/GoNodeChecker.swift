@@ -84,7 +84,7 @@ final class GoNodeChecker: Checker {
         }
         // A node does not take over a newer version of its own instance. It writes an even newer
         // one, at most every ten seconds.
-        let isNode = held.key.packed[held.key.appid.range].elementsEqual(GoNode.selfAppID)
+        let isNode = held.key.packed[held.key.appid.range].elementsEqual(GoNode.nodesAppID)
         if isNode || held.version >= newer { return nil }
         return "\(first.host.name) was told that \(Names.text(first.key)) has "
             + "\(Trace.version(newer)), and keeps \(Trace.version(held.version))"

@@ -13,7 +13,7 @@ extension GoNode {
         guard isAnnounced else { return neighboursBeforeAnnouncing }
         var peers: [String] = []
         var zones: [(name: [UInt8], addresses: [String])] = []
-        for key in sortedKeys where key.packed[key.appid.range].elementsEqual(GoNode.selfAppID) {
+        for key in sortedKeys where key.packed[key.appid.range].elementsEqual(GoNode.nodesAppID) {
             guard let address = instances[key]?.content.unpacked.addrs.first else { continue }
             let text = String(String(decoding: address, as: UTF8.self).dropFirst(7))
             if text == self.address { continue }

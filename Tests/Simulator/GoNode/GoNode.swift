@@ -57,7 +57,7 @@ final class GoNode {
     static let renewalInterval = 30 * Duration.second
     static let callTimeout = 5 * Duration.second
     static let startupProtection = Duration.minute
-    static let selfAppID = Array("infra.discovery".utf8)
+    static let nodesAppID = Array("infra.discovery".utf8)
 
     /// What a call is for: a write that is passed on, or a fetch/all at the start.
     struct CallPurpose {
@@ -158,7 +158,7 @@ final class GoNode {
 
     var selfKey: InstanceKey? {
         InstanceKey(
-            env: Array("dev".utf8), appid: GoNode.selfAppID, zone: Array(zone.utf8),
+            env: Array("dev".utf8), appid: GoNode.nodesAppID, zone: Array(zone.utf8),
             hostname: Array(hostname.utf8))
     }
 

@@ -15,7 +15,7 @@ extension Node {
             after: stored.map { registry.instance(at: $0).version },
             cancels.version(of: selfKey, at: now.monotonic), at: now)
         if let stored { remove(stored, cancelled: nil, at: now) }
-        storeSelf(version: version, at: now)
+        putSelf(version: version, at: now)
         selfRenewal = now.monotonic.addingSaturated(selfRenewalInterval)
         // One of the addresses may be this node's own, which answers from now on.
         for peer in cluster.peers.indices where cluster.peers[peer].state == .unknown {
@@ -23,7 +23,7 @@ extension Node {
         }
     }
 
-    private mutating func storeSelf(version: Int64, at now: Moment) {
+    private mutating func putSelf(version: Int64, at now: Moment) {
         let content = InstanceContent(
             region: Array(settings.region.utf8), version: Array(settings.version.utf8),
             addrs: ["http://\(address)"].map { Array($0.utf8) }
@@ -32,7 +32,7 @@ extension Node {
         guard let content else {
             preconditionFailure("the region and the address are checked at the start")
         }
-        let appKey = selfAppKey.packed
+        let appKey = nodesAppKey.packed
         let app = registry.ensureApplication(appKey.span)
         let state = Record.State(
             content: content, status: .up, registered: now.wall, upSince: now.wall)
@@ -76,7 +76,7 @@ extension Node {
         if let last = selfContested, now.monotonic - last < Node.contestPause { return .same }
         selfContested = now.monotonic
         effects.append(.note(.nameContested(own.key)))
-        storeSelf(version: nextVersion(after: record.version, at: now), at: now)
+        putSelf(version: nextVersion(after: record.version, at: now), at: now)
         return .stale(self.record(at: slot, now.monotonic))
     }
 

@@ -100,7 +100,9 @@ extension Node {
         comparison.records.append(contentsOf: differences.records)
         cluster.peers[peer].comparison = comparison
         noteSkipped(differences.skipped, of: peer, at: now)
-        for key in differences.wanted { repair(key, at: peer, now.monotonic) }
+        for key in differences.wanted.prefix(Node.wantedMax) {
+            repair(key, at: peer, now.monotonic)
+        }
     }
 
     /// Merges some of the records that the peer has sent. Then asks for more, or ends the
@@ -121,6 +123,9 @@ extension Node {
     private static let eventsLearnedMax = 100
     /// Merging so many records takes some 2 ms, and clients wait that long. All peers share them.
     private static let mergesPerStepMax = 512
+    /// More keys than one question names. A peer that wants more is false, and would take up the
+    /// node for long.
+    private static let wantedMax = 16_384
     /// About two answers. While more records wait to be merged, the next answer is not asked for.
     private static let recordsWaitingMax = 8_192
 

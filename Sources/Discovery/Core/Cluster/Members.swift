@@ -53,7 +53,7 @@ extension Node {
     }
 
     private mutating func announcedNodes() -> [Member] {
-        guard let app = selfApp else { return [] }
+        guard let app = nodesApp else { return [] }
         var members: [Member] = []
         // The number is limited, because a client that may register there could fill the
         // application. Then each change would cost more than the one before.

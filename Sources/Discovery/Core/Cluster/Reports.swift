@@ -63,7 +63,7 @@ extension Node {
             report.isConfigured = peer.isConfigured
             report.statistics = peer.statistics
             report.silence = peer.lastAnswered.map { max(0, now.monotonic - $0) }
-            if peer.lastAnswered != nil { report.kind = peer.node == nil ? .go : .own }
+            report.kind = peer.isGoNode ? .go : peer.node == nil ? .unknown : .own
             guard peer.target != nil else { return report }
             let underWay = peer.delivery?.writes ?? []
             let oldest = underWay.map { now.monotonic - $0.write.since }.max() ?? 0
@@ -79,7 +79,7 @@ extension Node {
 /// What a node knows of one other node, at one moment.
 package struct PeerReport: Equatable, Sendable {
     package enum Kind: Sendable {
-        /// The node has not answered yet.
+        /// The node has not answered yet, or does not admit this one.
         case unknown
         case own
         /// A node of bilibili/discovery.

@@ -88,9 +88,9 @@ extension Input {
         }
     }
 
-    /// Whether the input changes no instance, only which requests wait. `clientLeft` is among these
-    /// inputs, so that it stays behind the question that it ends.
-    var isQuestion: Bool {
+    /// Whether a step applies this input after all writes of its turn, so that the answer has them.
+    /// `clientLeft` is among these inputs, so that it stays behind the poll that it ends.
+    var comesAfterWrites: Bool {
         switch self {
         case .fetched, .fetchedMany, .balanced, .polled, .askedForDrains, .clientLeft: true
         default: false

@@ -94,7 +94,7 @@ extension Node {
         var record = record
         let silence = max(0, record.silence).addingSaturated(inputAge)
         record.silence = min(silence, Duration.day)
-        if let refusal = store(record, state, at: now) { return .refused(refusal) }
+        if let refusal = put(record, state, at: now) { return .refused(refusal) }
         return .taken
     }
 

@@ -128,7 +128,7 @@ extension Node {
 
     /// Whether the instance is a node. Nodes say themselves that they are there.
     private func isOfRegistryItself(_ key: InstanceKey) -> Bool {
-        let appID = Node.selfAppID
+        let appID = Node.nodesAppID
         return appID.holdsSame(as: key.packed.span.extracting(key.appid.range))
     }
 

@@ -42,8 +42,9 @@ struct PeerGuard: Sendable {
     }
 
     static let operatorRejection = Rejection(
-        "only operators may drain instances: ask from the machine of a node, from an address in "
-            + "its cluster.allow, or with its cluster.token in the header Discovery-Token",
+        "only operators may drain instances: ask a node at 127.0.0.1 on its own machine, ask from "
+            + "an address in its cluster.allow, or send its cluster.token in the header "
+            + "Discovery-Token",
         refusal: .forbidden)
 
     /// Whether the caller may drain instances: on this machine, or admitted by token or address.

@@ -44,7 +44,7 @@ final class Principals: Sendable {
         func mayRead(_ app: AppKey) -> Bool {
             guard let readable else { return true }
             return readable.contains { $0.matches(app.packed) }
-                || app.packed[app.appid.range].elementsEqual(Node.selfAppID)
+                || app.packed[app.appid.range].elementsEqual(Node.nodesAppID)
         }
     }
 

@@ -58,7 +58,7 @@ enum Requirement: Equatable {
     /// Only nodes write to `infra.discovery`, in any env, because clients and nodes call the
     /// addresses that they find there.
     private static func write(_ key: InstanceKey, _ sender: Sender) -> Requirement {
-        if !sender.isClient || key.packed[key.appid.range].elementsEqual(Node.selfAppID) {
+        if !sender.isClient || key.packed[key.appid.range].elementsEqual(Node.nodesAppID) {
             return .node
         }
         return .writing(key)

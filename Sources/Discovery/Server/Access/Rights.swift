@@ -21,6 +21,7 @@ final class Rights: Sendable {
         /// write was refused.
         var reads = RareNews(pause: 600 * Duration.second)
         var writes = RareNews(pause: 600 * Duration.second)
+        var strangers = RareNews(pause: 600 * Duration.second)
     }
 
     private let modeNow: Mutex<AuthSettings.Mode>
@@ -100,8 +101,21 @@ final class Rights: Sendable {
             case .write: refusals.writes.isDue(news, at: now)
             }
         }
-        if !isNews { return }
-        logger.warning("a \(act) \(outcome): \(sentence)")
-        audit.info("a \(act) \(outcome): \(sentence)")
+        if isNews { tell("a \(act) \(outcome): \(sentence)") }
+    }
+
+    /// Notes that a caller was refused who acted as a node of the cluster.
+    func noteStranger(from remote: String) {
+        let now = Clocks.now.monotonic
+        if refusals.withLock({ $0.strangers.isDue(remote, at: now) }) {
+            tell(
+                "another node refused: \(remote) has neither this node's cluster.token nor an "
+                    + "address in its cluster.allow")
+        }
+    }
+
+    private func tell(_ news: String) {
+        logger.warning("\(news)")
+        audit.info("\(news)")
     }
 }

@@ -36,8 +36,6 @@ extension Configuration {
         reader.seconds("registry.tombstone_seconds", &node.tombstoneLifetime, in: 60...604_800)
         // Not 0, because a cancel without its tombstone cannot be told to other nodes.
         reader.integer("registry.tombstones_max", &node.tombstonesMax, in: 1_000...10_000_000)
-        reader.integer("registry.instances_max", &node.instancesMax, in: 1...10_000_000)
-        reader.integer("registry.apps_max", &node.appsMax, in: 1...10_000_000)
         reader.integer(
             "registry.metadata_bytes_max", &node.metadataBytesMax, in: 256...60_000)
         wire.limits.metadataBytesMax = node.metadataBytesMax
@@ -52,10 +50,6 @@ extension Configuration {
         reader.note("polls.hold_seconds", "\(node.pollHold / Duration.second)")
         wire.pollHold = node.pollHold
         reader.milliseconds("polls.coalesce_milliseconds", &node.wakeInterval, in: 0...1000)
-        reader.integer("polls.waiters_max", &node.waitersMax, in: 1...10_000_000)
-        // Each held poll is a connection.
-        node.waitersMax = min(node.waitersMax, http.connectionsMax)
-        reader.note("polls.waiters_max", "\(node.waitersMax)")
         reader.integer("polls.apps_per_poll_max", &wire.limits.appsMax, in: 1...1000)
     }
 

@@ -64,7 +64,7 @@ struct Configuration: Sendable, Equatable {
 
 /// How `fetch` and `fetchs` write `instances`. Go nodes write a map of zones, but stock brpc reads
 /// only an array. A client of one kind breaks on the form of the other.
-private enum InstancesForm: String, CaseIterable { case map, array }
+private enum ShapeSetting: String, CaseIterable { case map, array }
 
 /// Name and place of the node: the `[env]` table, as in the file of a Go node.
 package struct NodeIdentity: Sendable, Equatable {
@@ -181,7 +181,7 @@ extension Configuration {
         readCluster(&reader)
         auth = AuthSettings(reading: &reader, admission: admission)
         tls = TLSSettings(reading: &reader)
-        let shape = reader.choice("compat.instances_shape", default: InstancesForm.map)
+        let shape = reader.choice("compat.instances_shape", default: ShapeSetting.map)
         wire.shape = shape == .array ? .array : .byZone
         scheduler = SchedulerSettings(reading: &reader)
         store = StoreSettings(reading: &reader)

@@ -13,7 +13,7 @@ struct MetricsPage: Sendable {
     let store: StoreWriter
     let rights: Rights
     let tls: WatchedFiles<NodeTLS>?
-    let reloader: Reloader
+    let reloader: SettingsReloader
     let log: LogQueue
     let libevent: String
 
@@ -155,8 +155,8 @@ struct MetricsPage: Sendable {
             UInt64(statistics.evictions))
         text.counter(
             "discovery_limit_refusals_total",
-            help: "Requests refused because a limit was reached. The log names the limit.",
-            UInt64(statistics.refusedByLimit))
+            help: "Writes refused because the instances take all the memory that they may.",
+            UInt64(statistics.refusedForMemory))
     }
 
     private func writeLoops(_ loops: [LoopStatistics], _ text: inout PrometheusText) {

@@ -17,8 +17,8 @@ struct LargeAnswer: Sendable {
         case .fetched(let view), .polled(let view), .balanced(let view, _): view.byteCount
         case .fetchedMany(let views), .polledMany(let views, _):
             views.reduce(0) { $0 + $1.byteCount }
-        case .fetchedAll(let view): view.byteCount
-        // A renewal, which is never refused, or the list of drains.
+        // A renewal, which is never refused, the list of drains, or the whole registry, of which
+        // there is one copy for all.
         default: 0
         }
     }
@@ -81,7 +81,8 @@ private final class WritingLine: Sendable {
     }
 
     private struct Job {
-        var answer: Answer
+        /// nil: the whole registry, as it is when the job begins.
+        var answer: Answer?
         let shape: InstancesShape
         let source: SourceAddress
         let byteCount: Int
@@ -91,6 +92,8 @@ private final class WritingLine: Sendable {
     private struct State {
         var order = FairQueue<Subject>()
         var jobs: [Subject: Job] = [:]
+        /// The latest copy of the registry. nil if no job needs it.
+        var registry: RegistryView?
         /// What the waiting jobs of each source keep in memory.
         var byteCounts: [SourceAddress: Int] = [:]
         var isWorking = false
@@ -114,9 +117,13 @@ private final class WritingLine: Sendable {
     func add(_ large: LargeAnswer, from source: SourceAddress) {
         let subject = Subject(large)
         let isTaken = state.withLock { state in
+            var answer: Answer? = large.answer
+            if case .fetchedAll(let copy) = large.answer {
+                answer = nil
+                keepLatest(copy, in: &state)
+            }
             if var job = state.jobs.removeValue(forKey: subject) {
                 job.tickets.append(large.ticket)
-                if case .fetchedAll(let copy) = large.answer { keepLatest(copy, in: &job) }
                 // This source may have its turn before the one that asked first.
                 if source != job.source { state.order.add(subject, from: source, byteCount: 1) }
                 state.jobs[subject] = job
@@ -132,8 +139,8 @@ private final class WritingLine: Sendable {
             }
             state.byteCounts[source] = byteCount + large.byteCount
             state.jobs[subject] = Job(
-                answer: large.answer, shape: large.shape, source: source,
-                byteCount: large.byteCount, tickets: [large.ticket])
+                answer: answer, shape: large.shape, source: source, byteCount: large.byteCount,
+                tickets: [large.ticket])
             state.order.add(subject, from: source, byteCount: 1)
             if !state.isWorking { queue.async { [self] in work() } }
             state.isWorking = true
@@ -142,36 +149,43 @@ private final class WritingLine: Sendable {
         if !isTaken { send(ReplyEncoder.tooMuch, .overloaded, to: [large.ticket]) }
     }
 
-    /// The latest copy of the registry answers all waiting `fetch/all` requests. The older copy may
-    /// have a million rows, so it is freed on the queue.
-    private func keepLatest(_ copy: RegistryView, in job: inout Job) {
-        guard case .fetchedAll(let known) = job.answer, known !== copy else { return }
-        let isNewer = copy.number > known.number
-        if isNewer { job.answer = .fetchedAll(copy) }
+    /// The older copy may have a million rows, so it is freed on the queue.
+    private func keepLatest(_ copy: RegistryView, in state: inout State) {
+        let known = state.registry
+        if let known, known === copy { return }
+        let isNewer = copy.number > (known?.number ?? -1)
+        if isNewer { state.registry = copy }
         let older = isNewer ? known : copy
         queue.async { withExtendedLifetime(older) {} }
     }
 
     private func work() {
-        while let job = next() {
+        while let (answer, job) = next() {
             do throws(MemoryShortage) {
-                let body = try bodies.body(of: job.answer, job.shape)
-                send(body, ReplyCode(job.answer), to: job.tickets)
+                let body = try bodies.body(of: answer, job.shape)
+                send(body, ReplyCode(answer), to: job.tickets)
             } catch {
                 send(ReplyEncoder.tooMuch, .overloaded, to: job.tickets)
             }
         }
     }
 
-    private func next() -> Job? {
-        state.withLock { state in
+    private func next() -> (Answer, Job)? {
+        // Freed after the lock, because loops wait for it.
+        var unused: RegistryView?
+        defer { withExtendedLifetime(unused) {} }
+        return state.withLock { state in
             while let subject = state.order.next() {
                 // The job may be done already, in the turn of another source.
                 guard let job = state.jobs.removeValue(forKey: subject) else { continue }
                 let byteCount = (state.byteCounts[job.source] ?? 0) - job.byteCount
                 state.byteCounts[job.source] = byteCount > 0 ? byteCount : nil
-                return job
+                guard let answer = job.answer ?? state.registry.map({ .fetchedAll($0) }) else {
+                    continue
+                }
+                return (answer, job)
             }
+            (unused, state.registry) = (state.registry, nil)
             state.isWorking = false
             return nil
         }

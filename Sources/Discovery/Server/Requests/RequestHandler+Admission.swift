@@ -47,7 +47,10 @@ extension RequestHandler {
         do throws(Rejection) {
             switch Requirement(of: input, in: turn.batch) {
             case .nothing: return
-            case .node: if !isNode(request) { throw PeerGuard.rejection }
+            case .node:
+                if isNode(request) { return }
+                context.rights.noteStranger(from: request.remoteAddress)
+                throw PeerGuard.rejection
             case .writing(let instance):
                 guard let principal = principal(of: request) else { return }
                 if principal.mayWrite(instance.packed) || isKnownNode(request) { return }
@@ -126,7 +129,7 @@ extension RequestHandler {
 
     private func asksForNodes(_ index: Int) -> Bool {
         let (bytes, app) = (turn.batch.bytes, turn.batch.askedApps[index].app)
-        return Node.isSelf(bytes.span.extracting(app.range))
+        return Node.isNodesApp(bytes.span.extracting(app.range))
     }
 
     /// Whether the caller has shown that it is a node. False where no token or address is

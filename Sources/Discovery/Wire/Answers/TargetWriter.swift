@@ -42,7 +42,7 @@ package enum TargetWriter {
         return (query.env.isEmpty || field(key.env).elementsEqual(query.env))
             && (query.zone.isEmpty || field(key.zone).elementsEqual(query.zone))
             && (query.appids.isEmpty
-                ? !field(key.appid).elementsEqual(Node.selfAppID)
+                ? !field(key.appid).elementsEqual(Node.nodesAppID)
                 : query.appids.contains { field(key.appid).elementsEqual($0) })
     }
 
@@ -66,10 +66,9 @@ package enum TargetWriter {
             label(
                 "__meta_discovery_metadata_" + TargetWriter.name(entry.key), entry.value, to: &out)
         }
-        if let path = place.path {
-            label("__metrics_path__", path, to: &out)
-            label("__scheme__", place.scheme, to: &out)
-        }
+        if let path = place.path { label("__metrics_path__", path, to: &out) }
+        // Prometheus knows no other scheme, and uses that of its job then.
+        if Place.schemes.contains(place.scheme) { label("__scheme__", place.scheme, to: &out) }
         out.append("}}")
     }
 
@@ -95,6 +94,8 @@ package enum TargetWriter {
 
     /// Where an instance shows its metrics.
     private struct Place {
+        static let schemes = ["http", "https"].map { Array($0.utf8) }
+
         var scheme: [UInt8]
         /// host:port.
         var host: [UInt8]
@@ -109,7 +110,7 @@ package enum TargetWriter {
                 if path == nil { path = Array("/metrics".utf8) }
                 return
             }
-            let wanted = scheme.isEmpty ? ["http", "https"].map { Array($0.utf8) } : [scheme]
+            let wanted = scheme.isEmpty ? Self.schemes : [scheme]
             let places = addrs.lazy.compactMap { Place($0) }
             guard var place = places.first(where: { wanted.contains($0.scheme) }) else {
                 return nil

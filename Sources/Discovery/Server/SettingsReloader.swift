@@ -2,7 +2,7 @@ internal import Logging
 internal import Synchronization
 
 /// Takes over changed settings while the node runs.
-final class Reloader: Sendable {
+final class SettingsReloader: Sendable {
     /// The settings that take effect without a restart. Certificates, rights and scheduler files
     /// are read again by themselves.
     static let changeable: Set<String> = [
