@@ -177,26 +177,7 @@ extension EndToEndTests {
 
         @Test func `another program of the machine cannot talk to the parser of a node`() throws {
             let node = try NodeProcess()
-            // The table may lack a line while other programs open and close sockets.
-            var names: [String] = []
-            #expect(
-                try eventually {
-                    names = try localSockets(of: node.child.id)
-                    return !names.isEmpty
-                })
-            for name in names {
-                let stranger = try connect(to: name)
-                defer { close(stranger) }
-                let request = Array(HTTPRequest.get("/discovery/nodes").utf8)
-                _ = unsafe send(
-                    stranger, request, request.count, Int32(truncatingIfNeeded: MSG_NOSIGNAL))
-                // The node hangs up.
-                var end = pollfd(fd: stranger, events: Int16(POLLIN), revents: 0)
-                #expect(unsafe poll(&end, 1, 10_000) == 1)
-                var byte: UInt8 = 0
-                #expect(unsafe read(stranger, &byte, 1) <= 0)
-                #expect(try node.get("/discovery/nodes").code == 0)
-            }
+            #expect(try localSockets(of: node.child.id).isEmpty)
         }
 
         /// The names of the local sockets on which the process listens.
@@ -227,21 +208,6 @@ extension EndToEndTests {
                 if count <= 0 { return String(decoding: text, as: UTF8.self) }
                 text += piece[..<count]
             }
-        }
-
-        private func connect(to name: String) throws -> Int32 {
-            let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
-            var address = sockaddr_un()
-            address.sun_family = sa_family_t(AF_UNIX)
-            let status = unsafe withUnsafeMutableBytes(of: &address) { bytes in
-                let start = MemoryLayout<sa_family_t>.size + 1
-                for (index, byte) in name.utf8.enumerated() { unsafe bytes[start + index] = byte }
-                return unsafe Glibc.connect(
-                    descriptor, bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,
-                    socklen_t(start + name.utf8.count))
-            }
-            guard status == 0 else { throw Failure("no connection to @\(name): errno \(errno)") }
-            return descriptor
         }
     }
 }

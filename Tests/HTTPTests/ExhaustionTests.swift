@@ -55,7 +55,7 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
                 return
             }
             let run = unsafe unsafeBitCast(symbol, to: Run.self)
-            let base = try EventBase()
+            let base = try #require(EventBase())
             let timer = try LoopEvent(base) { _ = unsafe run(base.pointer, 0) }
             timer.arm(afterNanoseconds: 0)
             _ = unsafe run(base.pointer, 0)

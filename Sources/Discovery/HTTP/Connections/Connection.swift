@@ -193,8 +193,7 @@ internal import Glibc
 
     private func parse(_ request: Span<UInt8>, _ head: MessageHead) {
         replyOptions = ReplyOptions(head)
-        // Not expected to fail: the frame guard lets nothing pass that evhttp refuses.
-        if loop.parser?.parse(request, head, from: self) != true { return refuse(.malformedTarget) }
+        if !loop.parse(request, head, from: self) { return refuse(.malformedTarget) }
         if let pauseSeconds, state == .answering {
             partial = PartialRequest(request, FrameGuard(after: head), scannedCount: request.count)
             state = .queued

@@ -141,9 +141,10 @@ struct SocketAddress: Sendable {
     }
 
     /// Opens a non-blocking socket for this address. If the result is below 0, errno says why.
-    func openSocket() -> Int32 {
-        let type = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_NONBLOCK.rawValue) | O_CLOEXEC
-        return socket(Int32(storage.ss_family), type, 0)
+    func openSocket() -> Int32 { Self.openSocket(family: Int32(storage.ss_family)) }
+
+    static func openSocket(family: Int32) -> Int32 {
+        socket(family, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK | O_CLOEXEC, 0)
     }
 
     static func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {

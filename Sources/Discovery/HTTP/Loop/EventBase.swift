@@ -6,8 +6,9 @@ internal import Glibc
     let pointer: OpaquePointer
     private var isOpen = true
 
-    init() throws(LoopError) {
-        guard let config = unsafe event_config_new() else { throw .outOfMemory }
+    /// nil if descriptors or memory have run out.
+    init?() {
+        guard let config = unsafe event_config_new() else { return nil }
         defer { unsafe event_config_free(config) }
         // One thread owns the base, so libevent's locks would be pure overhead.
         unsafe event_config_set_flag(config, Int32(EVENT_BASE_FLAG_NOLOCK.rawValue))
@@ -16,7 +17,7 @@ internal import Glibc
         // demands that no descriptor is dup'ed, and none is.
         unsafe event_config_set_flag(
             config, Int32(EVENT_BASE_FLAG_EPOLL_USE_CHANGELIST.rawValue))
-        guard let pointer = unsafe event_base_new_with_config(config) else { throw .noBackend }
+        guard let pointer = unsafe event_base_new_with_config(config) else { return nil }
         unsafe self.pointer = pointer
     }
 

@@ -20,8 +20,8 @@ internal import Glibc
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     var inbox = [UInt8](repeating: 0, count: 64 * 1024)
     private(set) var headWriter = HeadWriter()
-    /// nil before `start` and after `close`.
-    private(set) var parser: RequestParser?
+    /// nil after a parser has failed, until the next request.
+    private var parser: RequestParser?
     private let thread = pthread_self()
 
     /// nil only before `run` and after it.
@@ -82,11 +82,10 @@ internal import Glibc
         self.index = index
         self.limits = limits
         self.handle = handle
-        base = try EventBase()
-        guard let idleTime = base.commonTime(seconds: limits.idleSecondsMax) else {
-            throw .outOfMemory
-        }
-        self.idleTime = idleTime
+        guard let base = EventBase(), let parser = RequestParser(),
+            let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
+        else { throw .outOfMemory }
+        (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
     }
 
     /// Makes what calls back into `self`, which `init` cannot do.
@@ -102,7 +101,6 @@ internal import Glibc
                 beginTurn()
                 resumeAccepting(.descriptors)
             })
-        parser = try RequestParser(self)
         calls = CallPool(self)
     }
 
@@ -175,7 +173,6 @@ internal import Glibc
         let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         precondition(status == 0, "event_base_loop failed")
         beginTurn()
-        parser?.adoptAccepted()
         takeLargeRequests()
         readMailbox()
         tellCallOutcomes()
@@ -240,6 +237,15 @@ internal import Glibc
         mail.empty()
     }
 
+    /// Lets evhttp parse a whole request. Not expected to fail: the frame guard lets nothing pass
+    /// that evhttp refuses.
+    func parse(_ request: Span<UInt8>, _ head: MessageHead, from connection: Connection) -> Bool {
+        if parser == nil { parser = RequestParser() }
+        if parser?.parse(request, head, from: connection) == true { return true }
+        parser = nil
+        return false
+    }
+
     /// Returns the number for the ticket of a request that has just arrived.
     func nextNumber() -> UInt32 {
         lastNumber &+= 1
@@ -274,7 +280,6 @@ internal import Glibc
         calls = nil
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
-        parser?.close()
         parser = nil
         base.close()
     }

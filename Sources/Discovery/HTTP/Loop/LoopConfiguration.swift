@@ -37,16 +37,13 @@ package struct ListenerConfiguration: Sendable {
 /// Why a loop could not start.
 package enum LoopError: Error, Equatable, CustomStringConvertible {
     case outOfMemory
-    /// libevent found no usable epoll.
-    case noBackend
     case noThread(code: Int32, reason: String)
     case badAddress(host: String)
     case bindFailed(host: String, port: UInt16, code: Int32, reason: String)
 
     package var description: String {
         switch self {
-        case .outOfMemory: "out of memory"
-        case .noBackend: "libevent cannot use epoll on this machine"
+        case .outOfMemory: "out of memory or file descriptors"
         case .noThread(let code, let reason): "cannot start a thread: \(reason) (errno \(code))"
         case .badAddress(let host): "cannot listen on \(host): not an IPv4 or IPv6 address"
         case .bindFailed(let host, let port, let code, let reason):
