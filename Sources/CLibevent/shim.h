@@ -14,11 +14,14 @@
 #include <event2/event.h>
 #include <event2/http.h>
 #include <event2/keyvalq_struct.h>
-#include <event2/listener.h>
 #include <event2/util.h>
 // The Glibc module does not export eventfd, which wakes loops.
 #include <sys/eventfd.h>
 // Nor mallopt, which makes large pieces of memory go back to the system.
 #include <malloc.h>
+// glibc declares accept4 only with _GNU_SOURCE.
+#ifndef __USE_GNU
+int accept4(int descriptor, struct sockaddr *address, socklen_t *length, int flags);
+#endif
 
 #endif

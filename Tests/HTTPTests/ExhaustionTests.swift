@@ -1,3 +1,4 @@
+import CLibevent
 import Glibc
 import TestSupport
 import Testing
@@ -48,23 +49,17 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
             LoopLog.redirect { severity, text in
                 events.add(.received(Ticket(rawValue: 0), "\(severity): \(text)"))
             }
-            // libevent warns of a loop that is run within itself.
-            typealias Run = @convention(c) (OpaquePointer, Int32) -> Int32
-            guard let symbol = unsafe dlsym(nil, "event_base_loop") else {
-                Issue.record("libevent is not there")
-                return
+            // libevent warns if an event without a base is added.
+            var orphan = [UInt8](repeating: 0, count: event_get_struct_event_size())
+            _ = unsafe orphan.withUnsafeMutableBytes {
+                unsafe event_add(OpaquePointer($0.baseAddress), nil)
             }
-            let run = unsafe unsafeBitCast(symbol, to: Run.self)
-            let base = try #require(EventBase())
-            let timer = try LoopEvent(base) { _ = unsafe run(base.pointer, 0) }
-            timer.arm(afterNanoseconds: 0)
-            _ = unsafe run(base.pointer, 0)
             guard case .received(_, let text) = events.next() else {
                 Issue.record("nothing was logged")
                 return
             }
             #expect(text.hasPrefix("warning: "))
-            #expect(text.contains("reentrant invocation"))
+            #expect(text.contains("no event_base set"))
         }
     }
 }

@@ -146,19 +146,6 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
         for socket in late { #expect(socket.sendAndReceive(get)?.status == 200) }
     }
 
-    @Test func `after pausing, no further connection is served, but those open are`() throws {
-        let server = try TestServer()
-        let open = server.connect()
-        #expect(open.sendAndReceive(get)?.status == 200)
-        server.group.handles[0].stopAccepting()
-        #expect(open.sendAndReceive(get)?.status == 200)
-        #expect(open.sendAndReceive(get)?.status == 200)
-        let late = server.connect()
-        late.send(get)
-        #expect(!late.isReadable(within: 100))
-        #expect(open.sendAndReceive(get)?.status == 200)
-    }
-
     @Test func `a wake-up makes a turn, and an idle loop makes none`() throws {
         let server = try TestServer()
         // What the start leaves behind, the publishing of the statistics included, is over then.

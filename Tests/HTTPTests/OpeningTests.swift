@@ -74,20 +74,13 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         #expect(second.connect().sendAndReceive(get)?.status == 200)
     }
 
-    @Test func `opening twice is opening once, and a pause holds`() throws {
+    @Test func `opening twice is opening once`() throws {
         let server = try TestServer(listeners: [deferred()])
         let handle = server.group.handles[0]
         handle.openListeners()
         handle.openListeners()
         while TestSocket.connectError(port: server.port) != 0 { poll(nil, 0, 1) }
         #expect(server.connect().sendAndReceive(get)?.status == 200)
-        handle.stopAccepting()
-        handle.openListeners()
-        handle.post(message: "later")
-        while let event = server.events.next(), event != .message("later") {}
-        let late = server.connect()
-        late.send(get)
-        #expect(!late.isReadable(within: 100))
         #expect(server.statistics { $0.turns > 0 }.listenersNotOpened == 0)
     }
 
@@ -150,7 +143,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
 
     @Test func `a burst costs one wake-up`() {
         let mailbox = LoopMailbox()
-        for number in 0..<10 { mailbox.post { $0.messages.append(number) } }
+        for _ in 0..<10 { mailbox.post { $0.actions.append { _ in } } }
         var count: UInt64 = 0
         #expect(unsafe read(mailbox.wakeDescriptor, &count, 8) == 8)
         #expect(count == 1)

@@ -255,7 +255,6 @@ struct Daemon {
             if passed >= Daemon.farewell, context.queue.report(at: now).isFlushed { break }
             usleep(Daemon.flushCheckMicroseconds)
         }
-        for loop in context.loops { loop.stopAccepting() }
         group.stop()
         group.join()
         // Nothing changes any more, so the store catches up.

@@ -62,9 +62,9 @@
         connections[call.address]?.first { $0.isMaking(call) }?.cancel()
     }
 
-    func resolved(_ name: ResolvedName) {
-        for connection in connections[name.address] ?? [] where connection.phase == .resolving {
-            connection.dial(name.outcome)
+    func resolved(_ address: CallAddress, to outcome: Result<[SocketAddress], CallFailure>) {
+        for connection in connections[address] ?? [] where connection.phase == .resolving {
+            connection.dial(outcome)
         }
     }
 

@@ -1,51 +1,32 @@
 internal import Glibc
 internal import Synchronization
 
-/// The addresses of a host, or why there are none.
-struct ResolvedName: Sendable {
-    let address: CallAddress
-    let outcome: Result<[SocketAddress], CallFailure>
-}
-
 /// Looks up the name of a host with getaddrinfo. That blocks, so each look-up has a thread of its
 /// own. evdns is not used: it supports neither /etc/hosts nor nsswitch in full, and has had
 /// security bugs.
-final class NameLookup: Sendable {
-    private let address: CallAddress
-    private let handle: LoopHandle
-
+enum NameLookup {
     private static let threadCount = Atomic(0)
     /// A cluster has fewer names than that. More threads mean that no name server answers.
     private static let threadsMax = 64
 
-    private init(_ address: CallAddress, _ handle: LoopHandle) {
-        self.address = address
-        self.handle = handle
-    }
-
-    /// The loop gets the outcome through its mailbox. Returns false if there is no thread for it.
+    /// The loop's `CallPool` is told the outcome. Returns false if there is no thread for it.
     static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
-        var thread = pthread_t()
-        // The thread takes over this retain.
-        let lookup = unsafe Unmanaged.passRetained(NameLookup(address, handle))
-        if threadCount.wrappingAdd(1, ordering: .relaxed).newValue <= threadsMax,
-            unsafe pthread_create(&thread, nil, lookupThread, lookup.toOpaque()) == 0
-        {
+        if threadCount.load(ordering: .relaxed) >= threadsMax { return false }
+        do {
+            let thread = try startThread(named: "name-lookup") {
+                let outcome = lookUp(address)
+                threadCount.subtract(1, ordering: .relaxed)
+                handle.perform { $0.calls?.resolved(address, to: outcome) }
+            }
+            threadCount.add(1, ordering: .relaxed)
             pthread_detach(thread)
             return true
+        } catch {
+            return false
         }
-        unsafe lookup.release()
-        return false
     }
 
-    deinit { Self.threadCount.wrappingSubtract(1, ordering: .relaxed) }
-
-    fileprivate func run() {
-        let name = ResolvedName(address: address, outcome: lookUp())
-        handle.mailbox.post { $0.names.append(name) }
-    }
-
-    private func lookUp() -> Result<[SocketAddress], CallFailure> {
+    private static func lookUp(_ address: CallAddress) -> Result<[SocketAddress], CallFailure> {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var first: UnsafeMutablePointer<addrinfo>?
@@ -67,10 +48,4 @@ final class NameLookup: Sendable {
         }
         return .success(addresses)
     }
-}
-
-private func lookupThread(_ context: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-    guard let context = unsafe context else { preconditionFailure("a thread without a name") }
-    unsafe Unmanaged<NameLookup>.fromOpaque(context).takeRetainedValue().run()
-    return nil
 }

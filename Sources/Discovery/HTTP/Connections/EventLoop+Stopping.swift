@@ -1,28 +1,23 @@
 internal import CLibevent
-internal import Glibc
 
 extension EventLoop {
     /// Refuses what is unanswered, waits up to `stopSecondsMax` for replies to be sent, frees all.
     func shutDown() {
-        pauseAccepting(.requested)
+        for listener in listeners { listener.release() }
+        listeners = []
         calls?.end()
         tellCallOutcomes()
         for case let connection? in connections
         where connection.isAsked || connection.state == .queued {
             refuse(connection, Self.stoppingText)
         }
-        let end =
-            nanoseconds(of: steadyClock) + UInt64(max(0, limits.stopSecondsMax)) * 1_000_000_000
-        while closeQuiet() {
-            let now = nanoseconds(of: steadyClock)
-            if now >= end { break }
-            events?.deadline.arm(afterNanoseconds: end - now)
+        forgetTime()
+        alarm?.allow(seconds: limits.stopSecondsMax)
+        while closeQuiet(), case .until? = alarm?.timeLimit {
             forgetTime()
             unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         }
         for case let connection? in connections { connection.close() }
-        for listener in listeners { listener.close() }
-        listeners = []
         handle.publish(statistics)
         close()
     }

@@ -1,102 +1,81 @@
 internal import CLibevent
 internal import Glibc
 
-/// One listening socket. Loop thread only.
-@safe final class Listener {
+/// A listening socket: accepts connections, and pauses while descriptors are used up. Loop thread
+/// only.
+@safe final class Listener: Socket {
     /// Connections that the kernel keeps until they are accepted. It may keep fewer, see
     /// net.core.somaxconn.
     private static let backlog: Int32 = 4096
+    private static let pauseNanoseconds: UInt64 = 100_000_000
 
-    fileprivate let loop: EventLoop
     /// Position in `LoopConfiguration.listeners`.
     let position: Int
     private let address: SocketAddress
-    /// The bound socket. `socket` owns it once there is one.
-    private let descriptor: Int32
-    /// nil until `open`.
-    private var socket: OpaquePointer?
-    private var isClosed = false
     /// See `ListenerConfiguration.isReserved`.
     let isReserved: Bool
-    /// What new connections are encrypted with; nil: they are not.
+    /// The certificate for new connections; nil: they are not encrypted.
     var certificate: Certificate?
-    /// The bound port, also when 0 was configured.
-    let port: UInt16
+    private var isListening = false
 
-    /// Binds; connections are refused until `open`.
+    /// Binds; connections are refused until `listen`.
     init(
-        _ loop: EventLoop, position: Int, at address: SocketAddress, shared: Bool, reserved: Bool,
-        certificate: Certificate?
+        _ loop: EventLoop, _ configuration: ListenerConfiguration, position: Int, isShared: Bool
     ) throws(LoopError) {
-        let descriptor = try address.bind(sharesPort: shared)
-        guard let port = SocketAddress.port(of: descriptor) else {
-            Glibc.close(descriptor)
-            throw .outOfMemory
+        address = try SocketAddress(host: configuration.host, port: configuration.port)
+        if loop.index == 0, isShared || configuration.opensLater, address.port != 0 {
+            try address.checkFree()
         }
-        self.loop = loop
-        self.address = address
-        self.descriptor = descriptor
-        isReserved = reserved
-        self.certificate = certificate
+        let descriptor = try address.bind(sharesPort: isShared)
         self.position = position
-        self.port = port
+        isReserved = configuration.isReserved
+        certificate = configuration.certificate
+        super.init(loop)
+        if open(descriptor, wakingWhen: []) { return }
+        release()
+        throw .outOfMemory
     }
 
-    var isListening: Bool { unsafe socket != nil }
+    /// The bound port, also when 0 was configured.
+    var port: UInt16 { SocketAddress.port(of: descriptor) ?? address.port }
 
-    /// Starts to listen. Nothing is accepted before the loop runs.
-    func open() throws(LoopError) {
+    /// Starts to accept connections. Idempotent.
+    func listen() throws(LoopError) {
+        if isListening { return }
+        // `SocketAddress.bind` says why the option is off until now.
         SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
-        let flags = UInt32(LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC)
-        // Passing `self` unretained is safe: `close` frees the socket, which ends its callbacks.
-        let context = unsafe Unmanaged.passUnretained(self).toOpaque()
-        guard
-            let socket = unsafe evconnlistener_new(
-                loop.base.pointer, connectionAccepted, context, flags, Self.backlog, descriptor)
-        else {
-            let failure = address.failure(errno)
-            SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0)
-            throw failure
+        guard Glibc.listen(descriptor, Self.backlog) == 0 else {
+            defer { SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0) }
+            throw address.failure(errno)
         }
-        unsafe self.socket = socket
-        unsafe evconnlistener_set_error_cb(socket, acceptFailed)
+        isListening = true
+        wake(when: .readable)
     }
 
-    func setAccepting(_ isAccepting: Bool) {
-        guard let socket = unsafe socket else { return }
-        if isAccepting {
-            unsafe evconnlistener_enable(socket)
-        } else {
-            unsafe evconnlistener_disable(socket)
-        }
-    }
-
-    /// Frees the listening socket. Idempotent.
-    func close() {
-        if isClosed { return }
-        isClosed = true
-        if let socket = unsafe socket {
-            unsafe evconnlistener_free(socket)
-        } else {
-            Glibc.close(descriptor)
+    /// Accepts some connections. If there are more, the socket is ready again in the next turn.
+    override func ready() {
+        for _ in 0..<loop.limits.turnAcceptsMax {
+            var client = SocketAddress()
+            let accepted = unsafe client.fill {
+                unsafe accept4(descriptor, $0, $1, O_NONBLOCK | O_CLOEXEC)
+            }
+            if accepted < 0 {
+                if errno != EAGAIN, errno != EINTR, errno != ECONNABORTED { pause() }
+                return
+            }
+            loop.accepted(accepted, by: self, from: client.source)
         }
     }
 
-    deinit { close() }
-}
+    /// Descriptors or memory have run out. Without a pause the loop would spin until they are back.
+    private func pause() {
+        loop.statistics.pausesWithoutDescriptors += 1
+        wake(when: [])
+        timeLimit = .until(loop.monotonicNanoseconds + Self.pauseNanoseconds)
+    }
 
-private func connectionAccepted(
-    _: OpaquePointer?, _ descriptor: Int32, _ address: UnsafeMutablePointer<sockaddr>?,
-    _ size: Int32, _ context: UnsafeMutableRawPointer?
-) {
-    guard let context = unsafe context else { preconditionFailure("an accept without listener") }
-    let bytes = unsafe UnsafeRawBufferPointer(start: address, count: Int(size))
-    let listener = unsafe Unmanaged<Listener>.fromOpaque(context).takeUnretainedValue()
-    listener.loop.accepted(descriptor, by: listener, from: unsafe SourceAddress(bytes))
-}
-
-/// Called when accept() has failed because descriptors or memory have run out.
-private func acceptFailed(_: OpaquePointer?, _ context: UnsafeMutableRawPointer?) {
-    guard let context = unsafe context else { preconditionFailure("an accept without listener") }
-    unsafe Unmanaged<Listener>.fromOpaque(context).takeUnretainedValue().loop.acceptFailed()
+    override func timedOut() {
+        timeLimit = .none
+        wake(when: .readable)
+    }
 }

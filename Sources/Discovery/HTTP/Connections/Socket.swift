@@ -1,8 +1,8 @@
 internal import CLibevent
 internal import Glibc
 
-/// A connected socket and the event that watches it: what connections from clients and calls to
-/// other hosts have in common. Loop thread only.
+/// A descriptor and the event that watches it: what connections from clients, calls to other hosts,
+/// listeners and the loop's alarm have in common. Loop thread only.
 @safe class Socket {
     struct Readiness: OptionSet {
         let rawValue: Int32
@@ -85,12 +85,17 @@ internal import Glibc
         if unsent == nil { tls?.end() }
         tls = nil
         unsent = nil
+        stopWatching()
+        if descriptor >= 0 { Glibc.close(descriptor) }
+        descriptor = -1
+    }
+
+    /// Frees the event, and leaves the descriptor open.
+    func stopWatching() {
         if let event = unsafe event { unsafe event_free(event) }
         unsafe event = nil
         awaited = []
         timeLimit = .none
-        if descriptor >= 0 { Glibc.close(descriptor) }
-        descriptor = -1
     }
 
     // MARK: Events

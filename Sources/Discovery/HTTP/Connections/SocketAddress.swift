@@ -5,7 +5,10 @@ struct SocketAddress: Sendable {
     let host: String
     let port: UInt16
     private var storage = sockaddr_storage()
-    private var length: socklen_t
+    private var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+
+    /// An empty address, for `fill`.
+    init() { (host, port) = ("", 0) }
 
     init(host: String, port: UInt16) throws(LoopError) {
         guard let address = SocketAddress(literal: host, port: port) else {
@@ -56,37 +59,35 @@ struct SocketAddress: Sendable {
         }
     }
 
+    /// Lets a system call write the address. Returns the result of the call.
+    mutating func fill(
+        _ call: (UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<socklen_t>) -> Int32
+    ) -> Int32 {
+        unsafe withUnsafeMutableBytes(of: &storage) {
+            unsafe call($0.baseAddress?.assumingMemoryBound(to: sockaddr.self), &length)
+        }
+    }
+
+    var source: SourceAddress { unsafe withUnsafeBytes(of: storage) { unsafe SourceAddress($0) } }
+
     /// The port that a socket is bound to; nil if the system call fails.
     static func port(of descriptor: Int32) -> UInt16? {
-        var storage = sockaddr_storage()
-        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-        let status = unsafe withUnsafeMutableBytes(of: &storage) { bytes -> Int32 in
-            guard let start = bytes.baseAddress else { return -1 }
-            return unsafe getsockname(
-                descriptor, start.assumingMemoryBound(to: sockaddr.self), &length)
-        }
-        if status != 0 { return nil }
-        // Both families keep the port in the same place, right after the family.
-        return unsafe withUnsafeBytes(of: storage) { bytes in
-            unsafe UInt16(
-                bigEndian: bytes.load(
-                    fromByteOffset: MemoryLayout<sa_family_t>.size, as: UInt16.self))
+        var own = SocketAddress()
+        guard unsafe own.fill({ unsafe getsockname(descriptor, $0, $1) }) == 0 else { return nil }
+        // Both families keep the port in the same place.
+        return unsafe withUnsafeBytes(of: own.storage) {
+            unsafe UInt16(bigEndian: $0.load(as: sockaddr_in.self).sin_port)
         }
     }
 
     /// The address at the other end, without the port; empty if it cannot be found out.
     static func peer(of descriptor: Int32) -> String {
-        var storage = sockaddr_storage()
-        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        var peer = SocketAddress()
+        guard unsafe peer.fill({ unsafe getpeername(descriptor, $0, $1) }) == 0 else { return "" }
         var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-        let status = unsafe withUnsafeMutableBytes(of: &storage) { bytes -> Int32 in
-            guard let start = bytes.baseAddress else { return -1 }
-            let address = unsafe start.assumingMemoryBound(to: sockaddr.self)
-            guard unsafe getpeername(descriptor, address, &length) == 0 else { return -1 }
-            return unsafe getnameinfo(
-                address, length, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
+        _ = unsafe peer.withPointer {
+            unsafe getnameinfo($0, $1, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
         }
-        guard status == 0 else { return "" }
         let bytes = text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
         return String(decoding: bytes, as: UTF8.self)
     }
@@ -95,7 +96,7 @@ struct SocketAddress: Sendable {
     ///
     /// SO_REUSEADDR lets it ignore remains of earlier connections. But on Linux it also lets two
     /// sockets be bound to a port while neither listens. So it is turned off after binding: until
-    /// `Listener.open`, a second server finds the port taken, if it looks with `checkFree`.
+    /// `Listener.listen`, a second server finds the port taken, if it looks with `checkFree`.
     func bind(sharesPort: Bool) throws(LoopError) -> Int32 {
         let descriptor = openSocket()
         if descriptor < 0 { throw failure(errno) }

@@ -38,53 +38,6 @@ internal import Glibc
     deinit { close() }
 }
 
-/// An event of the loop itself: a timer, or a descriptor to watch. Loop thread only; `close` it
-/// before the base is closed.
-@safe final class LoopEvent {
-    private let action: () -> Void
-    private var event: OpaquePointer?
-
-    /// `action` is called when the timer fires, and each time the descriptor becomes readable.
-    init(
-        _ base: EventBase, watching descriptor: Int32 = -1, action: @escaping () -> Void
-    ) throws(LoopError) {
-        self.action = action
-        // Passing `self` unretained is safe: `deinit` frees the event, so it cannot fire later.
-        let context = unsafe Unmanaged.passUnretained(self).toOpaque()
-        let flags = descriptor < 0 ? 0 : Int16(EV_READ | EV_PERSIST)
-        guard let event = unsafe event_new(base.pointer, descriptor, flags, eventFired, context)
-        else { throw .outOfMemory }
-        unsafe self.event = event
-        if descriptor >= 0, unsafe event_add(event, nil) != 0 { throw .outOfMemory }
-    }
-
-    deinit { close() }
-
-    /// Fires once, `nanoseconds` from now; replaces an earlier arming.
-    func arm(afterNanoseconds nanoseconds: UInt64) {
-        guard let event = unsafe event else { return }
-        var delay = timeval(nanoseconds: nanoseconds)
-        unsafe event_add(event, &delay)
-    }
-
-    func disarm() {
-        if let event = unsafe event { unsafe event_del(event) }
-    }
-
-    /// Frees the event. Loop thread only, and before the base is closed. Idempotent.
-    func close() {
-        if let event = unsafe event { unsafe event_free(event) }
-        unsafe event = nil
-    }
-
-    fileprivate func fire() { action() }
-}
-
-private func eventFired(_: Int32, _: Int16, _ context: UnsafeMutableRawPointer?) {
-    guard let context = unsafe context else { preconditionFailure("an event without its owner") }
-    unsafe Unmanaged<LoopEvent>.fromOpaque(context).takeUnretainedValue().fire()
-}
-
 extension timeval {
     /// A time to wait. libevent 2.1.12 measures it on CLOCK_MONOTONIC_COARSE (evutil_time.c), which
     /// is behind by up to one tick of the kernel: a timer may fire that much too early.

@@ -24,10 +24,9 @@ internal import Glibc
     private var parser: RequestParser?
     private let thread = pthread_self()
 
-    /// nil only before `run` and after it.
+    /// nil only before the first turn and after `close`.
     var delegate: (any LoopDelegate)?
     var listeners: [Listener] = []
-    var accepting = AcceptPause()
     /// Open connections, at the index of their descriptor.
     var connections: [Connection?] = []
     /// Connections whose request arrived in this turn.
@@ -37,8 +36,6 @@ internal import Glibc
     var largeRequests = FairQueue<Connection>()
     /// Open connections to reserved listeners.
     var reservedCount = 0
-    /// Connections accepted in this turn.
-    var turnAccepts = 0
     /// Steps of handshakes in this turn.
     var turnHandshakes = 0
     /// Bytes that connections keep in memory, without the shared bodies that they refer to.
@@ -59,28 +56,19 @@ internal import Glibc
     private var monotonic: UInt64 = 0
     private var wall: UInt64 = 0
     private var isTimeCached = false
-    private var deadline: UInt64?
     /// Empty between turns.
     private var mail = LoopMailbox.Contents()
-    private(set) var events: Events?
-    /// nil before `start` and after `close`.
+    /// These two refer to the loop, so they are nil before `start` and after `close`.
+    private(set) var alarm: Alarm?
     private(set) var calls: CallPool?
 
-    /// Made in `start`, because their actions refer to the loop.
-    struct Events {
-        let wake: LoopEvent
-        let deadline: LoopEvent
-        let accept: LoopEvent
-    }
-
     init(
-        index: Int, limits: HTTPLimits, handle: LoopHandle, connectionCount: ConnectionCount,
-        memory: MemoryBudget
+        _ handle: LoopHandle, _ configuration: LoopConfiguration, _ connectionCount: ConnectionCount
     ) throws(LoopError) {
         self.connectionCount = connectionCount
-        self.memory = memory
-        self.index = index
-        self.limits = limits
+        memory = configuration.memory
+        index = handle.index
+        limits = configuration.limits
         self.handle = handle
         guard let base = EventBase(), let parser = RequestParser(),
             let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
@@ -88,20 +76,21 @@ internal import Glibc
         (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
     }
 
-    /// Makes what calls back into `self`, which `init` cannot do.
-    func start() throws(LoopError) {
-        events = Events(
-            wake: try LoopEvent(base, watching: handle.mailbox.wakeDescriptor) {
-                [unowned self] in
-                handle.mailbox.acknowledgeWake()
-                beginTurn()
-            },
-            deadline: try LoopEvent(base) { [unowned self] in deadlineFired() },
-            accept: try LoopEvent(base) { [unowned self] in
-                beginTurn()
-                resumeAccepting(.descriptors)
-            })
-        calls = CallPool(self)
+    /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
+    func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
+        (alarm, calls) = (Alarm(self), CallPool(self))
+        guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true else {
+            throw .outOfMemory
+        }
+        var ports = addresses.map(\.port)
+        for (position, address) in addresses.enumerated() where index == 0 || !address.isReserved {
+            let listener = try Listener(
+                self, address, position: position, isShared: !address.isReserved && !isAlone)
+            listeners.append(listener)
+            if !address.opensLater { try listener.listen() }
+            ports[position] = listener.port
+        }
+        return ports
     }
 
     // MARK: Time
@@ -131,41 +120,10 @@ internal import Glibc
     /// Makes the loop take a turn at that time of the monotonic clock, or earlier. nil cancels.
     package func setDeadline(monotonicNanoseconds: UInt64?) {
         preconditionOnLoop()
-        if monotonicNanoseconds == deadline { return }
-        deadline = monotonicNanoseconds
-        armDeadline()
-    }
-
-    private func armDeadline() {
-        guard let deadline else {
-            events?.deadline.disarm()
-            return
-        }
-        let now = monotonicNanoseconds
-        events?.deadline.arm(afterNanoseconds: deadline > now ? deadline - now : 0)
-    }
-
-    /// Arms again when the timer was early; see `timeval.init`.
-    private func deadlineFired() {
-        beginTurn()
-        guard let deadline else { return }
-        if deadline > monotonicNanoseconds {
-            armDeadline()
-        } else {
-            self.deadline = nil
-        }
+        alarm?.timeLimit = monotonicNanoseconds.map { .until($0) } ?? .none
     }
 
     // MARK: The turn
-
-    /// Runs until `LoopHandle.stop`, then frees everything. Blocks the thread.
-    func run(_ delegate: any LoopDelegate) {
-        preconditionOnLoop()
-        self.delegate = delegate
-        while !isStopping { turn() }
-        shutDown()
-        self.delegate = nil
-    }
 
     /// Waits for events, and takes one whole turn.
     func turn() {
@@ -179,9 +137,7 @@ internal import Glibc
         tellDeparted()
         delegate?.turnEnded(self)
         parkTurnRequests()
-        turnAccepts = 0
         turnHandshakes = 0
-        resumeAccepting(.turn)
         chargeMemory()
         freeMemory()
         chargeMemory()
@@ -213,28 +169,18 @@ internal import Glibc
     private func readMailbox() {
         handle.mailbox.drain(into: &mail)
         if mail.isEmpty { return }
-        if mail.pausesAccepting { pauseAccepting(.requested) }
-        if !mail.openings.isEmpty {
-            let areOpen = openListeners()
-            for tell in mail.openings { tell(areOpen) }
-        }
-        if let certificate = mail.certificate {
-            for listener in listeners where listener.certificate != nil {
-                listener.certificate = certificate
-            }
-        }
-        if let limits = mail.limits, let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
-        {
-            (self.limits, self.idleTime) = (limits, idleTime)
-        }
-        if mail.stops { isStopping = true }
         for addressed in mail.replies {
             if holds(addressed.ticket) { delegate?.willWriteReply(addressed) }
             reply(addressed.ticket, addressed.head, addressed.body)
         }
-        for name in mail.names { calls?.resolved(name) }
-        for message in mail.messages { delegate?.receivedMessage(message) }
-        mail.empty()
+        for action in mail.actions { action(self) }
+        mail.replies.removeAll(keepingCapacity: true)
+        mail.actions.removeAll(keepingCapacity: true)
+    }
+
+    func replaceLimits(by limits: HTTPLimits) {
+        guard let idleTime = base.commonTime(seconds: limits.idleSecondsMax) else { return }
+        (self.limits, self.idleTime) = (limits, idleTime)
     }
 
     /// Lets evhttp parse a whole request. Not expected to fail: the frame guard lets nothing pass
@@ -273,11 +219,9 @@ internal import Glibc
 
     /// Frees what `init` and `start` made. Listeners and connections must be closed before.
     func close() {
-        events?.wake.close()
-        events?.deadline.close()
-        events?.accept.close()
-        events = nil
-        calls = nil
+        // The descriptor belongs to the mailbox, to which other threads may still post.
+        alarm?.stopWatching()
+        (alarm, calls, delegate) = (nil, nil, nil)
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
         parser = nil

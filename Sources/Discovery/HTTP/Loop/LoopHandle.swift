@@ -9,6 +9,11 @@ package final class LoopHandle: Sendable {
 
     init(index: Int) { self.index = index }
 
+    /// Lets the loop run the action in its next turn.
+    func perform(_ action: @escaping @Sendable (EventLoop) -> Void) {
+        mailbox.post { $0.actions.append(action) }
+    }
+
     /// Hands over replies for tickets of this loop; they are written in its next turn.
     package func post(_ replies: [AddressedReply]) {
         if replies.isEmpty { return }
@@ -21,33 +26,33 @@ package final class LoopHandle: Sendable {
     /// The number of waiting messages has no limit, and neither has that of replies. They come from
     /// threads of this process whose own work is limited, and which could do nothing with a
     /// refusal. What is posted after the loop's last turn is lost.
-    package func post(message: any Sendable) { mailbox.post { $0.messages.append(message) } }
+    package func post(message: any Sendable) { perform { $0.delegate?.receivedMessage(message) } }
 
     /// Makes the loop take a turn soon.
-    package func wake() { mailbox.post { $0.wakes = true } }
+    package func wake() { perform { _ in } }
 
     /// Opens the listeners that were configured as `opensLater`; open ones stay as they are. If one
     /// cannot be opened, the reason goes to `LoopLog` and the failure is counted. Call again to
     /// retry. `tell` is called on the loop's thread with whether all listeners are open, but never
     /// if the loop ends before.
     package func openListeners(_ tell: @escaping @Sendable (Bool) -> Void = { _ in }) {
-        mailbox.post { $0.openings.append(tell) }
+        perform { tell($0.openListeners()) }
     }
 
     /// Shows the new certificate to everybody who connects from now on over TLS.
     package func replaceCertificate(by certificate: Certificate) {
-        mailbox.post { $0.certificate = certificate }
+        perform { loop in
+            for listener in loop.listeners where listener.certificate != nil {
+                listener.certificate = certificate
+            }
+        }
     }
 
     /// Applies to everything that begins from now on.
-    package func replaceLimits(by limits: HTTPLimits) { mailbox.post { $0.limits = limits } }
-
-    /// Stops accepting connections for good. Those pending in the kernel's backlog stay there until
-    /// `stop`.
-    package func stopAccepting() { mailbox.post { $0.pausesAccepting = true } }
+    package func replaceLimits(by limits: HTTPLimits) { perform { $0.replaceLimits(by: limits) } }
 
     /// Ends the loop: unanswered requests get 503, replies are sent, everything is freed.
-    package func stop() { mailbox.post { $0.stops = true } }
+    package func stop() { perform { $0.isStopping = true } }
 
     /// The loop's statistics after its last turn. `turnNanosecondsMax` is that of the longest turn
     /// since the last call.

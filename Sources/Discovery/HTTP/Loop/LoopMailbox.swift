@@ -10,33 +10,10 @@ final class LoopMailbox: Sendable {
     /// Everything posted since the last drain.
     struct Contents: Sendable {
         var replies: [AddressedReply] = []
-        var messages: [any Sendable] = []
-        var names: [ResolvedName] = []
-        var wakes = false
-        /// Callbacks of `LoopHandle.openListeners`.
-        var openings: [@Sendable (Bool) -> Void] = []
-        /// For listeners that have one already.
-        var certificate: Certificate?
-        var limits: HTTPLimits?
-        var pausesAccepting = false
-        var stops = false
+        /// The loop runs these in its own thread, in this order.
+        var actions: [@Sendable (EventLoop) -> Void] = []
 
-        mutating func empty() {
-            replies.removeAll(keepingCapacity: true)
-            messages.removeAll(keepingCapacity: true)
-            names.removeAll()
-            wakes = false
-            openings.removeAll()
-            certificate = nil
-            limits = nil
-            pausesAccepting = false
-            stops = false
-        }
-
-        var isEmpty: Bool {
-            replies.isEmpty && messages.isEmpty && names.isEmpty && !wakes && openings.isEmpty
-                && certificate == nil && limits == nil && !pausesAccepting && !stops
-        }
+        var isEmpty: Bool { replies.isEmpty && actions.isEmpty }
     }
 
     /// An eventfd that is readable while something may be waiting.
