@@ -1,7 +1,9 @@
-import DiscoveryHTTP
+import Dispatch
 import Glibc
 import TestSupport
 import Testing
+
+@testable import DiscoveryHTTP
 
 private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -75,6 +77,38 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         // OpenSSL answers with an alert, which is no HTTP.
         #expect(plain.receiveReply() == nil)
         #expect(server.statistics { $0.connectionsOpen == 0 }.connectionsOpen == 0)
+    }
+
+    /// Defect: a request was read only after all greetings that had come before it.
+    @Test func `a request does not wait behind a flood of handshakes`() throws {
+        let server = try TestServer(certificate: try Self.makeCertificate())
+        let known = try connect(server)
+        #expect(known.sendAndReceive(get)?.status == 200)
+        let flood = (0..<200).map { _ in server.connect() }
+        #expect(server.statistics { $0.connectionsOpen == 201 }.connectionsOpen == 201)
+        // The loop takes a turn only when the test lets it.
+        let (stands, mayGoOn) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        func haltInNextTurn() {
+            server.group.handles[0].perform { _ in
+                stands.signal()
+                mayGoOn.wait()
+            }
+        }
+        haltInNextTurn()
+        stands.wait()
+        for socket in flood { socket.greet() }
+        known.send(get)
+        while !known.isReadable(within: 0) {
+            haltInNextTurn()
+            mayGoOn.signal()
+            stands.wait()
+        }
+        #expect(flood.count { $0.isReadable(within: 0) } < 50)
+        mayGoOn.signal()
+        for socket in flood {
+            #expect(socket.startTLS())
+            #expect(socket.sendAndReceive(get)?.status == 200)
+        }
     }
 
     /// Defect: nine bytes made OpenSSL set 170 KB aside, for ten seconds.

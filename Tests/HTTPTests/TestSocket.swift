@@ -67,12 +67,19 @@ import Glibc
 
     /// Shakes hands. False if the other side does not want to.
     func startTLS() -> Bool {
-        guard let context = unsafe OpaquePointer(bitPattern: Self.context),
-            let session = unsafe SSL_new(context)
-        else { return false }
-        unsafe tls = session
-        unsafe SSL_set_fd(session, descriptor)
-        return unsafe SSL_connect(session) == 1
+        if unsafe tls == nil {
+            unsafe tls = SSL_new(OpaquePointer(bitPattern: Self.context))
+            unsafe SSL_set_fd(tls, descriptor)
+        }
+        return unsafe SSL_connect(tls) == 1
+    }
+
+    /// Sends the first message of a handshake. `startTLS` goes on from there.
+    func greet() {
+        let flags = fcntl(descriptor, F_GETFL)
+        _ = fcntl(descriptor, F_SETFL, flags | O_NONBLOCK)
+        _ = startTLS()
+        _ = fcntl(descriptor, F_SETFL, flags)
     }
 
     /// The certificate that the server has shown, as DER.

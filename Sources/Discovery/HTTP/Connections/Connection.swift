@@ -104,6 +104,7 @@ internal import Glibc
     override func ready() {
         switch state {
         case .writing: writeUnsent()
+        case .reading where tls?.isShakingHands == true: awaitHandshakeStep()
         case .reading where !ahead.isEmpty:
             let bytes = ahead
             ahead = []
@@ -114,7 +115,7 @@ internal import Glibc
         }
     }
 
-    private func read() {
+    func read() {
         switch receive() {
         case .nothing: break
         case .end: close()

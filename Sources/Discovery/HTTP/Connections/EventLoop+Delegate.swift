@@ -74,16 +74,8 @@ extension EventLoop {
         return connection
     }
 
-    /// Whether the client of the request has closed its connection, or only its sending side. Makes
-    /// a system call, so it is not for every request.
-    package func hasHungUp(_ ticket: Ticket) -> Bool {
-        guard let connection = connection(of: ticket) else { return true }
-        // POLLRDHUP, which the module map of glibc leaves out.
-        let halfClosed: Int16 = 0x2000
-        let hangUps = halfClosed | Int16(POLLHUP) | Int16(POLLERR)
-        var state = pollfd(fd: connection.descriptor, events: hangUps, revents: 0)
-        return unsafe poll(&state, 1, 0) > 0 && state.revents & hangUps != 0
-    }
+    /// Whether the client of the request has gone; see `Socket.hasHungUp`.
+    package func hasHungUp(_ ticket: Ticket) -> Bool { connection(of: ticket)?.hasHungUp ?? true }
 
     /// Answers with 503 and `text`, and closes the connection.
     func refuse(_ connection: Connection, _ text: [UInt8]) {

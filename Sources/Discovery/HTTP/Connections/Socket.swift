@@ -74,6 +74,16 @@ internal import Glibc
 
     var isEncrypted: Bool { tls != nil }
 
+    /// Whether the other side has closed the connection, or only its sending side. Makes a system
+    /// call, so it is not for every request.
+    var hasHungUp: Bool {
+        // POLLRDHUP, which the module map of glibc leaves out.
+        let halfClosed: Int16 = 0x2000
+        let hangUps = halfClosed | Int16(POLLHUP) | Int16(POLLERR)
+        var state = pollfd(fd: descriptor, events: hangUps, revents: 0)
+        return unsafe poll(&state, 1, 0) > 0 && state.revents & hangUps != 0
+    }
+
     /// Sends nothing more. The other side may go on.
     func endSending() {
         tls?.end()
@@ -159,7 +169,6 @@ internal import Glibc
     /// Reads once.
     func receive() -> Received {
         if let tls {
-            if tls.isShakingHands { loop.beginHandshakeStep() }
             return switch unsafe loop.inbox.withUnsafeMutableBytes({ unsafe tls.read(into: $0) }) {
             case .bytes(let count): .bytes(count)
             case .blocked: .nothing

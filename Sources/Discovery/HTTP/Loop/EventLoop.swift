@@ -36,8 +36,7 @@ internal import Glibc
     var largeRequests = FairQueue<Connection>()
     /// Open connections to reserved listeners.
     var reservedCount = 0
-    /// Steps of handshakes in this turn.
-    var turnHandshakes = 0
+    var handshakes = HandshakeQueue()
     /// Bytes that connections keep in memory, without the shared bodies that they refer to.
     /// `chargedCount` of them are charged to `memory`.
     var ownCount = 0
@@ -131,13 +130,13 @@ internal import Glibc
         let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         precondition(status == 0, "event_base_loop failed")
         beginTurn()
+        takeHandshakeSteps()
         takeLargeRequests()
         readMailbox()
         tellCallOutcomes()
         tellDeparted()
         delegate?.turnEnded(self)
         parkTurnRequests()
-        turnHandshakes = 0
         chargeMemory()
         freeMemory()
         chargeMemory()
@@ -224,6 +223,7 @@ internal import Glibc
         (alarm, calls, delegate) = (nil, nil, nil)
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
+        handshakes = HandshakeQueue()
         parser = nil
         base.close()
     }
@@ -241,12 +241,9 @@ extension EventLoop {
         if !largeRequests.isEmpty { handle.wake() }
     }
 
-    /// Ends the turn after some steps of handshakes. The other sockets that are ready are served in
-    /// the next one; see `received`.
-    func beginHandshakeStep() {
-        turnHandshakes += 1
-        if turnHandshakes == limits.turnHandshakesMax {
-            unsafe event_base_loopbreak(base.pointer)
-        }
+    private func takeHandshakeSteps() {
+        if handshakes.isEmpty { return }
+        for connection in handshakes.takeTurn() { connection.shakeHands() }
+        if !handshakes.isEmpty { handle.wake() }
     }
 }

@@ -31,8 +31,6 @@ package struct HTTPLimits: Sendable, Equatable {
     package var turnBytesMax = 64 * 1024
     /// Connections accepted in one turn.
     package var turnAcceptsMax = 256
-    /// Steps of TLS handshakes in one turn. Each handshake has two, and takes about a millisecond.
-    package var turnHandshakesMax = 16
     /// Bytes read ahead while a request is held. Over it the socket is not read until the reply is
     /// sent, so a hang-up is not noticed before then.
     package var pipelinedBytesMax = 16 * 1024

@@ -55,7 +55,9 @@ internal import Glibc
     /// Why the handshake has failed.
     var failure: String {
         let code = unsafe SSL_get_verify_result(session)
-        if code == X509_V_OK { return "the other side does not speak TLS, or refused this one" }
+        if code == X509_V_OK {
+            return "the other side does not speak TLS, or rejected the handshake"
+        }
         let reason = unsafe X509_verify_cert_error_string(code).map { unsafe String(cString: $0) }
         return "its certificate is not accepted: \(reason ?? "error \(code)")"
     }
@@ -73,9 +75,7 @@ internal import Glibc
     /// the socket stays readable as long as there is more.
     func read(into buffer: UnsafeMutableRawBufferPointer) -> Outcome {
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
-        if unsafe SSL_in_before(session) != 0, unsafe SSL_is_server(session) != 0,
-            isGreetingTooLarge()
-        {
+        if isNew, unsafe SSL_is_server(session) != 0, isGreetingTooLarge() {
             return .ended(isOrderly: false)
         }
         ERR_clear_error()
@@ -103,6 +103,8 @@ internal import Glibc
         }
     }
 
+    /// Whether the handshake has not begun yet.
+    var isNew: Bool { unsafe SSL_in_before(session) != 0 }
     var isShakingHands: Bool { unsafe SSL_is_init_finished(session) == 0 }
 
     /// Tells the other side that nothing more will come, so that it knows that nothing was cut off.
