@@ -209,6 +209,35 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         }
     }
 
+    /// Defect: a client that kept its connection busy was served for ever.
+    @Test func `a client loses its connection when its authority is removed`() throws {
+        let folder = try TemporaryFolder()
+        func path(_ name: String) -> String { folder.path(of: name) }
+        for name in ["node", "client"] {
+            try SelfSigned.make(chain: path("\(name).crt"), key: path("\(name).key"), name: name)
+        }
+        func certificate(trusting name: String) throws -> Certificate {
+            try Certificate(
+                chain: path("node.crt"), key: path("node.key"),
+                clients: .require(authority: path(name)))
+        }
+        let server = try TestServer(certificate: try certificate(trusting: "client.crt"))
+        var call = OutgoingCall(
+            id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/certified",
+            timeoutMilliseconds: 10_000, replyBytesMax: 1000)
+        let trusted = try TrustedAuthorities(
+            file: path("node.crt"), own: (path("client.crt"), path("client.key")))
+        call.security = CallSecurity(trusted, port: server.port)
+        func isServed() -> Bool {
+            server.call(call)
+            return server.events.next() == .answered(1, 200, "yes", "client")
+        }
+        #expect(isServed())
+        server.group.handles[0].replaceCertificate(by: try certificate(trusting: "node.crt"))
+        #expect(isServed(), "the last reply on the old connection")
+        #expect(!isServed())
+    }
+
     @Test func `a wrong file is named`() throws {
         let folder = try TemporaryFolder()
         try folder.write("empty", "")

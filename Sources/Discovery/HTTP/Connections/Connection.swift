@@ -31,26 +31,7 @@ internal import Glibc
         case closed
     }
 
-    /// How a request wants to be answered.
-    struct ReplyOptions: OptionSet {
-        let rawValue: UInt8
-        static let onlyHead = ReplyOptions(rawValue: 1)
-        static let http10 = ReplyOptions(rawValue: 2)
-        static let close = ReplyOptions(rawValue: 4)
-
-        init(rawValue: UInt8) { self.rawValue = rawValue }
-
-        init(_ request: MessageHead) {
-            self = request.isHEAD ? .onlyHead : []
-            if !request.isHTTP11 { insert(.http10) }
-            if !request.keepsOpen { insert(.close) }
-        }
-    }
-
-    /// Position of the listener that accepted the connection.
-    let listener: Int
-    /// Whether the connection is exempt from limits; see `ListenerConfiguration.isReserved`.
-    let isReserved: Bool
+    let listener: Listener
     let source: SourceAddress
     /// The client's address as a literal. Needs a system call, so it is kept.
     private(set) lazy var remoteAddress = SocketAddress.peer(of: descriptor)
@@ -80,14 +61,15 @@ internal import Glibc
     private var drainedCount = 0
 
     init(_ loop: EventLoop, by listener: Listener, from source: SourceAddress) {
-        self.listener = listener.position
-        isReserved = listener.isReserved
+        self.listener = listener
         self.source = source
         number = loop.nextNumber()
         super.init(loop)
     }
 
     var ticket: Ticket { Ticket(loop: loop.index, descriptor: descriptor, number: number) }
+
+    var isReserved: Bool { listener.isReserved }
 
     /// Whether a request waits for its reply.
     var isAsked: Bool { state == .answering || state == .parked }
@@ -297,7 +279,9 @@ internal import Glibc
     ) {
         if state == .parked { loop.statistics.parked -= 1 }
         state = .writing
-        if head.closes { replyOptions.insert(.close) }
+        if head.closes || tls?.needsNewCheck(by: listener.certificate) == true {
+            replyOptions.insert(.close)
+        }
         loop.writeHead(head, byteCount: byteCount, replyOptions: replyOptions)
         let start = loop.headWriter.bytes
         switch send(start.span) {

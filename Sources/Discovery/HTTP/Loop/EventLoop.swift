@@ -198,7 +198,7 @@ internal import Glibc
     }
 
     /// Writes the head of a reply with `headWriter`.
-    func writeHead(_ reply: ReplyHead, byteCount: Int, replyOptions: Connection.ReplyOptions) {
+    func writeHead(_ reply: ReplyHead, byteCount: Int, replyOptions: ReplyOptions) {
         headWriter.write(
             reply, byteCount: byteCount, replyOptions: replyOptions,
             wallNanoseconds: wallNanoseconds)

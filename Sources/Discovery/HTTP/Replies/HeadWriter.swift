@@ -10,7 +10,7 @@ struct HeadWriter {
     private var dateSecond: UInt64 = 0
 
     mutating func write(
-        _ head: ReplyHead, byteCount: Int, replyOptions: Connection.ReplyOptions,
+        _ head: ReplyHead, byteCount: Int, replyOptions: ReplyOptions,
         wallNanoseconds: UInt64
     ) {
         let second = wallNanoseconds / 1_000_000_000

@@ -31,7 +31,7 @@ package enum Method: Sendable {
         self.connection = connection
         unsafe self.head = head
         ticket = connection.ticket
-        listener = connection.listener
+        listener = connection.listener.position
         unsafe self.request = request
         method =
             switch unsafe evhttp_request_get_command(request) {

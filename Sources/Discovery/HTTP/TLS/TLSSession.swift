@@ -103,6 +103,13 @@ internal import Glibc
         }
     }
 
+    /// Whether the client's certificate was checked before the listener got its present files. The
+    /// authority may have been removed since, so the connection ends with its next reply.
+    func needsNewCheck(by present: Certificate?) -> Bool {
+        unsafe SSL_get_SSL_CTX(session) != present?.context
+            && SSL_get0_peer_certificate(session) != nil
+    }
+
     /// Whether the handshake has not begun yet.
     var isNew: Bool { unsafe SSL_in_before(session) != 0 }
     var isShakingHands: Bool { unsafe SSL_is_init_finished(session) == 0 }
