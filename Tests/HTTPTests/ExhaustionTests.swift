@@ -73,7 +73,7 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
         var text = [CChar](repeating: 0, count: 64)
         let count = unsafe strftime(&text, text.count, "%a, %d %b %Y %H:%M:%S GMT", &parts)
         let expected = text.prefix(count).map { UInt8(bitPattern: $0) }
-        #expect(HeadWriter.date(UInt64(second)) == expected)
+        #expect(ReplyWriter.date(UInt64(second)) == expected)
     }
 
     @Test func `a head that would break the reply traps`() async {

@@ -161,10 +161,10 @@ internal import Glibc
         sentCount += 1
         reader = ReplyReader(
             headBytesMax: loop.limits.headBytesMax, bodyBytesMax: call.replyBytesMax)
-        let head = call.head
-        loop.statistics.callBytesSent &+= head.count + call.body.count
+        let request = call.head + call.body
+        loop.statistics.callBytesSent &+= request.count
         // Even if sending has failed, there may be a reply to read. If not, reading finds the end.
-        let sent = send(head.span, call.body.span)
+        let sent = send(request.span)
         wake(when: sent == .part ? [.readable, .writable] : .readable)
     }
 

@@ -190,7 +190,7 @@ internal import Glibc
         if isNew { allow(seconds: request.secondsMax(loop.limits)) }
         if request.frames.isInBody, request.frames.head.expectsContinue {
             request.frames.head.expectsContinue = false
-            _ = send(Self.continuation.span, Span())
+            _ = send(Self.continuation.span)
         }
     }
 
@@ -262,29 +262,31 @@ internal import Glibc
     // MARK: Replying
 
     func reply(_ head: ReplyHead, _ body: Span<UInt8>) {
-        reply(head, byteCount: body.count) {
-            send($0, replyOptions.contains(.onlyHead) ? Span() : body)
-        }
+        let bytes = beginReply(head, byteCount: body.count, copying: body)
+        continueReply(after: send(bytes.span))
     }
 
     func reply(_ head: ReplyHead, _ body: SharedBody) {
-        reply(head, byteCount: body.count) {
-            replyOptions.contains(.onlyHead) ? send($0, Span()) : send($0, body)
-        }
-        if state == .writing, !replyOptions.contains(.onlyHead) { sharedReply = body }
+        let bytes = beginReply(head, byteCount: body.count, copying: Span())
+        if replyOptions.contains(.onlyHead) { return continueReply(after: send(bytes.span)) }
+        continueReply(after: send(bytes.span, body))
+        if state == .writing { sharedReply = body }
     }
 
-    private func reply(
-        _ head: ReplyHead, byteCount: Int, _ send: (_ head: Span<UInt8>) -> Sent
-    ) {
+    /// Returns the bytes of the head, and `body` behind them.
+    private func beginReply(_ head: ReplyHead, byteCount: Int, copying body: Span<UInt8>) -> [UInt8]
+    {
         if state == .parked { loop.statistics.parked -= 1 }
         state = .writing
         if head.closes || tls?.needsNewCheck(by: listener.certificate) == true {
             replyOptions.insert(.close)
         }
-        loop.writeHead(head, byteCount: byteCount, replyOptions: replyOptions)
-        let start = loop.headWriter.bytes
-        switch send(start.span) {
+        let second = loop.wallNanoseconds / 1_000_000_000
+        return loop.replyWriter.write(head, byteCount: byteCount, body, replyOptions, at: second)
+    }
+
+    private func continueReply(after sent: Sent) {
+        switch sent {
         case .all: replySent()
         case .part:
             loop.statistics.slowReplies &+= 1
@@ -349,7 +351,7 @@ internal import Glibc
         loop.statistics.countRejection(violation)
         // The answer has a few hundred bytes at most. If the socket does not take them, the client
         // does not read, and loses nothing that it would have seen.
-        _ = send(violation.answer(loop.limits).span, Span())
+        _ = send(violation.answer(loop.limits).span)
         endSending()
         state = .lingering
         wake(when: .readable)

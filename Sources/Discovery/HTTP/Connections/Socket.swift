@@ -183,66 +183,56 @@ internal import Glibc
         return errno == EAGAIN || errno == EINTR ? .nothing : .end(isOrderly: false)
     }
 
-    /// Sends both parts with one system call. What the socket does not take is kept.
-    func send(_ head: Span<UInt8>, _ body: Span<UInt8>) -> Sent {
-        let count = unsafe body.withUnsafeBytes { body in
-            unsafe write(head, bodyPartsMax: 1) { parts in
-                let size = min(body.count, Self.writeBytesMax)
-                if size == 0 { return 0 }
-                unsafe parts[0] = iovec(iov_base: .init(mutating: body.baseAddress), iov_len: size)
-                return 1
+    /// Sends the bytes with one system call. What the socket does not take is kept.
+    func send(_ bytes: Span<UInt8>) -> Sent {
+        let count = sendNow {
+            unsafe bytes.withUnsafeBytes {
+                unsafe Glibc.send(descriptor, $0.baseAddress, min($0.count, Self.writeBytesMax), 0)
             }
         }
-        return keep(from: count, of: head, bodyCount: body.count) {
-            unsent?.append(body, from: $0) == true
-        }
+        return count == bytes.count ? .all : keep(bytes, nil, from: count)
     }
 
-    /// Does the same with a shared body. Its bytes are kept by reference.
+    /// Does the same with a head and a shared body. The body is kept by reference.
     func send(_ head: Span<UInt8>, _ body: SharedBody) -> Sent {
-        let count = unsafe write(head, bodyPartsMax: Self.partsMax) { parts in
-            unsafe body.list(in: parts, bytesMax: Self.writeBytesMax)
+        let count = sendNow {
+            unsafe head.withUnsafeBytes { head in
+                unsafe withUnsafeTemporaryAllocation(of: iovec.self, capacity: Self.partsMax) {
+                    let parts = unsafe $0
+                    unsafe parts[0] = iovec(
+                        iov_base: .init(mutating: head.baseAddress), iov_len: head.count)
+                    var message = unsafe msghdr()
+                    unsafe message.msg_iov = parts.baseAddress
+                    unsafe message.msg_iovlen =
+                        1 + body.list(in: parts.extracting(1...), bytesMax: Self.writeBytesMax)
+                    return unsafe sendmsg(descriptor, &message, 0)
+                }
+            }
         }
-        return keep(from: count, of: head, bodyCount: body.count) {
-            unsent?.append(body, from: $0) == true
-        }
+        return count == head.count + body.count ? .all : keep(head, body, from: count)
     }
 
-    /// Pieces of a body that one system call sends. An answer has two for each small application,
-    /// so this is enough for ten and some more.
+    /// Pieces that one system call sends. An answer has two for each small application, so this is
+    /// enough for ten and some more.
     private static let partsMax = 32
 
-    /// Writes the head, and the parts of the body that `list` fills in. Returns how many bytes the
+    /// Makes the system call if the bytes may go straight to the socket. Returns how many the
     /// socket has taken; below 0 after an error.
-    private func write(
-        _ head: Span<UInt8>, bodyPartsMax: Int,
-        _ list: (UnsafeMutableBufferPointer<iovec>) -> Int
-    ) -> Int {
+    private func sendNow(_ call: () -> Int) -> Int {
         // Earlier bytes have to leave first. And `UnsentOutput` encrypts.
         if unsent != nil || tls != nil { return 0 }
-        return unsafe head.withUnsafeBytes { head in
-            unsafe withUnsafeTemporaryAllocation(of: iovec.self, capacity: 1 + bodyPartsMax) {
-                let parts = unsafe $0
-                unsafe parts[0] = iovec(
-                    iov_base: .init(mutating: head.baseAddress), iov_len: head.count)
-                let bodyParts = unsafe UnsafeMutableBufferPointer(rebasing: parts[1...])
-                let partCount = unsafe 1 + list(bodyParts)
-                let count = unsafe writev(descriptor, parts.baseAddress, Int32(partCount))
-                return count < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : count
-            }
-        }
+        let count = call()
+        return count < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : count
     }
 
     /// Keeps what the socket has not taken: all but the first `count` bytes.
-    private func keep(
-        from count: Int, of head: Span<UInt8>, bodyCount: Int,
-        _ appendBody: (_ start: Int) -> Bool
-    ) -> Sent {
-        if count == head.count + bodyCount { return .all }
+    private func keep(_ bytes: Span<UInt8>, _ body: SharedBody?, from count: Int) -> Sent {
         if count < 0 { return .failed }
         if unsent == nil { unsent = UnsentOutput() }
-        guard unsent?.append(head, from: count) == true, appendBody(max(0, count - head.count))
-        else { return .failed }
+        guard unsent?.append(bytes, from: count) == true else { return .failed }
+        if let body, unsent?.append(body, from: max(0, count - bytes.count)) != true {
+            return .failed
+        }
         return tls == nil ? .part : sendUnsent()
     }
 

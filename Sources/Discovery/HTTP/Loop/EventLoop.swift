@@ -19,7 +19,7 @@ internal import Glibc
     private(set) var idleTime: timeval
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     var inbox = [UInt8](repeating: 0, count: 64 * 1024)
-    private(set) var headWriter = HeadWriter()
+    var replyWriter = ReplyWriter()
     /// nil after a parser has failed, until the next request.
     private var parser: RequestParser?
     private let thread = pthread_self()
@@ -195,13 +195,6 @@ internal import Glibc
     func nextNumber() -> UInt32 {
         lastNumber &+= 1
         return lastNumber
-    }
-
-    /// Writes the head of a reply with `headWriter`.
-    func writeHead(_ reply: ReplyHead, byteCount: Int, replyOptions: ReplyOptions) {
-        headWriter.write(
-            reply, byteCount: byteCount, replyOptions: replyOptions,
-            wallNanoseconds: wallNanoseconds)
     }
 
     private func tellDeparted() {

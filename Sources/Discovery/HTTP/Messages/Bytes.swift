@@ -2,12 +2,14 @@ internal import Glibc
 
 extension Span<UInt8> {
     /// Whether the bytes in that range are this word.
+    @inline(__always)
     func has(_ word: StaticString, at range: Range<Int>) -> Bool {
         range.count == word.utf8CodeUnitCount && begins(with: word, at: range, ignoring: 0)
     }
 
     /// Does not tell capitals from small letters. There must be no control bytes in the range: CR
     /// would be taken for a `-`.
+    @inline(__always)
     func hasAnyCase(_ word: StaticString, at range: Range<Int>) -> Bool {
         range.count == word.utf8CodeUnitCount && begins(with: word, at: range)
     }
@@ -25,13 +27,35 @@ extension Span<UInt8> {
         return true
     }
 
+    /// The first byte from `start` on that is below `lowest`, or DEL; `count` if there is none.
+    @inline(__always)
+    func firstControl(from start: Int, below lowest: UInt8 = 0x20) -> Int {
+        var index = start
+        // Eight bytes at once. Each subtraction sets the top bit of a byte that is too small. A
+        // borrow may mark later bytes too, but only the first mark counts.
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        while index >= 0, index <= count &- 8 {
+            let word = unsafe bytes.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: index, as: UInt64.self
+            ).littleEndian
+            let below = word &- ones &* UInt64(lowest)
+            let deletes = (word ^ ones &* 0x7F) &- ones
+            let marks = (below | deletes) & ~word & (ones &* 0x80)
+            if marks != 0 { return index &+ marks.trailingZeroBitCount / 8 }
+            index &+= 8
+        }
+        while index < count, self[index] >= lowest, self[index] != 0x7F { index &+= 1 }
+        return index
+    }
+
     /// The first line feed in that range.
+    @inline(__always)
     func lineFeed(in range: Range<Int>) -> Int? {
-        unsafe withUnsafeBytes { bytes in
+        unsafe withUnsafeBufferPointer { bytes in
             guard let start = bytes.baseAddress,
                 let found = unsafe memchr(start + range.lowerBound, 0x0A, range.count)
             else { return nil }
-            return unsafe UnsafeRawPointer(found) - start
+            return unsafe UnsafeRawPointer(found) - UnsafeRawPointer(start)
         }
     }
 }

@@ -8,19 +8,20 @@ struct FieldLine {
         if line.isEmpty || bytes[line.lowerBound] == 0x20 || bytes[line.lowerBound] == 0x09 {
             throw .foldedField
         }
-        var colon = line.lowerBound
-        while colon < line.upperBound, Self.isToken(bytes[colon]) { colon += 1 }
+        let colon = line.lowerBound + Self.tokenCount(bytes.extracting(line))
         guard colon > line.lowerBound, colon < line.upperBound, bytes[colon] == 0x3A else {
             throw .malformedFieldName
         }
-        for offset in colon + 1..<line.upperBound {
-            let byte = bytes[offset]
-            if byte < 0x20 && byte != 0x09 || byte == 0x7F { throw .malformedFieldValue }
+        var control = bytes.firstControl(from: colon)
+        while control < line.upperBound {
+            guard bytes[control] == 0x09 else { throw .malformedFieldValue }
+            control = bytes.firstControl(from: control + 1)
         }
         name = line.lowerBound..<colon
         value = Self.trimmed(colon + 1..<line.upperBound, of: bytes)
     }
 
+    @inline(__always)
     private static func trimmed(_ value: Range<Int>, of bytes: Span<UInt8>) -> Range<Int> {
         var (start, end) = (value.lowerBound, value.upperBound)
         while start < end, bytes[start] == 0x20 { start += 1 }
@@ -41,13 +42,22 @@ struct FieldLine {
         return nil
     }
 
+    /// How many bytes the token at the start has.
+    @inline(__always)
+    static func tokenCount(_ bytes: Span<UInt8>) -> Int {
+        for index in 0..<bytes.count where !isToken(bytes[index]) { return index }
+        return bytes.count
+    }
+
     /// Bytes of a token (RFC 9110, 5.6.2): letters, digits and ``!#$%&'*+-.^_`|~``.
     @inline(__always)
     static func isToken(_ byte: UInt8) -> Bool {
+        // Letters first, because nearly all bytes are.
+        if (byte | 0x20) &- UInt8(ascii: "a") < 26 { return true }
         let below64: UInt64 = 0x03FF_6CFA_0000_0000
         let below128: UInt64 = 0x57FF_FFFF_C7FF_FFFE
-        if byte < 64 { return below64 >> UInt64(byte) & 1 == 1 }
-        if byte < 128 { return below128 >> UInt64(byte - 64) & 1 == 1 }
+        if byte < 64 { return below64 &>> UInt64(byte) & 1 == 1 }
+        if byte < 128 { return below128 &>> UInt64(byte - 64) & 1 == 1 }
         return false
     }
 }

@@ -35,8 +35,7 @@ struct MessageHead: Sendable {
 
     /// Reads a line like `GET /discovery/fetch?appid=a HTTP/1.1`.
     mutating func readRequestLine(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
-        var space = line.lowerBound
-        while space < line.upperBound, FieldLine.isToken(bytes[space]) { space += 1 }
+        let space = line.lowerBound + FieldLine.tokenCount(bytes.extracting(line))
         guard space > line.lowerBound, space < line.upperBound, bytes[space] == 0x20 else {
             throw .malformedMethod
         }
@@ -76,7 +75,9 @@ struct MessageHead: Sendable {
 
     /// Where the path begins in a target. nil if the target is neither a path nor a URL.
     private static func startOfPath(in target: Range<Int>, of bytes: Span<UInt8>) -> Int? {
-        for offset in target where bytes[offset] <= 0x20 || bytes[offset] == 0x7F { return nil }
+        if bytes.firstControl(from: target.lowerBound, below: 0x21) < target.upperBound {
+            return nil
+        }
         var start = target.lowerBound
         if let scheme = schemes.first(where: { bytes.begins(with: $0, at: target) }) {
             // A server that is no proxy has no use for the host.
@@ -145,8 +146,7 @@ struct MessageHead: Sendable {
     private mutating func readConnection(_ value: Range<Int>, of bytes: Span<UInt8>) {
         var start = value.lowerBound
         while start < value.upperBound {
-            var end = start
-            while end < value.upperBound, FieldLine.isToken(bytes[end]) { end += 1 }
+            let end = start + FieldLine.tokenCount(bytes.extracting(start..<value.upperBound))
             if bytes.hasAnyCase("close", at: start..<end) { closes = true }
             if bytes.hasAnyCase("keep-alive", at: start..<end) { keeps = true }
             start = end + 1

@@ -6,8 +6,6 @@ package import DiscoveryCore
 /// nodes write them from a map. The answer to an exchange is not JSON, unless the exchange is
 /// refused.
 package enum AnswerWriter {
-    private static let renewedHead = Literal<39>(#"{"code":0,"message":"0","ttl":1,"data":"#)
-
     static let dataHead = #"{"code":0,"message":"0","ttl":1,"data":"#
     static let missingHead = #"{"code":-404,"message":"-404","ttl":1,"data":"#
 
@@ -78,7 +76,7 @@ package enum AnswerWriter {
     private static func append(_ instance: Instance, _ renewed: Int64, to out: inout [UInt8]) {
         let room = 40 + InstanceWriter.bound(instance, env: nil)
         out.append(addingCapacity: room) { out in
-            out.write(renewedHead)
+            out.write(#"{"code":0,"message":"0","ttl":1,"data":"#)
             InstanceWriter.write(instance, renewed: renewed, env: nil, to: &out)
             out.append(UInt8(ascii: "}"))
         }

@@ -2,27 +2,7 @@ import DiscoveryCore
 
 /// Writes one instance in the field order of Go nodes.
 enum InstanceWriter {
-    /// The pieces between the fields.
-    private struct Pieces: Sendable {
-        let region = Literal<11>(#"{"region":""#)
-        let zone = Literal<10>(#"","zone":""#)
-        let env = Literal<9>(#"","env":""#)
-        let appid = Literal<11>(#"","appid":""#)
-        let hostname = Literal<14>(#"","hostname":""#)
-        let addrs = Literal<11>(#"","addrs":["#)
-        let version = Literal<13>(#"],"version":""#)
-        let metadata = Literal<14>(#"","metadata":{"#)
-        let status = Literal<11>(#"},"status":"#)
-        let registered = Literal<17>(#","reg_timestamp":"#)
-        let up = Literal<16>(#","up_timestamp":"#)
-        let renewed = Literal<19>(#","renew_timestamp":"#)
-        let dirty = Literal<19>(#","dirty_timestamp":"#)
-        let latest = Literal<20>(#","latest_timestamp":"#)
-    }
-
-    private static let pieces = Pieces()
-
-    /// Room for the pieces, the status and five timestamps.
+    /// Room for the names of the fields, the status and five timestamps.
     private static let fixedBytes = 256 + 5 * JSONBound.integer
 
     /// The blank instance in the answer -404 to a renewal of an unknown host, as Go nodes send it.
@@ -50,11 +30,11 @@ enum InstanceWriter {
         let isPlain = content.isPlain
         let packed = content.packed.span
         var reader = content.reader
-        out.write(pieces.region)
+        out.write(#"{"region":""#)
         writeField(&reader, packed, isPlain, &out)
         writeKey(instance.key, env, to: &out)
         let version = reader.field(of: packed)
-        out.write(pieces.addrs)
+        out.write(#"","addrs":["#)
         let hasAddrs = env?.isEmpty != true
         for index in 0..<reader.count(in: packed) {
             if !hasAddrs {
@@ -66,9 +46,9 @@ enum InstanceWriter {
             writeField(&reader, packed, isPlain, &out)
             out.append(UInt8(ascii: "\""))
         }
-        out.write(pieces.version)
+        out.write(#"],"version":""#)
         write(packed.extracting(version.bounds), isPlain, &out)
-        out.write(pieces.metadata)
+        out.write(#"","metadata":{"#)
         for index in 0..<reader.count(in: packed) {
             if index > 0 { out.append(UInt8(ascii: ",")) }
             out.append(UInt8(ascii: "\""))
@@ -90,34 +70,34 @@ enum InstanceWriter {
         let appid = 1 &+ Int(packed[0])
         let zone = appid &+ 1 &+ Int(packed[appid])
         let hostname = zone &+ 1 &+ Int(packed[zone])
-        out.write(pieces.zone)
+        out.write(#"","zone":""#)
         writeName(packed.extracting(zone &+ 1..<hostname), to: &out)
-        out.write(pieces.env)
+        out.write(#"","env":""#)
         if let env {
             out.writeEscaped(env.span)
         } else {
             writeName(packed.extracting(1..<appid), to: &out)
         }
-        out.write(pieces.appid)
+        out.write(#"","appid":""#)
         writeName(packed.extracting(appid &+ 1..<zone), to: &out)
-        out.write(pieces.hostname)
+        out.write(#"","hostname":""#)
         writeName(packed.extracting(hostname &+ 1..<packed.count), to: &out)
     }
 
     private static func writeNumbers(
         _ instance: Instance, _ renewed: Int64, to out: inout OutputSpan<UInt8>
     ) {
-        out.write(pieces.status)
+        out.write(#"},"status":"#)
         out.append(UInt8(ascii: "0") + instance.status.rawValue)
-        out.write(pieces.registered)
+        out.write(#","reg_timestamp":"#)
         out.write(instance.registered)
-        out.write(pieces.up)
+        out.write(#","up_timestamp":"#)
         out.write(instance.upSince)
-        out.write(pieces.renewed)
+        out.write(#","renew_timestamp":"#)
         out.write(renewed)
-        out.write(pieces.dirty)
+        out.write(#","dirty_timestamp":"#)
         out.write(instance.version)
-        out.write(pieces.latest)
+        out.write(#","latest_timestamp":"#)
         out.write(instance.version)
         out.append(UInt8(ascii: "}"))
     }

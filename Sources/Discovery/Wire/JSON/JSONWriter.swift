@@ -1,34 +1,26 @@
 package import DiscoveryCore
 
-/// A constant piece of an answer. Its bytes are stored in place, so that writing them takes only a
-/// few instructions.
-///
-/// `count` is checked when the piece is made.
-struct Literal<let count: Int>: Sendable {
-    let bytes: InlineArray<count, UInt8>
-
-    init(_ text: String) {
-        let source = text.utf8.span
-        precondition(source.count == count, "a literal has the length that its type says")
-        bytes = InlineArray { source[$0] }
-    }
-}
-
 /// Writes JSON as Go's `encoding/json` does. The caller must have reserved the room: each writer
 /// has a bound beside it.
 extension OutputSpan<UInt8> {
-    @inline(__always)
-    mutating func write<let length: Int>(_ literal: borrowing Literal<length>) {
-        for index in 0..<length { append(literal.bytes[index]) }
-    }
-
+    /// Copies all bytes at once. `append` would check the room and store the count for each.
     @inline(__always)
     mutating func write(_ bytes: Span<UInt8>) {
-        for index in 0..<bytes.count { append(bytes[index]) }
+        precondition(bytes.count <= freeCapacity, "too little room was reserved")
+        unsafe withUnsafeMutableBufferPointer { room, count in
+            unsafe bytes.withUnsafeBufferPointer {
+                guard let source = $0.baseAddress, let start = room.baseAddress else { return }
+                unsafe (start + count).initialize(from: source, count: $0.count)
+            }
+            count &+= bytes.count
+        }
     }
 
     @inline(__always)
-    mutating func write(_ text: String) { write(text.utf8.span) }
+    mutating func write(_ text: StaticString) {
+        let bytes = unsafe UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
+        unsafe write(bytes.span)
+    }
 
     /// Writes at most `JSONBound.integer` bytes.
     @inline(__always)
@@ -66,10 +58,10 @@ extension OutputSpan<UInt8> {
         let pairs = hundreds | (halves &- hundreds &* 100) &<< 16
         let tens = (pairs &* 103) &>> 10 & 0x000F_000F_000F_000F
         let digits = (tens | (pairs &- tens &* 10) &<< 8) | 0x3030_3030_3030_3030
-        let text = InlineArray<8, UInt8> { index in
-            UInt8(truncatingIfNeeded: digits &>> UInt64(truncatingIfNeeded: index &* 8))
+        unsafe withUnsafeBytes(of: digits.littleEndian) {
+            let bytes = unsafe $0.assumingMemoryBound(to: UInt8.self)
+            unsafe write(bytes.span)
         }
-        for index in 0..<8 { append(text[index]) }
     }
 
     private mutating func writeSmall(_ value: Int64) {

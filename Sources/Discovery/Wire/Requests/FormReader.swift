@@ -75,6 +75,11 @@ struct FormReader {
     private static func value(
         in text: Span<UInt8>, at index: inout Int, to out: inout OutputSpan<UInt8>
     ) -> Bool {
+        // Most values have no escape, and are copied at once.
+        let rest = text.extracting(index...)
+        let plain = rest.extracting(first: plainCount(rest))
+        out.write(plain)
+        index &+= plain.count
         var seen: UInt8 = 0
         while index < text.count {
             let byte = text[index]
@@ -84,6 +89,13 @@ struct FormReader {
             out.append(decoded)
         }
         return seen < 0x80
+    }
+
+    /// How many bytes at the start are ASCII and come after `%`, `&` and `+` in it.
+    @inline(__always)
+    private static func plainCount(_ text: Span<UInt8>) -> Int {
+        for index in 0..<text.count where Int8(bitPattern: text[index]) <= 0x2B { return index }
+        return text.count
     }
 
     /// Returns the byte that the escape at `index` stands for, or else `byte` itself, and moves
