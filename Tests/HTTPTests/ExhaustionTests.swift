@@ -41,6 +41,23 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
     }
 }
 
+@Suite(.serialized, .onOwnThread) struct `The parser of a loop` {
+    @Test func `a message that evhttp refuses does not harm the next one`() throws {
+        let server = try TestServer()
+        let (socket, events) = (server.connect(), server.events)
+        for _ in 0..<3 {
+            #expect(socket.sendAndReceive(get)?.body == "get /| - ")
+            server.group.handles[0].perform { loop in
+                for case let connection? in loop.connections {
+                    let isTaken = loop.parser.parse(Span(), MessageHead(), from: connection)
+                    events.add(.message(isTaken ? "taken" : "refused"))
+                }
+            }
+            #expect(events.next() == .message("refused"))
+        }
+    }
+}
+
 @Suite(.serialized, .onOwnThread) struct `The words of libevent` {
     // In a process of its own: libevent has one log.
     @Test func `a warning reaches the sink`() async {

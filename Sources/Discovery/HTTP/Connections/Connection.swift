@@ -176,7 +176,7 @@ internal import Glibc
 
     private func parse(_ request: Span<UInt8>, _ head: MessageHead) {
         replyOptions = ReplyOptions(head)
-        if !loop.parse(request, head, from: self) { return refuse(.malformedTarget) }
+        if !loop.parser.parse(request, head, from: self) { return refuse(.malformedTarget) }
         if let pauseSeconds, state == .answering {
             partial = PartialRequest(request, FrameGuard(after: head), scannedCount: request.count)
             state = .queued

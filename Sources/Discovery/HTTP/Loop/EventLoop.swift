@@ -20,8 +20,7 @@ internal import Glibc
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     var inbox = [UInt8](repeating: 0, count: 64 * 1024)
     var replyWriter = ReplyWriter()
-    /// nil after a parser has failed, until the next request.
-    private var parser: RequestParser?
+    let parser: RequestParser
     private let thread = pthread_self()
 
     /// nil only before the first turn and after `close`.
@@ -182,15 +181,6 @@ internal import Glibc
         (self.limits, self.idleTime) = (limits, idleTime)
     }
 
-    /// Lets evhttp parse a whole request. Not expected to fail: the frame guard lets nothing pass
-    /// that evhttp refuses.
-    func parse(_ request: Span<UInt8>, _ head: MessageHead, from connection: Connection) -> Bool {
-        if parser == nil { parser = RequestParser() }
-        if parser?.parse(request, head, from: connection) == true { return true }
-        parser = nil
-        return false
-    }
-
     /// Returns the number for the ticket of a request that has just arrived.
     func nextNumber() -> UInt32 {
         lastNumber &+= 1
@@ -217,7 +207,6 @@ internal import Glibc
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
         handshakes = HandshakeQueue()
-        parser = nil
         base.close()
     }
 }

@@ -9,9 +9,9 @@ internal import Glibc
 /// that the `FrameGuard` has let pass.
 ///
 /// How it is given messages: evhttp parses only on connections that it has accepted itself. So
-/// `init` lets it accept one from this process, and takes the descriptor out of that connection's
+/// `open` lets it accept one from this process, and takes the descriptor out of that connection's
 /// buffers. From then on only `parse` puts bytes into them. The parser has an event base of its
-/// own, which never runs again, so evhttp does nothing outside of `parse`.
+/// own, which runs only in `open`, so evhttp does nothing by itself.
 ///
 /// The traps (libevent 2.1.12, http.c):
 ///
@@ -44,17 +44,12 @@ internal import Glibc
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe evhttp_set_gencb(http, { unsafe RequestParser.at($1).parsed($0) }, context)
         unsafe evhttp_set_bevcb(http, { unsafe RequestParser.at($1).makeBuffers() }, context)
-        acceptOwnConnection()
-        guard let connection = unsafe connection else { return nil }
-        unsafe bufferevent_setfd(buffers, -1)
-        unsafe evhttp_connection_set_closecb(
-            connection, { unsafe RequestParser.at($1).buffers = nil }, context)
+        open()
+        if unsafe buffers == nil { return nil }
     }
 
     deinit {
-        if let connection = unsafe connection {
-            unsafe evhttp_connection_set_closecb(connection, nil, nil)
-        }
+        close()
         unsafe evhttp_free(http)
     }
 
@@ -66,10 +61,10 @@ internal import Glibc
     // MARK: The connection of evhttp
 
     /// Listens on a local socket just long enough for evhttp to accept one connection.
-    private func acceptOwnConnection() {
+    private func open() {
         let listening = SocketAddress.openSocket(family: AF_UNIX)
         let calling = SocketAddress.openSocket(family: AF_UNIX)
-        defer { close(calling) }
+        defer { Glibc.close(calling) }
         // If only the family is given, the system chooses a name of six bytes (unix(7), autobind).
         var name = sockaddr(sa_family: sa_family_t(AF_UNIX), sa_data: sockaddr().sa_data)
         var size = socklen_t(MemoryLayout<sockaddr>.size)
@@ -78,12 +73,24 @@ internal import Glibc
             unsafe connect(calling, &name, size) == 0,
             let acceptor = unsafe evhttp_accept_socket_with_handle(http, listening)
         else {
-            close(listening)
+            Glibc.close(listening)
             return
         }
         unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         // Closes `listening`.
         unsafe evhttp_del_accept_socket(http, acceptor)
+        guard let connection = unsafe connection else { return }
+        unsafe bufferevent_setfd(buffers, -1)
+        unsafe evhttp_connection_set_closecb(
+            connection, { unsafe RequestParser.at($1).buffers = nil },
+            Unmanaged.passUnretained(self).toOpaque())
+    }
+
+    private func close() {
+        guard let connection = unsafe connection else { return }
+        unsafe evhttp_connection_set_closecb(connection, nil, nil)
+        unsafe evhttp_connection_free(connection)
+        unsafe buffers = nil
     }
 
     private func makeBuffers() -> OpaquePointer? {
@@ -96,14 +103,15 @@ internal import Glibc
         guard let buffers = unsafe buffers else { return nil }
         var context: UnsafeMutableRawPointer?
         unsafe bufferevent_getcb(buffers, nil, nil, nil, &context)
-        return unsafe OpaquePointer(context)
+        return OpaquePointer(context)
     }
 
     // MARK: Messages
 
     /// Calls `Connection.received` with the request, which is valid only during that call. False if
-    /// evhttp refuses what the frame guard has let pass. Then the parser is of no more use.
+    /// evhttp refuses what the frame guard has let pass, which is not expected.
     func parse(_ message: Span<UInt8>, _ head: MessageHead, from connection: Connection) -> Bool {
+        if unsafe buffers == nil { open() }
         guard let buffers = unsafe buffers else { return false }
         client = connection
         unsafe Self.add(message, head, to: bufferevent_get_input(buffers))
@@ -111,7 +119,10 @@ internal import Glibc
             unsafe self.head = $0
             unsafe bufferevent_trigger(buffers, Int16(EV_READ), 0)
         }
-        return client == nil
+        if client.take() == nil { return true }
+        // The rest of this message must not become the start of the next one.
+        close()
+        return false
     }
 
     /// Adds the request line, the header that frames the body, and the body.
