@@ -124,10 +124,12 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
     @Test func `what a connection takes counts as memory, until it is closed`() throws {
         let memory = MemoryBudget(bytesMax: 1 << 30)
         let server = try TestServer(memory: memory, certificate: try Self.makeCertificate())
-        let socket = try connect(server)
+        let socket = server.connect()
+        socket.greet()
+        #expect(eventually { memory.bytes > 40_000 }, "half a handshake takes most")
+        try #require(socket.startTLS())
         #expect(socket.sendAndReceive(get)?.status == 200)
-        _ = server.statistics { _ in memory.bytes > 10_000 }
-        #expect(memory.bytes > 10_000)
+        #expect(eventually { (10_000...20_000).contains(memory.bytes) })
         socket.close()
         _ = server.statistics { _ in memory.bytes == 0 }
         #expect(memory.bytes == 0)

@@ -76,10 +76,11 @@ import Glibc
 
     /// Sends the first message of a handshake. `startTLS` goes on from there.
     func greet() {
-        let flags = fcntl(descriptor, F_GETFL)
-        _ = fcntl(descriptor, F_SETFL, flags | O_NONBLOCK)
-        _ = startTLS()
-        _ = fcntl(descriptor, F_SETFL, flags)
+        unsafe tls = SSL_new(OpaquePointer(bitPattern: Self.context))
+        // There is nothing to read from this, so the handshake stops after its first message.
+        unsafe SSL_set_bio(tls, BIO_new(BIO_s_mem()), BIO_new_socket(descriptor, 0))
+        unsafe SSL_connect(tls)
+        unsafe SSL_set_rfd(tls, descriptor)
     }
 
     /// The certificate that the server has shown, as DER.

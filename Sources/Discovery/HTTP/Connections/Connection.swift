@@ -225,12 +225,12 @@ internal import Glibc
 
     /// Updates `ownCount`. Called where the memory may have grown, and at the end, but not for a
     /// request that is answered at once.
-    private func countOwn() {
+    func countOwn() {
         let count =
             state == .closed
             ? 0
             : (partial?.bytes.capacity ?? 0) + ahead.capacity + unsentOwnCount
-                + (isEncrypted ? TLSSession.byteCount : 0)
+                + (tls?.byteCount ?? 0)
         loop.ownCount += count - ownCount
         ownCount = count
     }

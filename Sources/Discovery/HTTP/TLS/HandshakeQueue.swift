@@ -1,10 +1,10 @@
 /// Connections that wait for the next step of their TLS handshake. Loop thread only.
 ///
-/// A step takes up to a millisecond, and when a node dies, thousands of its clients connect to
+/// A step takes about a millisecond, and when a node dies, thousands of its clients connect to
 /// another one at once. So a turn takes only a few steps, and requests never wait behind the rest.
 struct HandshakeQueue {
-    /// Handshakes that have begun have a line of their own. Each of them keeps some 40 KB and has a
-    /// time limit, so it must not wait behind all that have not begun.
+    /// Handshakes that have begun have a line of their own. Each of them keeps much memory and has
+    /// a time limit, so it must not wait behind all that have not begun.
     private var begun = FairQueue<Connection>()
     private var new = FairQueue<Connection>()
 
@@ -54,5 +54,6 @@ extension Connection {
         }
         wake(when: .readable)
         read()
+        countOwn()
     }
 }

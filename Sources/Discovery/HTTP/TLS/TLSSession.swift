@@ -13,8 +13,6 @@ internal import Glibc
         case ended(isOrderly: Bool)
     }
 
-    /// Roughly the memory that OpenSSL keeps for a session.
-    static let byteCount = 18 * 1024
     /// OpenSSL sends at most this much in one piece.
     static let recordBytesMax = 16 * 1024
 
@@ -109,6 +107,9 @@ internal import Glibc
         unsafe SSL_get_SSL_CTX(session) != present?.context
             && SSL_get0_peer_certificate(session) != nil
     }
+
+    /// Roughly the memory that OpenSSL keeps for the session.
+    var byteCount: Int { (isShakingHands && !isNew ? 48 : 18) * 1024 }
 
     /// Whether the handshake has not begun yet.
     var isNew: Bool { unsafe SSL_in_before(session) != 0 }
