@@ -19,7 +19,9 @@ let package = Package(
         // Counts allocations and system calls of the server that preloads it.
         .target(name: "BenchCallCount", path: "CallCount"),
         // fork with settings, CPU pinning, epoll: system calls of the load generator.
-        .target(name: "BenchSupport", path: "Support"),
+        .target(
+            name: "BenchSupport", path: "Support",
+            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
         // The load generator and the side-by-side report.
         .executableTarget(
             name: "bench-load",

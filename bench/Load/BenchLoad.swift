@@ -70,7 +70,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness
+    case fairness, tls
 }
 
 extension Bench {
@@ -88,6 +88,7 @@ extension Bench {
         case .cluster: return try cluster()
         case .store: return try store()
         case .rights: return try rights()
+        case .tls: return try tls()
         case .greedy: return try greedy()
         case .fairness: return try fairness()
         }

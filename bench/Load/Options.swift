@@ -12,7 +12,9 @@ struct Options {
     var connections = 64
     /// Instances that renew in `renew`.
     var instances = 1_000
-    /// Polls in `park` and `wake`.
+    /// Polls in `park`, and clients that reconnect in `tls`.
+    var parked = 15_000
+    /// Polls in `wake`.
     var waiters = 10_000
     /// The node that `drive` sends to.
     var port: UInt16 = 0
@@ -47,6 +49,7 @@ struct Options {
           cluster    three nodes: how fast a change shows, what replication costs, a start
           store      what it costs to keep the registry on disk
           rights     what it costs to enforce rights
+          tls        memory of polls over TLS; renewals while all their clients reconnect
           greedy     renewals while another client attacks the node in all known ways
           fairness   renewals of 5,000 clients while another one asks without a pause
           all        everything, as one table
@@ -59,7 +62,7 @@ struct Options {
           --rounds N          rounds, each node then baseline (15)
           --seconds S         seconds per side and round (0.5)
           --connections N     (64)   --instances N  of renew (1000)
-          --waiters N         of park and wake (10000)
+          --waiters N         of wake (10000)   --parked N  of park and tls (15000)
           --scale N           instances of scale (100000)   --full  a million of them
           --port N            of drive, which loops starts by itself
           --limit S           ends the run, whatever it does (900)
@@ -99,6 +102,7 @@ struct Options {
         case "--instances": instances = try Self.number(flag, value, 1...1_000_000)
         // The generator may open 20,000 files, some of which are not waiters.
         case "--waiters": waiters = try Self.number(flag, value, 1...19_000)
+        case "--parked": parked = try Self.number(flag, value, 1...19_000)
         case "--scale": scale = try Self.number(flag, value, 1_000...2_000_000)
         case "--port": port = UInt16(try Self.number(flag, value, 1...65_535))
         case "--limit": limitSeconds = try Self.number(flag, value, 1...7_200)
@@ -114,6 +118,7 @@ struct Options {
         connections = 8
         instances = 40
         waiters = 100
+        parked = 100
         scale = 2_000
         largeApp = 200
         registers = 100

@@ -69,7 +69,7 @@ final class Server {
         _ = unsafe bench_reap(process, 5_000, &status)
     }
 
-    private static func spawn(_ launch: Launch, output: Int32) throws -> pid_t {
+    static func spawn(_ launch: Launch, output: Int32) throws -> pid_t {
         let arguments = (launch.arguments.joined(separator: "\0") + "\0").utf8
             .map { CChar(bitPattern: $0) }
         let process = unsafe bench_spawn(

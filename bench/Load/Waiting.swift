@@ -7,7 +7,7 @@ extension Bench {
     /// What a node may use while nothing happens: its own timers, not its pollers.
     private static let idleShareMax = 0.005
     private static let parkedBytesMax = 0.7 * 1024
-    private static let forgetNanosecondsMax = 100e6
+    private static let forgetNanosecondsEach = 10e3
 
     /// The timestamp with which a poll of the fleet's first app hangs.
     private func current(_ fleet: Fleet, _ control: Control) throws -> Int {
@@ -30,7 +30,7 @@ extension Bench {
         try sendAll(fleet.polls(since: 0), Numbers(count: 1_000), to: node)
         guard try Gauge.pollers(admin) == 0 else { throw BenchError("pollers before any poll") }
         let before = try node.residentBytes()
-        let waiters = try Waiters(node, count: options.waiters, fleet.polls(since: since)) {
+        let waiters = try Waiters(node, count: options.parked, fleet.polls(since: since)) {
             try Gauge.pollers(admin)
         }
         let parked = try node.residentBytes()
@@ -46,7 +46,7 @@ extension Bench {
         try node.stop()
         let yardstick = try parkAtBaseline()
         return parkRows(
-            each: Double(parked - before) / Double(options.waiters), yardstick: yardstick,
+            each: Double(parked - before) / Double(options.parked), yardstick: yardstick,
             idleShare: cpu / (options.idleSeconds * nanosecondsPerSecond),
             closing: Double(hungUp - hangingUp), forgetting: Double(forgotten - hungUp),
             kept: after - before)
@@ -58,13 +58,13 @@ extension Bench {
         let control = Control(port: baseline.port)
         try sendAll(SDK.get("/"), Numbers(count: 1_000), to: baseline)
         let before = try baseline.residentBytes()
-        let waiters = try Waiters(baseline, count: options.waiters, SDK.get("/hold")) {
+        let waiters = try Waiters(baseline, count: options.parked, SDK.get("/hold")) {
             try Gauge.held(control)
         }
         let parked = try baseline.residentBytes()
         waiters.connections.reset()
         try baseline.stop()
-        return Double(parked - before) / Double(options.waiters)
+        return Double(parked - before) / Double(options.parked)
     }
 
     private func parkRows(
@@ -73,23 +73,24 @@ extension Bench {
     ) -> [Row] {
         [
             Row(
-                what: "parked polls, \(options.waiters)", reach: "<= 0.7 KB of RSS each",
+                what: "parked polls, \(options.parked)", reach: "<= 0.7 KB of RSS each",
                 measured: "\(kilobytes(each)) (baseline \(kilobytes(yardstick)))",
                 ratio: decimal(each / max(1, yardstick)),
                 verdict: each <= Self.parkedBytesMax ? .reached : .missed),
             Row(
-                what: "CPU with \(options.waiters) parked, nothing happening",
+                what: "CPU with \(options.parked) parked, nothing happening",
                 reach: "none (<= 0.5 % of a core)",
                 measured: "\(decimal(idleShare * 100)) % over"
                     + " \(decimal(options.idleSeconds, places: 1)) s",
                 verdict: idleShare <= Self.idleShareMax ? .reached : .missed),
             Row(
-                what: "hung-up pollers, \(options.waiters) at once",
-                reach: "gone within 100 ms",
+                what: "hung-up pollers, \(options.parked) at once",
+                reach: "gone within 100 ms for each 10,000",
                 measured: "\(duration(forgetting)) after the last of them"
                     + " (closing took \(duration(closing))); RSS then"
                     + " \(decimal(Double(kept) / 1e6)) MB above the start",
-                verdict: forgetting <= Self.forgetNanosecondsMax ? .reached : .missed),
+                verdict: forgetting <= Self.forgetNanosecondsEach * Double(options.parked)
+                    ? .reached : .missed),
         ]
     }
 

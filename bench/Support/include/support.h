@@ -59,6 +59,11 @@ int bench_watch(int epoll, int descriptor, int32_t index);
 /// epoll: waits, and fills `ready` with the numbers of those readable. Their count or -errno.
 int bench_wait(int epoll, int32_t *ready, int ready_max, int timeout_milliseconds);
 
+/// TLS on a blocking socket: sends the first message of the handshake. 0 after an error.
+int bench_tls_greet(int descriptor);
+/// TLS: finishes that handshake and sends `request`. No answer can be read. 0 after an error.
+int bench_tls_finish(int descriptor, const char *request);
+
 /// CLOCK_MONOTONIC in nanoseconds.
 int64_t bench_now(void);
 
