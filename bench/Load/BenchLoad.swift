@@ -29,6 +29,10 @@ struct BenchLoad {
             for scenario in Scenario.allCases { _ = try bench.rows(of: scenario) }
             Console.result("smoke: all scenarios gave right answers")
             return 0
+        case "versus":
+            Console.result(Machine(options).description + "\n\n" + Row.head)
+            for row in try bench.versus() { Console.result(row.markdown) }
+            return 0
         case "drive":
             try bench.drive()
             return 0

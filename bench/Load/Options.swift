@@ -4,6 +4,8 @@ import Glibc
 struct Options {
     var command = "help"
     var server = ""
+    /// The other build in `versus`.
+    var other = ""
     var baseline = ""
     var callCount = ""
     var rounds = 15
@@ -53,6 +55,7 @@ struct Options {
           greedy     renewals while another client attacks the node in all known ways
           fairness   renewals of 5,000 clients while another one asks without a pause
           all        everything, as one table
+          versus     renew, fetch, polls and register against another build: --other PATH
           smoke      everything in tiny sizes; asserts answers, never speed
 
         flags (default)
@@ -94,6 +97,7 @@ struct Options {
     private mutating func set(_ flag: String, _ value: String) throws {
         switch flag {
         case "--server": server = value
+        case "--other": other = value
         case "--baseline": baseline = value
         case "--call-count": callCount = value
         case "--rounds": rounds = try Self.number(flag, value, 1...100)

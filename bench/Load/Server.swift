@@ -134,7 +134,7 @@ final class Server {
 
 /// How the two kinds of server are started.
 struct Launcher {
-    let options: Options
+    var options: Options
     let cores = Cores()
 
     /// A node of the one zone; without `seeds` it has nobody to join. `shared`: one of a cluster's,

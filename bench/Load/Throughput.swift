@@ -61,6 +61,32 @@ extension Bench {
         return rows
     }
 
+    /// This build against another one: what a change has cost or brought.
+    func versus() throws -> [Row] {
+        if options.other.isEmpty { throw BenchError("versus needs --other PATH") }
+        var otherLauncher = launcher
+        otherLauncher.options.server = options.other
+        let (node, other) = (try launcher.node(), try otherLauncher.node())
+        let fleet = Fleet(app: "versus", host: "host", perApp: Self.perApp)
+        let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
+        let requests = [
+            ("renew", fleet.renew), ("fetch", fleet.fetch),
+            ("polls with news", fleet.polls(since: 0)),
+        ]
+        var comparisons = try requests.map { name, request in
+            for server in [node, other] { try fill(server, fleet, count: options.instances) }
+            return (name, try compare(node, against: other, request, numbers))
+        }
+        comparisons.append(("register", try registers(node, against: other)))
+        try Server.stop([node, other])
+        return comparisons.map { name, comparison in
+            Row(
+                what: "\(name), against the other build", reach: ">= 0.98 of its rate",
+                measured: comparison.measured("node", "other"), ratio: comparison.ratioText,
+                verdict: comparison.ratio >= 0.98 ? .reached : .missed)
+        }
+    }
+
     /// The node against a yardstick that answers the bytes the node just answered.
     func compare(
         _ node: Server, _ request: RequestTemplate, _ numbers: Numbers,
