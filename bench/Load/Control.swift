@@ -26,10 +26,10 @@ final class Control {
 
     /// The answer to `request`, whatever it says. Connects again once if the server has closed.
     func exchange(_ request: RequestTemplate, _ index: Int = 0) throws -> Reply {
-        var request = request
         if descriptor >= 0 {
             do {
-                return try attempt(&request, index)
+                try send(request, index)
+                return try receive()
             } catch {
                 // A server may close an idle connection at any time; a new one decides.
                 close(descriptor)
@@ -39,7 +39,8 @@ final class Control {
         guard descriptor >= 0 else {
             throw BenchError("cannot connect to port \(port): errno \(-descriptor)")
         }
-        return try attempt(&request, index)
+        try send(request, index)
+        return try receive()
     }
 
     /// The answer to `request`, which must be 200 with this code.
@@ -52,10 +53,15 @@ final class Control {
         return reply
     }
 
-    private func attempt(_ request: inout RequestTemplate, _ index: Int) throws -> Reply {
+    /// Sends on the connection of the last `exchange`, without waiting for the answer.
+    func send(_ request: RequestTemplate, _ index: Int = 0) throws {
+        var request = request
         guard request.send(index, to: descriptor) else {
             throw BenchError("cannot write to port \(port): errno \(errno)")
         }
+    }
+
+    func receive() throws -> Reply {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while true {

@@ -9,15 +9,16 @@ extension Bench {
     private static let living = Fleet(app: "living", host: "living", perApp: 20)
     private static let cancelled = Fleet(app: "cancelled", host: "cancelled", perApp: 20)
     private static let count = 200
+    /// Greedy requests that are sent without waiting for anything. As many renewals follow.
+    private static let burst = 20
 
     func greedy() throws -> [Row] {
         let settings = """
             [limits]
             memory_megabytes = \(Self.memoryMegabytes)
+            connections_max = 4000
             [registry]
             lease_seconds = 5
-            [cluster]
-            allow = ["127.0.0.1"]
             """
         let node = try launcher.node(host: "bench-1", shared: true, settings: settings)
         let other = try launcher.node(
@@ -25,21 +26,25 @@ extension Bench {
         for fleet in [Self.living, Self.cancelled] { try fill(node, fleet, count: Self.count) }
         try verify(Self.cancelled, holds: 20, in: other)
 
-        let client = GreedyClient(port: node.port, connections: options.smoke ? 50 : 5_000)
+        let client = GreedyClient(port: node.port, connections: options.smoke ? Self.count : 5_000)
         let good = Control(port: node.port)
+        var consumer = Consumer(node, of: Self.living)
         var latency = Histogram<UInt64>(numberOfSignificantValueDigits: .three)
         var resident = 0
         // Three leases. Whoever is not renewed meanwhile is evicted.
         let end = now() + Int64((options.smoke ? 0.5 : 15) * nanosecondsPerSecond)
-        var number = 0
-        while now() < end || number < max(client.connections, Self.count) {
-            try client.ask(number)
-            let start = now()
-            _ = try good.succeed(Self.living.renew, number % Self.count)
-            latency.record(UInt64(now() - start))
-            if number < Self.count { _ = try good.succeed(Self.cancelled.cancel, number) }
-            if number % 100 == 0 { resident = max(resident, try node.residentBytes()) }
-            number += 1
+        var round = 0
+        while now() < end || client.askedCount < client.connections {
+            for _ in 0..<Self.burst { try client.ask() }
+            for index in round * Self.burst..<(round + 1) * Self.burst {
+                let start = now()
+                _ = try good.succeed(Self.living.renew, index % Self.count)
+                latency.record(UInt64(now() - start))
+                if index < Self.count { _ = try good.succeed(Self.cancelled.cancel, index) }
+            }
+            if round.isMultiple(of: 10) { try consumer.hearOfChange(madeBy: good) }
+            resident = max(resident, try node.residentBytes())
+            round += 1
         }
         client.hangUp()
         for server in [node, other] { try verifyFleets(in: server) }
@@ -52,8 +57,10 @@ extension Bench {
             Row(
                 what: "renewals beside a greedy client with \(client.connections) connections",
                 reach: "each within 100 ms; the process stays within its memory; "
-                    + "nobody is evicted, and no cancelled instance returns",
-                measured: "worst \(duration(worst)) while \(number) greedy requests came;"
+                    + "nobody is evicted, no cancelled instance returns, no change is missed",
+                measured:
+                    "worst \(duration(worst)) while \(client.askedCount) greedy requests came;"
+                    + " \(consumer.changeCount) changes heard;"
                     + " \(megabytes) MB, limit \(Self.memoryMegabytes) MB",
                 latency: percentiles(latency), verdict: isGood ? .reached : .missed)
         ]
@@ -75,11 +82,46 @@ extension Bench {
     }
 }
 
+/// A good client that always has a poll for two apps under way.
+private struct Consumer {
+    private let control: Control
+    private let fleet: Fleet
+    /// The app that changes. The greedy client registers in app 0.
+    private let app: String
+    private(set) var changeCount = 0
+
+    init(_ node: Server, of fleet: Fleet) {
+        control = Control(port: node.port)
+        self.fleet = fleet
+        app = fleet.appName(1)
+    }
+
+    /// Changes an instance. Throws unless the held poll and a `fetch` show that. Then polls again.
+    mutating func hearOfChange(madeBy provider: Control) throws {
+        // As long as "blue", because no instance may grow in a full registry.
+        let color = "\(1_000 + changeCount % 9_000)"
+        let form = "appid=\(app)&env=dev&zone=sh001&hostname=\(fleet.host)-{N}&color=\(color)"
+        _ = try provider.succeed(SDK.post("/discovery/set", form: form), fleet.perApp)
+        let polled = changeCount == 0 ? [] : [try control.receive().body]
+        let fetched = try control.succeed(fleet.fetch, fleet.perApp).body
+        for body in polled + [fetched] where body.occurrences(of: "\"color\":\"\(color)\"") != 1 {
+            throw BenchError(
+                "a change is missing: \(String(decoding: body.prefix(200), as: UTF8.self))")
+        }
+        changeCount += 1
+        try control.send(
+            SDK.get(
+                "/discovery/polls?env=dev&appid=\(app)&appid=absent"
+                    + "&latest_timestamp=\(try Bench.timestamp(of: fetched))&latest_timestamp=0"))
+    }
+}
+
 /// Opens one connection after the other from 127.0.0.2 and leaves all answers unread.
 private final class GreedyClient {
     private let port: UInt16
     private var requests = GreedyClient.allRequests
     private var descriptors: [Int32]
+    private(set) var askedCount = 0
     var connections: Int { descriptors.count }
 
     init(port: UInt16, connections: Int) {
@@ -90,7 +132,9 @@ private final class GreedyClient {
     deinit { hangUp() }
 
     /// Sends the next request, on a new connection in the place of the oldest one.
-    func ask(_ number: Int) throws {
+    func ask() throws {
+        let number = askedCount
+        askedCount += 1
         let place = number % descriptors.count
         if descriptors[place] >= 0 { bench_reset(descriptors[place]) }
         descriptors[place] = bench_connect(port, 1, 10_000, 2)
@@ -98,7 +142,7 @@ private final class GreedyClient {
             throw BenchError("cannot connect to port \(port): errno \(-descriptors[place])")
         }
         // What the socket does not take at once is no loss.
-        _ = requests[number % requests.count].send(number, to: descriptors[place])
+        _ = requests[number % requests.count].send(number / requests.count, to: descriptors[place])
     }
 
     func hangUp() {
@@ -112,16 +156,22 @@ private final class GreedyClient {
 
     private static var allRequests: [RequestTemplate] {
         let names = (0..<200).map { "&appid=none.{N}.\($0)&latest_timestamp=0" }.joined()
-        // Zeros in front, as the templates write numbers. The first request has every 16th.
-        let hosts = (0..<hostsPerSet).map { "&hostname=large-\(10_000_000 + $0 * 16)" }.joined()
-            .replacing("large-1", with: "large-")
+        // Zeros in front, as the templates write numbers. So many hosts are just not refused.
+        let hosts = (10..<80).map { "&hostname=large-00000\($0)" }.joined()
+        let pairs = (0..<9_000).map { "\"k\($0)\":1" }.joined(separator: ",")
+        // A comparison of 2,048 parts in which the sender holds nothing.
+        let parts = (0..<2_048).flatMap { [UInt8($0 / 128), UInt8($0 % 128)] }
+        let entries = String(decoding: [1, 3, 0, 0, 8, 0] + parts + [0, 0, 0, 0], as: UTF8.self)
         let sameHost = String(repeating: "&hostname=large-0000000", count: hostsPerSet)
         return [
             register(app: "large", host: "large-{N}", metadataBytes: 50_000),
             SDK.get("/discovery/fetch?appid=large&env=dev&status=1"),
+            SDK.get("/discovery/fetchs?appid=many.{N}&appid=large&appid=zones&env=dev&status=3"),
             SDK.get("/discovery/fetch/all"),
+            post("/discovery/register", type: "application/json", "{\(pairs)}"),
+            SDK.post("/discovery/cancel", form: "appid=many.{N/2}&env=dev&hostname=h&zone=sh001"),
             SDK.get("/discovery/polls?env=dev\(names)"),
-            SDK.post("/discovery/set", form: "appid=large&env=dev&zone=sh001&color=x\(hosts)"),
+            SDK.post("/discovery/set", form: "appid=large&env=dev&zone=sh001&color={N}\(hosts)"),
             SDK.post("/discovery/set", form: "appid=large&env=dev&zone=sh001\(sameHost)"),
             // The rest of the body never comes.
             RequestTemplate(
@@ -134,13 +184,17 @@ private final class GreedyClient {
             register(app: "zones", host: "h", zone: "z{N}"),
             SDK.get("/discovery/balance?appid=zones&env=dev&zone=z"),
             SDK.get("/discovery/why?appid=large&env=dev&hostname=large-0000000"),
-            SDK.get("/prometheus/targets"),
+            SDK.get("/prometheus/targets?appid=large&appid=many.{N}"),
             // As a node that it is not.
             register(app: "infra.discovery", host: "false-{N}"),
-            RequestTemplate(
-                "POST /discovery/exchange HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\n"
-                    + String(repeating: "1", count: 100_000)),
+            post("/discovery/exchange", type: "application/octet-stream", entries),
         ]
+    }
+
+    private static func post(_ path: String, type: String, _ body: String) -> RequestTemplate {
+        RequestTemplate(
+            "POST \(path) HTTP/1.1\r\nHost: h\r\nContent-Type: \(type)\r\n"
+                + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
     }
 
     /// Each byte of the metadata takes six in an answer.
@@ -150,7 +204,7 @@ private final class GreedyClient {
         let metadata = String(repeating: "%3C", count: metadataBytes)
         return SDK.post(
             "/discovery/register",
-            form: "addrs=http%3A%2F%2F10.0.0.1%3A8000&appid=\(app)&env=dev&hostname=\(host)"
+            form: "addrs=http%3A%2F%2F127.0.0.2%3A1&appid=\(app)&env=dev&hostname=\(host)"
                 + "&metadata=%7B%22a%22%3A%22\(metadata)%22%7D&region=sh&status=1&zone=\(zone)")
     }
 }

@@ -11,7 +11,11 @@ extension Bench {
 
     /// The timestamp with which a poll of the fleet's first app hangs.
     private func current(_ fleet: Fleet, _ control: Control) throws -> Int {
-        let body = try control.succeed(fleet.fetch).body
+        try Self.timestamp(of: control.succeed(fleet.fetch).body)
+    }
+
+    /// The timestamp of the app in an answer to `fetch`.
+    static func timestamp(of body: [UInt8]) throws -> Int {
         let marker = "\"latest_timestamp\":"
         // The last one is the app's; the others belong to instances.
         guard let place = body.lastPosition(of: marker),
