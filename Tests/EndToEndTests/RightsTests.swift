@@ -30,7 +30,7 @@ extension SideBySideTests {
 
         @Test func `only who has the right writes an app, and everybody renews and reads`() throws {
             let folder = try TemporaryFolder()
-            let made = try ClientCommandTests.run(["token", "shop", "--write", "dev/shop.*"])
+            let made = try ClientCommandTests.run(["token", "new", "shop", "--write", "dev/shop.*"])
             let token = try #require(made.errors.split(separator: "\n").last)
             try folder.write("auth.toml", Self.demo + made.output)
             let node = try NodeProcess(settings(folder, mode: "enforce"))
@@ -95,7 +95,7 @@ extension SideBySideTests {
         @Test func `a command and a Swift program with a token may read`() async throws {
             let folder = try TemporaryFolder()
             let made = try ClientCommandTests.run(
-                ["token", "shop", "--write", "dev/demo.*", "--read", "dev/*"])
+                ["token", "new", "shop", "--write", "dev/demo.*", "--read", "dev/*"])
             let token = String(try #require(made.errors.split(separator: "\n").last))
             try folder.write("auth.toml", made.output)
             let node = try NodeProcess(settings(folder, mode: "enforce"))
@@ -209,6 +209,11 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_auth_refusals_total") == 2)
             let told = node.child.errors.text.components(separatedBy: "would be refused").count - 1
             #expect(told == 1, "once for each caller and app")
+        }
+
+        @Test func `token new without a name makes no token`() throws {
+            let made = try ClientCommandTests.run(["token", "new"])
+            #expect(made.code == 64 && made.output.isEmpty)
         }
     }
 }

@@ -127,7 +127,7 @@ extension SideBySideTests {
         }
 
         @Test func `discovery forward gives a plain client TLS and a token`() throws {
-            let made = try ClientCommandTests.run(["token", "shop", "--write", "dev/*"])
+            let made = try ClientCommandTests.run(["token", "new", "shop", "--write", "dev/*"])
             let token = try #require(made.errors.split(separator: "\n").last)
             try folder.write("auth.toml", made.output)
             let node = try NodeProcess(

@@ -1,10 +1,17 @@
 internal import ArgumentParser
 internal import DiscoveryServer
 
-/// `discovery token NAME`: makes a token for clients.
-struct TokenCommand: ClientCommand {
+/// `discovery token`: the commands for the tokens of clients.
+struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token",
+        commandName: "token", abstract: "Make tokens that give clients their rights.",
+        subcommands: [NewTokenCommand.self])
+}
+
+/// `discovery token new NAME`: makes a token for clients.
+struct NewTokenCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "new",
         abstract: "Make a token that lets clients write some apps, or read them.",
         discussion: """
             Use this command when clients need a right ([auth] in the configuration). It \
@@ -15,7 +22,7 @@ struct TokenCommand: ClientCommand {
             header Discovery-Token, or as Authorization: Bearer TOKEN.
 
             EXAMPLE
-              $ discovery token shop-team --write 'prod/shop.*' >> auth.toml
+              $ discovery token new shop-team --write 'prod/shop.*' >> auth.toml
               the token of shop-team, shown only now:
               6b0c…
             """)

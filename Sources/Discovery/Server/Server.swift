@@ -78,7 +78,7 @@ package enum Server {
             \(read.isEmpty ? "" : "read = [\(apps(read))]\n")\(
                 expires.map { "expires = \(day($0))\n" } ?? "")
             """
-        _ = try Principals(try ConfigurationFile(path: "discovery token", text: lines))
+        _ = try Principals(try ConfigurationFile(path: "discovery token new", text: lines))
         return (token, lines)
     }
 

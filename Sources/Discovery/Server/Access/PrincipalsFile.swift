@@ -51,7 +51,7 @@ extension Principals {
                 }
                 reader.reject(
                     "\(principal.name).tokens", found: "a token that [\(owner)] has too",
-                    allowed: "a token of its own for each table: see discovery token --help")
+                    allowed: "a token of its own for each table: see discovery token new --help")
             }
         }
     }
@@ -73,7 +73,7 @@ extension Rule {
     fileprivate static let hosts =
         "a list of names that the certificates of clients are valid for, like [\"shop.internal\"]"
     fileprivate static let tokens =
-        "a list of what discovery token has printed, like [\"sha256:9f86…\"]"
+        "a list of what discovery token new has printed, like [\"sha256:9f86…\"]"
     fileprivate static let apps =
         "a list of apps with their env, like [\"prod/shop.api\", \"prod/shop.*\"], where a star "
         + "may stand at the end only"
