@@ -185,6 +185,15 @@ import Testing
         #expect(problems?.description.contains(row.part) == true, "\(problems as Any)")
     }
 
+    @Test(arguments: [#"["TOKEN"]"#, #""TOKEN""#, #"[["TOKEN"]]"#, "[TOKEN]"])
+    func `a token that is pasted instead of its hash is not repeated`(_ value: String) {
+        let token = String(repeating: "6b0c5e0f", count: 8)
+        let problems = #expect(throws: ConfigurationProblems.self) {
+            try read("[a]\ntokens = \(value.replacing("TOKEN", with: token))\n")
+        }
+        #expect(problems?.description.contains("6b0c5e0f") == false)
+    }
+
     @Test func `a digest is read as it is written`() {
         #expect(TokenDigest(digest)?.description == digest)
         #expect(TokenDigest("sha256:12") == nil)

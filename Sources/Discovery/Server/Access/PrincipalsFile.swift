@@ -25,7 +25,7 @@ extension Principals {
                     name: name,
                     tokens: reader.list(
                         "\(name).tokens", countMax: Self.itemsMax, allowed: Rule.tokens,
-                        reading: TokenDigest.init),
+                        mayHoldSecret: true, reading: TokenDigest.init),
                     certificates: reader.list(
                         "\(name).certificates", countMax: Self.itemsMax, allowed: Rule.hosts,
                         reading: { SettingReader.isName($0) && !$0.isEmpty ? $0 : nil }),
@@ -73,7 +73,7 @@ extension Rule {
     fileprivate static let hosts =
         "a list of names that the certificates of clients are valid for, like [\"shop.internal\"]"
     fileprivate static let tokens =
-        "a list of what discovery token new has printed, like [\"sha256:9f86…\"]"
+        "a list of the hashes that discovery token new has printed, like [\"sha256:9f86…\"]"
     fileprivate static let apps =
         "a list of apps with their env, like [\"prod/shop.api\", \"prod/shop.*\"], where a star "
         + "may stand at the end only"

@@ -154,19 +154,24 @@ extension SettingReader {
     }
 
     /// A list of texts. It may be long, so each wrong item is a problem of its own.
+    /// `mayHoldSecret`: problems do not quote what was found.
     mutating func list<Item: Equatable & CustomStringConvertible>(
-        _ key: String, countMax: Int, allowed: String, reading read: (String) -> Item?
+        _ key: String, countMax: Int, allowed: String, mayHoldSecret: Bool = false,
+        reading read: (String) -> Item?
     ) -> [Item] {
         let allowed = "\(allowed), \(Rule.count(countMax, of: "of them"))"
-        let values = ask(key, default: [SettingValue](), allowed: allowed) {
-            value -> [SettingValue]? in
-            guard case .list(let values) = value, values.count <= countMax else { return nil }
-            return values
+        func shown(_ value: SettingValue) -> String {
+            mayHoldSecret ? Self.notShown : value.description
+        }
+        let whole = ask(key, default: SettingValue.list([]), allowed: allowed) { $0 }
+        guard case .list(let values) = whole, values.count <= countMax else {
+            reject(key, found: shown(whole), allowed: allowed)
+            return []
         }
         var items: [Item] = []
         for value in values {
             guard case .string(let text) = value, let item = read(text) else {
-                reject(key, found: value.description, allowed: allowed)
+                reject(key, found: shown(value), allowed: allowed)
                 continue
             }
             if !items.contains(item) { items.append(item) }
@@ -174,6 +179,8 @@ extension SettingReader {
         note(key, "[" + items.map { "\"\($0)\"" }.joined(separator: ", ") + "]")
         return items
     }
+
+    private static let notShown = "a value that is not shown"
 
     /// A secret that fits into a header. Never printed, not even in errors: `shown` is printed
     /// instead. The value `shown` itself is refused, because then somebody has copied what was
@@ -185,7 +192,7 @@ extension SettingReader {
         guard case .string(let text) = value, text != shown, text.utf8.count <= bytesMax,
             text.utf8.allSatisfy({ $0 > UInt8(ascii: " ") && $0 < 0x7f })
         else {
-            reject(key, found: "a value that is not shown", allowed: allowed)
+            reject(key, found: Self.notShown, allowed: allowed)
             note(key, "\"\"")
             return ""
         }
