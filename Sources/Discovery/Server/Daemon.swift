@@ -36,94 +36,45 @@ struct Daemon {
     func run() throws {
         let signals = blockSignals()
         redirectLoopLog()
+        let services = try NodeServices(configuration, logger: logger, level: level)
+        let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
-        let scheduler = SchedulerWatch(settings: configuration.scheduler, logger: logger)
-        let store = try StoreWriter(
-            settings: configuration.store, limits: configuration.wire.limits,
-            logger: logger)
-        let audit = AuditLog.open(configuration.auditFile, logger: logger)
-        let rights = try Rights(settings: configuration.auth, logger: logger, audit: audit)
-        let tls = try readTLS()
-        // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
-        let memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
-        let handles = LoopGroup.makeHandles(count: configuration.loops)
-        let rates = handles.map { _ in ClientRates(settings: configuration.clients) }
-        let reloader = makeReloader(handles, rights, audit, rates)
-        let context = makeContext(
-            handles, memory, scheduler, store, rights, audit, tls, reloader, rates,
-            onJoined: opening.begin)
-
-        var loops = configuration.loopConfiguration(tls?.value.certificate)
-        loops.memory = memory
-        let group = try LoopGroup.start(context.loops, loops) { loop in
-            RequestHandler(loop: loop, context: context)
-        }
-        if var admin = configuration.admin, let position = configuration.adminListener {
-            admin.port = group.ports[position]
-            logger.notice("admin on \(admin)")
-        }
+        let context = makeContext(services, reloader: reloader, onJoined: opening.begin)
+        let group = try startLoops(services, context)
+        services.watchFiles()
         opening.prepare { listen(group, context) }
-        scheduler.start { run(.scheduled($0), context) }
-        store.start { run($0, context) }
-        rights.watch()
-        tls?.watch { for loop in context.loops { loop.replaceCertificate(by: $0.certificate) } }
-        run(.started, context)
-        audit.info("started", metadata: ["version": "\(Version.number)"])
+        services.scheduler.start { tellNode(.scheduled($0), context) }
+        services.store.start { tellNode($0, context) }
+        services.audit.info("started", metadata: ["version": "\(Version.number)"])
+        tellNode(.started, context)
 
         let signal = wait(for: signals, reloader)
+
         opening.cancel()
-        scheduler.stop()
+        services.scheduler.stop()
         manager.tellStopping()
         logger.notice("stopping", metadata: ["signal": "\(signal)"])
-        audit.info("stopping", metadata: ["signal": "\(signal)"])
-        store.hurry()
+        services.audit.info("stopping", metadata: ["signal": "\(signal)"])
+        services.store.hurry()
         stop(group, context)
-        store.close()
+        services.store.close()
         logger.notice("stopped")
     }
 
     // MARK: The start
 
-    /// nil without TLS.
-    private func readTLS() throws -> WatchedFiles<NodeTLS>? {
-        let settings = configuration.tls
-        if settings.listen == nil { return nil }
-        return try WatchedFiles(NodeTLS.files(of: settings), logger: logger) {
-            try NodeTLS(settings)
-        }
-    }
-
-    private func makeReloader(
-        _ loops: [LoopHandle], _ rights: Rights, _ audit: Logger, _ rates: [ClientRates]
-    ) -> SettingsReloader {
-        let level = level
-        return SettingsReloader(loaded, logger: logger, load: load) { configuration, keys in
-            audit.info("the settings were read again")
-            let limits = configuration.http
-            let peers = PeerGuard(configuration.admission)
-            for loop in loops {
-                loop.replaceLimits(by: limits)
-                loop.post(message: PeerMail.admission(peers))
-            }
-            if keys.contains("auth.mode") { rights.setMode(configuration.auth.mode) }
-            for rate in rates { rate.change(to: configuration.clients) }
-            level.set(configuration.log.level)
-        }
-    }
-
+    /// Makes the node, its queue, and the pages that show it.
     private func makeContext(
-        _ loops: [LoopHandle], _ memory: MemoryBudget, _ scheduler: SchedulerWatch,
-        _ store: StoreWriter,
-        _ rights: Rights, _ audit: Logger, _ tls: WatchedFiles<NodeTLS>?,
-        _ reloader: SettingsReloader, _ rates: [ClientRates],
+        _ services: NodeServices, reloader: SettingsReloader,
         onJoined: @escaping @Sendable () -> Void
     ) -> HandlerContext {
+        let loops = services.loops
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
         let heads = ReplyHeads(node: id)
-        let bodies = AnswerBodies(memory: memory)
+        let bodies = AnswerBodies(memory: services.memory)
         let wire = configuration.wire
         var settings = configuration.node
-        settings.hasStore = store.isOpen
+        settings.hasStore = services.store.isOpen
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
@@ -131,13 +82,13 @@ struct Daemon {
         let encoder = ReplyEncoder(
             log: NodeLog(logger: logger), shape: wire.shape, heads: heads, bodies: bodies)
         let queue = NodeQueue(
-            node: node, encoder: encoder, onJoined: onJoined, onSave: store.write)
+            node: node, encoder: encoder, onJoined: onJoined, onSave: services.store.write)
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
-            identity: configuration.identity, queue: queue, counts: counts, rates: rates,
-            loops: loops,
-            memory: memory, scheduler: scheduler, store: store, rights: rights,
-            tls: tls, reloader: reloader, log: log, libevent: LoopLog.version)
+            identity: configuration.identity, queue: queue, counts: counts, rates: services.rates,
+            loops: loops, memory: services.memory, scheduler: services.scheduler,
+            store: services.store, rights: services.rights,
+            tls: services.tls, reloader: reloader, log: log, libevent: LoopLog.version)
         return HandlerContext(
             queue: queue, loops: loops,
             admin: AdminPages(
@@ -148,13 +99,29 @@ struct Daemon {
                     hasActions: configuration.hasDashboardActions)),
             adminListener: configuration.adminListener, heads: heads,
             large: LargeAnswers(bodies: bodies, loops: loops, heads: heads),
-            peers: PeerGuard(configuration.admission), rights: rights, audit: audit,
-            tls: tls, wire: wire,
-            counts: counts, rates: rates, id: id, goNodes: configuration.goNodes)
+            peers: PeerGuard(configuration.admission), rights: services.rights,
+            audit: services.audit,
+            tls: services.tls, wire: wire, counts: counts, rates: services.rates, id: id,
+            goNodes: configuration.goNodes)
+    }
+
+    /// Starts the loops. Only the admin port is open after this.
+    private func startLoops(_ services: NodeServices, _ context: HandlerContext) throws -> LoopGroup
+    {
+        var loops = configuration.loopConfiguration(services.tls?.value.certificate)
+        loops.memory = services.memory
+        let group = try LoopGroup.start(context.loops, loops) { loop in
+            RequestHandler(loop: loop, context: context)
+        }
+        if var admin = configuration.admin, let position = configuration.adminListener {
+            admin.port = group.ports[position]
+            logger.notice("admin on \(admin)")
+        }
+        return group
     }
 
     /// Runs the node once, outside of the loops' turns.
-    private func run(_ input: Input, _ context: HandlerContext) {
+    private func tellNode(_ input: Input, _ context: HandlerContext) {
         var turn = Turn(loop: -1, loopCount: context.loops.count)
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
@@ -204,7 +171,7 @@ struct Daemon {
             secure = Endpoint(host: advertise.host, port: listen.port)
             logger.notice("TLS on \(listen)")
         }
-        run(.announced(address: advertise.description, secure: secure?.description), context)
+        tellNode(.announced(address: advertise.description, secure: secure?.description), context)
         logger.notice(
             "listening on \(listen)",
             metadata: [
@@ -247,7 +214,7 @@ struct Daemon {
 
     private func stop(_ group: LoopGroup, _ context: HandlerContext) {
         let start = Clocks.now.monotonic
-        run(.stopping, context)
+        tellNode(.stopping, context)
         while true {
             let now = Clocks.now
             let passed = now.monotonic - start

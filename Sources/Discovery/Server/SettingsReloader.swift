@@ -20,19 +20,17 @@ final class SettingsReloader: Sendable {
     }
 
     private let load: @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
-    private let apply: @Sendable (Configuration, _ keys: Set<String>) -> Void
+    private let services: NodeServices
     private let logger: Logger
     private let state: Mutex<State>
 
-    /// `loaded`: what the node was started with. `apply` gets the keys that have changed and take
-    /// effect at once.
+    /// `loaded`: what the node was started with.
     init(
-        _ loaded: Configuration.Loaded, logger: Logger,
-        load: @escaping @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded,
-        apply: @escaping @Sendable (Configuration, _ keys: Set<String>) -> Void
+        _ loaded: Configuration.Loaded, services: NodeServices, logger: Logger,
+        load: @escaping @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
     ) {
         self.load = load
-        self.apply = apply
+        self.services = services
         self.logger = logger
         state = Mutex(State(values: Self.values(of: loaded)))
     }
@@ -59,7 +57,7 @@ final class SettingsReloader: Sendable {
             let waiting = changed.contains("auth.file") ? ["auth.mode"] : []
             let taken = changed.intersection(Self.changeable).subtracting(waiting)
             for key in taken { state.values[key] = new[key] }
-            apply(loaded.configuration, taken)
+            services.apply(loaded.configuration, changed: taken)
             if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
             return Self.sentences(taken, changed.subtracting(taken))
         }

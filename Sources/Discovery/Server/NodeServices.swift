@@ -1,0 +1,56 @@
+internal import DiscoveryHTTP
+internal import DiscoveryWire
+internal import Logging
+
+/// The parts of a running node that are made before its registry and its loops.
+struct NodeServices: Sendable {
+    let scheduler: SchedulerWatch
+    let store: StoreWriter
+    let audit: Logger
+    let rights: Rights
+    /// nil: without TLS.
+    let tls: WatchedFiles<NodeTLS>?
+    let memory: MemoryBudget
+    let loops: [LoopHandle]
+    /// One for each loop.
+    let rates: [ClientRates]
+    private let level: LogLevelSwitch
+
+    /// Throws if a file that the configuration names cannot be used.
+    init(_ configuration: Configuration, logger: Logger, level: LogLevelSwitch) throws {
+        self.level = level
+        scheduler = SchedulerWatch(settings: configuration.scheduler, logger: logger)
+        store = try StoreWriter(
+            settings: configuration.store, limits: configuration.wire.limits, logger: logger)
+        audit = AuditLog.open(configuration.auditFile, logger: logger)
+        rights = try Rights(settings: configuration.auth, logger: logger, audit: audit)
+        tls =
+            configuration.tls.listen == nil
+            ? nil
+            : try WatchedFiles(NodeTLS.files(of: configuration.tls), logger: logger) {
+                try NodeTLS(configuration.tls)
+            }
+        // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
+        memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
+        loops = LoopGroup.makeHandles(count: configuration.loops)
+        rates = loops.map { _ in ClientRates(settings: configuration.clients) }
+    }
+
+    /// Takes new rights and certificates from their files from now on.
+    func watchFiles() {
+        rights.watch()
+        tls?.watch { for loop in loops { loop.replaceCertificate(by: $0.certificate) } }
+    }
+
+    /// Puts the settings into effect that can change while the node runs. `keys` have changed.
+    func apply(_ configuration: Configuration, changed keys: Set<String>) {
+        audit.info("the settings were read again")
+        if keys.contains("auth.mode") { rights.setMode(configuration.auth.mode) }
+        for loop in loops {
+            loop.replaceLimits(by: configuration.http)
+            loop.post(message: PeerMail.admission(PeerGuard(configuration.admission)))
+        }
+        for rate in rates { rate.change(to: configuration.clients) }
+        level.set(configuration.log.level)
+    }
+}
