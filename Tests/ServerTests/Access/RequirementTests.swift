@@ -105,4 +105,14 @@ import Testing
             #expect(Requirement(of: input, in: batch) == .nothing)
         }
     }
+
+    @Test func `a drain needs an operator or the right to write, and no right covers nodes`() {
+        let (env, appid) = (Array("dev".utf8), Array("demo.app".utf8))
+        func requirement(_ appid: [UInt8]) -> Requirement {
+            let drain = DrainRequest(env: env, appid: appid, zone: [], hostname: [1], length: 1)
+            return Requirement(of: .drained(RequestID(1), drain), in: Batch())
+        }
+        #expect(requirement(appid) == .draining(AppKey(env: env, appid: appid)))
+        #expect(requirement(Array(Self.nodes.utf8)) == .draining(nil))
+    }
 }

@@ -11,11 +11,14 @@ enum Requirement: Equatable {
     case reading([AppKey])
     /// The caller has to have the right to read every app.
     case readingAll
+    /// The caller has to be an operator, or to have the right to write this app. nil: no right is
+    /// enough.
+    case draining(AppKey?)
 
     /// `batch` holds the keys of the input.
     ///
     /// Renewals of clients need nothing. Most requests are renewals, and one that is refused would
-    /// get a living instance evicted. `PeerGuard.admitsOperator` decides about drains.
+    /// get a living instance evicted.
     init(of input: Input, in batch: borrowing Batch) {
         self =
             switch input {
@@ -39,7 +42,11 @@ enum Requirement: Equatable {
             case .polled(_, let poll):
                 .reading(Self.apps(poll.first..<poll.first + poll.count, in: batch))
             case .fetchedAll, .askedForDrains: .readingAll
-            case .drained, .askedForNodes, .clientLeft, .ticked, .scheduled, .restored, .saved,
+            case .drained(_, let drain):
+                .draining(
+                    drain.appid.elementsEqual(Node.nodesAppID)
+                        ? nil : AppKey(env: drain.env, appid: drain.appid))
+            case .askedForNodes, .clientLeft, .ticked, .scheduled, .restored, .saved,
                 .peerReplied, .peerHungUp, .started, .announced, .stopping:
                 .nothing
             }

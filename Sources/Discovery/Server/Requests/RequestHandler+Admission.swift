@@ -58,6 +58,11 @@ extension RequestHandler {
                 let rejection = context.rights.refuse(
                     principal, .write, app, from: request.remoteAddress)
                 if let rejection { throw rejection }
+            case .draining(let app):
+                if mayDrain(app, request) { return }
+                context.audit.info(
+                    "a drain refused", metadata: ["from": "\(request.remoteAddress)"])
+                throw PeerGuard.operatorRejection
             case .reading(let apps): try admitReader(request, of: apps)
             case .readingAll:
                 guard let principal = limitedReader(request) else { return }
@@ -159,38 +164,34 @@ extension RequestHandler {
         case .set(let id, var setting)? where setting.sender.isClient:
             setting.author = author
             turn.batch.inputs[last] = .set(id, setting)
+        case .drained(let id, var drain)?:
+            drain.author = author
+            turn.batch.inputs[last] = .drained(id, drain)
+            audit(drain, request)
         default: break
         }
     }
 
-    /// Throws if the caller may not drain instances. Otherwise notes who has asked.
-    func admitOperator(_ request: borrowing Request) throws(Rejection) {
-        guard case .drained(let id, var drain)? = turn.batch.inputs.popLast() else { return }
-        let remote = request.remoteAddress
-        let isFromDashboard = request.listener == context.adminListener
-        let isAdmitted = isFromDashboard || mayDrain(drain, request, remote)
+    private func audit(_ drain: DrainRequest, _ request: borrowing Request) {
         context.audit.info(
             drain.length == nil ? "undrain" : "drain",
             metadata: [
                 "app": "\(text(drain.env))/\(text(drain.appid))", "zone": "\(text(drain.zone))",
                 "hostname": "\(text(drain.hostname))", "reason": "\(text(drain.reason))",
-                "from": "\(remote)", "outcome": isAdmitted ? "permitted" : "forbidden",
+                "from": "\(request.remoteAddress)", "outcome": "permitted",
             ])
-        if !isAdmitted { throw PeerGuard.operatorRejection }
-        drain.author = Array(remote.utf8)
-        turn.batch.inputs.append(.drained(id, drain))
     }
 
-    private func mayDrain(
-        _ drain: DrainRequest, _ request: borrowing Request, _ remote: String
-    ) -> Bool {
+    private func mayDrain(_ app: AppKey?, _ request: borrowing Request) -> Bool {
+        // The admin port passes drains on only if `dashboard.actions` is set.
+        if request.listener == context.adminListener { return true }
+        let remote = request.remoteAddress
         let isOperator = request.withHeader(PeerGuard.header) {
             peers.admitsOperator(remote: remote, token: $0)
         }
         if isOperator { return true }
         // The right to write an app includes the right to drain its instances.
-        guard context.rights.isEnforced, let app = AppKey(env: drain.env, appid: drain.appid)
-        else { return false }
+        guard context.rights.isEnforced, let app else { return false }
         return principal(of: request)?.mayWrite(app.packed) ?? false
     }
 

@@ -183,7 +183,8 @@ final class RequestHandler: LoopDelegate {
         }
         let needsRight =
             route.isPost ? !peers.isOpen || context.rights.isOn : context.rights.hidesApps
-        if needsRight { try admit(request, since: byteCount) }
+        let isDrain = route == .drain || route == .undrain
+        if needsRight || isDrain { try admit(request, since: byteCount) }
         if case .exchanged(_, .entries)? = turn.batch.inputs.last {
             do throws(Rejection) {
                 try comparisons.begin(request.ticket, from: request.source)
@@ -192,8 +193,9 @@ final class RequestHandler: LoopDelegate {
                 throw error
             }
         }
-        if route == .drain || route == .undrain { try admitOperator(request) }
-        if route == .register || route == .cancel || route == .set { noteAuthor(request) }
+        if route == .register || route == .cancel || route == .set || isDrain {
+            noteAuthor(request)
+        }
         if case .polled(let id, let poll)? = turn.batch.inputs.last {
             hideNodeAddresses(request, of: poll)
             if poll.count > 1 {
