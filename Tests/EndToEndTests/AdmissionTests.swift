@@ -71,13 +71,13 @@ extension EndToEndTests {
         /// whose name its owner had led to the node, because such a page has the node's own origin.
         @Test func `a web page writes nothing`() throws {
             let node = try NodeProcess()
-            for origin in ["null", "http://evil.example", "http://node"] {
+            for origin in ["null", "http://evil.example", "http://localhost"] {
                 let headers = [Self.form, "Origin: \(origin)"]
                 #expect(try post(node, "register", Form.register("a"), headers).code == -403)
             }
-            let reload = "POST /reload HTTP/1.1\r\nHost: node\r\nContent-Length: 0\r\n"
+            let reload = "POST /reload HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n"
             let admin = try HTTPClient(port: node.adminPort)
-            #expect(try admin.exchange(reload + "Origin: http://node\r\n\r\n").status == 405)
+            #expect(try admin.exchange(reload + "Origin: http://localhost\r\n\r\n").status == 405)
             #expect(try admin.exchange(reload + "\r\n").status == 200)
         }
 

@@ -154,7 +154,7 @@ extension SideBySideTests {
                 ).code == 0)
             #expect(try node.hostnames() == ["a"])
             let nodes = try client.exchange(HTTPRequest.get(NodeProcess.fetch("infra.discovery")))
-            #expect(nodes.text.contains("\"addrs\":[\"http://node\"]"), "\(nodes.text)")
+            #expect(nodes.text.contains("\"addrs\":[\"http://localhost\"]"), "\(nodes.text)")
             let latest = try node.latest()
             try client.send(
                 HTTPRequest.get(

@@ -96,7 +96,8 @@ struct Daemon {
                 dashboard: Dashboard(
                     queue: queue, identity: configuration.identity,
                     overdueAfter: settings.overdueAfter, lease: settings.lease,
-                    hasActions: configuration.hasDashboardActions)),
+                    hasActions: configuration.hasDashboardActions),
+                isOnLoopback: configuration.admin?.isLoopback ?? false),
             adminListener: configuration.adminListener, heads: heads,
             large: LargeAnswers(bodies: bodies, loops: loops, heads: heads),
             peers: PeerGuard(configuration.admission), rights: services.rights,

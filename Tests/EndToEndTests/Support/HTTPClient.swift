@@ -146,7 +146,7 @@ enum HTTPRequest {
     }
 
     static func head(_ method: String, _ target: String, _ headers: [String]) -> String {
-        "\(method) \(target) HTTP/1.1\r\nHost: node\r\n"
+        "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n"
             + headers.map { "\($0)\r\n" }.joined()
     }
 }

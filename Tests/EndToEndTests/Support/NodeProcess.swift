@@ -61,8 +61,9 @@ final class NodeProcess {
     private static func port(_ message: String, _ child: ChildProcess) -> UInt16? {
         child.errors.wait(within: 20) { lines in
             for line in lines {
-                guard let place = line.firstRange(of: "\(message) 127.0.0.1:") else { continue }
-                return UInt16(line[place.upperBound...].prefix { $0.isNumber })
+                guard let place = line.firstRange(of: "\(message) ") else { continue }
+                let port = line[place.upperBound...].drop { $0 != ":" }.dropFirst()
+                return UInt16(port.prefix { $0.isNumber })
             }
             return nil
         }
@@ -106,7 +107,7 @@ final class NodeProcess {
         admin = client
         do {
             return try client.exchange(
-                "\(method) \(path) HTTP/1.1\r\nHost: node\r\n\r\n", toHead: method == "HEAD")
+                "\(method) \(path) HTTP/1.1\r\nHost: localhost\r\n\r\n", toHead: method == "HEAD")
         } catch {
             admin = nil
             throw error

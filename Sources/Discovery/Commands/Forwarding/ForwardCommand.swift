@@ -53,7 +53,7 @@ struct ForwardCommand: ClientCommand {
                 LoopConfiguration(
                     listeners: [ListenerConfiguration(host: place.host, port: place.port)],
                     limits: limits)
-            ) { loop in Forwarder(loop, to: upstream) }
+            ) { loop in Forwarder(loop, to: upstream, isOnLoopback: place.isLoopback) }
             let own = Endpoint(host: place.host, port: group.ports[0])
             StandardStream.error.write(line: "forwarding \(own); Ctrl-C ends it")
             // The signal ends the process.

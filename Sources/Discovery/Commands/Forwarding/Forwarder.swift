@@ -33,6 +33,8 @@ final class Forwarder: LoopDelegate {
 
     private unowned let loop: EventLoop
     private let upstream: Upstream
+    /// Whether only this machine reaches the listener. Then no client needs a name for it.
+    private let isOnLoopback: Bool
     /// Position of the node that answered last.
     private var present = 0
     /// The requests under way, by the tickets that their calls have as ids.
@@ -51,12 +53,16 @@ final class Forwarder: LoopDelegate {
         "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization",
     ]
 
-    init(_ loop: EventLoop, to upstream: Upstream) {
+    init(_ loop: EventLoop, to upstream: Upstream, isOnLoopback: Bool) {
+        self.isOnLoopback = isOnLoopback
         self.loop = loop
         self.upstream = upstream
     }
 
     func received(_ request: borrowing Request) {
+        if isOnLoopback, WebPages.hasForeignHost(request) {
+            return WebPages.refuseHost(of: request, on: loop)
+        }
         let route = request.withTarget { path, _ in Route.find(path: path) }
         let time =
             switch route {

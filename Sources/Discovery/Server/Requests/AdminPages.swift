@@ -8,6 +8,8 @@ internal import Dispatch
 struct AdminPages: Sendable {
     let metrics: MetricsPage
     let dashboard: Dashboard
+    /// Whether only this machine reaches the listener. Then no browser needs a name for it.
+    let isOnLoopback: Bool
     /// Writes `/metrics`, which takes a while where there are many zones, and reads files.
     private let worker = DispatchQueue(label: "discovery.admin", qos: .utility)
 
@@ -53,8 +55,13 @@ struct AdminPages: Sendable {
         let (path, query) = request.withTarget { path, query in
             (String(decoding: path.copied, as: UTF8.self), QueryText.values(query))
         }
+        let page = Page(rawValue: path)
+        let isForMonitoring = page == .metrics || page == .live || page == .ready
+        if isOnLoopback, !isForMonitoring, WebPages.hasForeignHost(request) {
+            return WebPages.refuseHost(of: request, on: loop)
+        }
         if dashboard.answer(path, query, request.ticket, loop) { return }
-        switch Page(rawValue: path) {
+        switch page {
         case .metrics:
             let (ticket, handle, metrics) = (request.ticket, loop.handle, metrics)
             worker.async {

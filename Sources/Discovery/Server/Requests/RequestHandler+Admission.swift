@@ -5,38 +5,12 @@ internal import Logging
 
 /// Decides whether the sender of a request may send it.
 extension RequestHandler {
-    /// Throws if a browser sends this write for a web page that is not the dashboard. Otherwise any
-    /// page could write to a node that its reader's browser reaches. Browsers name the page's site
-    /// in `Origin`, and no SDK sends that header.
-    ///
-    /// The owner of a name can let it lead to this node, and then a page of that name passes for a
-    /// page of the node. So the dashboard may write only if it was opened by an address, or as
-    /// localhost.
-    static func refusePages(
-        _ request: borrowing Request, exceptDashboard isAdmin: Bool
-    ) throws(Rejection) {
-        guard let origin = text(of: "Origin", in: request) else { return }
-        guard isAdmin, let host = text(of: "Host", in: request), origin.hasSuffix("//\(host)")
-        else {
-            throw foreignPage
-        }
-        // Browsers leave port 80 out.
-        guard let place = Endpoint(host) ?? Endpoint("\(host):80"),
-            place.host == "localhost" || IPAddress(place.host) != nil
-        else { throw foreignName }
+    /// Throws if a browser sends this write for a web page that is not the dashboard.
+    func refusePages(_ request: borrowing Request) throws(Rejection) {
+        let isAdmin = request.listener == context.adminListener
+        guard let rejection = WebPages.rejection(ofWrite: request, isAdmin: isAdmin) else { return }
+        throw rejection
     }
-
-    private static func text(of name: StaticString, in request: borrowing Request) -> String? {
-        request.withHeader(name) { value in
-            if let value { String(decoding: value.copied, as: UTF8.self) } else { nil }
-        }
-    }
-
-    private static let foreignName = Rejection(
-        "to drain instances, open the dashboard by the IP address of the node, or as localhost",
-        refusal: .forbidden)
-    private static let foreignPage = Rejection(
-        "web pages of other sites may not write to this registry", refusal: .forbidden)
 
     /// Throws if the caller may not send the input that was just read. Then the input and its bytes
     /// are removed from the turn.

@@ -164,10 +164,7 @@ final class RequestHandler: LoopDelegate {
     // MARK: Requests
 
     private func read(_ request: borrowing Request, _ route: Route) throws(Rejection) {
-        if route.isPost {
-            try Self.refusePages(
-                request, exceptDashboard: request.listener == context.adminListener)
-        }
+        if route.isPost { try refusePages(request) }
         let id = RequestID(request.ticket.rawValue)
         let byteCount = turn.batch.bytes.count
         let shape = try request.withTarget { _, query throws(Rejection) in

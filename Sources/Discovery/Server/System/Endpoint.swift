@@ -47,6 +47,9 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     /// Whether this is "every address", which can be listened on but not called.
     package var isWildcard: Bool { host == "0.0.0.0" || host == "::" || host == "0:0:0:0:0:0:0:0" }
 
+    /// Whether only this machine reaches the address.
+    package var isLoopback: Bool { host == "localhost" || IPAddress(host)?.isLoopback == true }
+
     /// The form that `init(url:)` reads. Numeric IPv6 addresses get their brackets back.
     package var description: String {
         let name = host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host

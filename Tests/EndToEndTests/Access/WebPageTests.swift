@@ -1,0 +1,35 @@
+import Testing
+
+extension SideBySideTests {
+    /// Pages whose owner lets their name lead to the machine of their reader.
+    @Suite struct WebPageTests {
+        private func status(_ path: String, host: String, port: UInt16) throws -> Int {
+            try HTTPClient(port: port).exchange("GET \(path) HTTP/1.1\r\nHost: \(host)\r\n\r\n")
+                .status
+        }
+
+        @Test func `a foreign name reads neither the dashboard nor a forwarder on loopback`() throws
+        {
+            let node = try NodeProcess()
+            let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
+            defer { withExtendedLifetime(forwarder) {} }
+            for (path, port) in [
+                ("/ui/apps", node.adminPort), ("/clients", node.adminPort),
+                ("/discovery/fetch/all", forwarder.port),
+            ] {
+                for host in ["evil.example", "localhost.evil.example:80", "127.0.0.1.example"] {
+                    #expect(try status(path, host: host, port: port) == 403, "\(host)\(path)")
+                }
+                for host in ["localhost", "127.0.0.1:\(port)", "[::1]:\(port)"] {
+                    #expect(try status(path, host: host, port: port) == 200, "\(host)\(path)")
+                }
+            }
+            #expect(try status("/metrics", host: "node.example", port: node.adminPort) == 200)
+        }
+
+        @Test func `a dashboard that other machines reach may be called by any name`() throws {
+            let node = try NodeProcess(admin: "0.0.0.0:0")
+            #expect(try status("/ui/apps", host: "node.example", port: node.adminPort) == 200)
+        }
+    }
+}
