@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
 internal import Synchronization
@@ -12,9 +13,14 @@ final class ClientRates: Sendable {
         var late = 0
     }
 
+    enum Verdict { case serve, postpone, refuse }
+
     private struct Entry {
         /// At the allowed rate, the requests so far would have taken until this time.
         var due: Int64 = 0
+        /// How many requests were postponed in the second that ends at `waitingEnd`.
+        var waiting = 0
+        var waitingEnd = Int64.min
         var requests = 0
         var late = 0
     }
@@ -32,6 +38,12 @@ final class ClientRates: Sendable {
     /// More clients than that are not told apart: the others are not counted in this minute.
     private static let entriesMax = 65_536
     static let busiestMax = 20
+    /// How many requests of one address are postponed in a second. Each waits for a second and is
+    /// served then, so without this limit more connections would give a client a higher rate.
+    static let waitingMax = 100
+    static let rejection = Rejection(
+        "this address sends more than limits.client_requests_per_second, and \(waitingMax) of "
+            + "its requests wait already: ask less often", refusal: .overloaded)
 
     init(settings: ClientSettings) { table = Mutex(Table(settings: settings)) }
 
@@ -47,26 +59,31 @@ final class ClientRates: Sendable {
         }
     }
 
-    /// Counts a request. Returns whether it has to wait.
-    func mustWait(_ source: SourceAddress, at now: Int64) -> Bool {
+    /// Counts a request, and decides what becomes of it.
+    func judge(_ source: SourceAddress, at now: Int64) -> Verdict {
         table.withLock { table in
             let settings = table.settings
-            if settings.mode == .off { return false }
+            if settings.mode == .off { return .serve }
             if now / Self.minute != table.minute { Self.endMinute(&table, at: now) }
-            if table.entries.count >= Self.entriesMax, table.entries[source] == nil { return false }
+            if table.entries.count >= Self.entriesMax, table.entries[source] == nil {
+                return .serve
+            }
             let pause = 1_000_000_000 / Int64(settings.requestsPerSecond)
             let burst = pause * Int64(settings.requestsPerSecond) * Int64(Self.burstSeconds)
             var entry = table.entries[source] ?? Entry()
             entry.requests += 1
             entry.due = max(entry.due, now) + pause
-            let isLate = entry.due - now > burst
-            if isLate {
-                entry.due -= pause
-                entry.late += 1
-                table.lateTotal += 1
+            defer { table.entries[source] = entry }
+            if entry.due - now <= burst { return .serve }
+            entry.due -= pause
+            entry.late += 1
+            table.lateTotal += 1
+            if settings.mode == .report { return .serve }
+            if now >= entry.waitingEnd {
+                (entry.waiting, entry.waitingEnd) = (0, now + Duration.second)
             }
-            table.entries[source] = entry
-            return isLate && settings.mode == .enforce
+            entry.waiting += 1
+            return entry.waiting > Self.waitingMax ? .refuse : .postpone
         }
     }
 
@@ -81,7 +98,8 @@ final class ClientRates: Sendable {
         table.last = Array(clients.sorted { $0.requests > $1.requests }.prefix(busiestMax))
         table.minute = now / minute
         table.entries = table.entries.compactMapValues { entry in
-            entry.due > now ? Entry(due: entry.due) : nil
+            entry.due > now
+                ? Entry(due: entry.due, waiting: entry.waiting, waitingEnd: entry.waitingEnd) : nil
         }
     }
 

@@ -113,11 +113,11 @@ extension RequestHandler {
 
     /// Whether the caller has shown that it is a node. False where no token or address is
     /// configured, because nobody can show it then.
-    private func isKnownNode(_ request: borrowing Request) -> Bool {
+    func isKnownNode(_ request: borrowing Request) -> Bool {
         !peers.isOpen && isNode(request)
     }
 
-    func isNode(_ request: borrowing Request) -> Bool {
+    private func isNode(_ request: borrowing Request) -> Bool {
         let remote = request.remoteAddress
         return request.withHeader(PeerGuard.header) {
             peers.admits(remote: remote, token: $0)

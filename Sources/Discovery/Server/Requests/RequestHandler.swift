@@ -65,8 +65,8 @@ final class RequestHandler: LoopDelegate {
                 ticket, route.isPost ? .wantsPost : .wantsGet, .shared(RequestHandler.wrongMethod))
             return
         }
-        if !isAdmin, isPostponed(request, route) { return }
         do throws(Rejection) {
+            if !isAdmin, try isPostponed(request, route) { return }
             try read(request, route)
         } catch {
             let start = turn.bytes.count
@@ -76,13 +76,15 @@ final class RequestHandler: LoopDelegate {
     }
 
     /// Whether the client asks too much, and has to wait for a second. Refusing it would cost more:
-    /// clients then change the node, and fetch everything anew.
-    private func isPostponed(_ request: borrowing Request, _ route: Route) -> Bool {
+    /// clients then change the node, and fetch everything anew. Throws only if many requests of the
+    /// client wait already.
+    private func isPostponed(_ request: borrowing Request, _ route: Route) throws(Rejection) -> Bool
+    {
         if request.wasPostponed || ClientRates.isFree(route) { return false }
         let now = Int64(clamping: loop.monotonicNanoseconds)
-        guard context.rates[loop.index].mustWait(request.source, at: now),
-            peers.isOpen || !isNode(request)
-        else { return false }
+        let verdict = context.rates[loop.index].judge(request.source, at: now)
+        if verdict == .serve || isKnownNode(request) { return false }
+        if verdict == .refuse { throw ClientRates.rejection }
         loop.postpone(request.ticket, seconds: 1)
         return true
     }
