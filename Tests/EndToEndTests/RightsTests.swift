@@ -207,8 +207,7 @@ extension SideBySideTests {
             #expect(try node.register("a").code == 0)
             #expect(try node.register("a").code == 0)
             #expect(try node.metric("discovery_auth_refusals_total") == 2)
-            let told = node.child.errors.text.components(separatedBy: "would be refused").count - 1
-            #expect(told == 1, "once for each caller and app")
+            #expect(eventually { node.child.errors.text.ranges(of: "would be refused").count == 2 })
         }
 
         @Test func `token new without a name makes no token`() throws {

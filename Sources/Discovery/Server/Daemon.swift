@@ -45,7 +45,7 @@ struct Daemon {
         opening.prepare { listen(group, context) }
         services.scheduler.start { tellNode(.scheduled($0), context) }
         services.store.start { tellNode($0, context) }
-        services.audit.info("started", metadata: ["version": "\(Version.number)"])
+        services.audit.note("started", ["version": Version.number])
         tellNode(.started, context)
 
         let signal = wait(for: signals, reloader)
@@ -54,10 +54,11 @@ struct Daemon {
         services.scheduler.stop()
         manager.tellStopping()
         logger.notice("stopping", metadata: ["signal": "\(signal)"])
-        services.audit.info("stopping", metadata: ["signal": "\(signal)"])
+        services.audit.note("stopping", ["signal": signal])
         services.store.hurry()
         stop(group, context)
         services.store.close()
+        services.audit.flush()
         logger.notice("stopped")
     }
 

@@ -6,7 +6,7 @@ internal import Logging
 struct NodeServices: Sendable {
     let scheduler: SchedulerWatch
     let store: StoreWriter
-    let audit: Logger
+    let audit: AuditLog
     let rights: Rights
     /// nil: without TLS.
     let tls: WatchedFiles<NodeTLS>?
@@ -22,7 +22,7 @@ struct NodeServices: Sendable {
         scheduler = SchedulerWatch(settings: configuration.scheduler, logger: logger)
         store = try StoreWriter(
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
-        audit = AuditLog.open(configuration.auditFile, logger: logger)
+        audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = try Rights(settings: configuration.auth, logger: logger, audit: audit)
         tls =
             configuration.tls.listen == nil
@@ -44,7 +44,7 @@ struct NodeServices: Sendable {
 
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.
     func apply(_ configuration: Configuration, changed keys: Set<String>) {
-        audit.info("the settings were read again")
+        audit.note("the settings were read again")
         if keys.contains("auth.mode") { rights.setMode(configuration.auth.mode) }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)

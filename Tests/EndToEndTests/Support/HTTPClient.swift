@@ -10,7 +10,12 @@ final class HTTPClient {
     static let waitSeconds = 10.0
 
     /// `source`: the last number of the address on loopback that it connects from.
-    init(port: UInt16, source: UInt8 = 1) throws {
+    convenience init(port: UInt16, source: UInt8 = 1) throws {
+        try self.init(port: port, from: "127.0.0.\(source)")
+    }
+
+    /// `source`: an IPv4 address of this machine.
+    init(port: UInt16, from source: String) throws {
         descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
         guard descriptor >= 0 else { throw Failure("no socket: errno \(errno)") }
         var on: Int32 = 1
@@ -21,8 +26,8 @@ final class HTTPClient {
         unsafe setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
-        if source != 1 {
-            address.sin_addr.s_addr = (0x7F00_0000 + UInt32(source)).bigEndian
+        if source != "127.0.0.1" {
+            address.sin_addr.s_addr = unsafe inet_addr(source)
             _ = unsafe withUnsafeBytes(of: &address) { bytes in
                 unsafe bind(
                     descriptor, bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,

@@ -1,7 +1,4 @@
 import DiscoveryCore
-import DiscoveryWire
-import Logging
-import TestSupport
 import Testing
 
 @testable import DiscoveryServer
@@ -244,27 +241,5 @@ import Testing
             try Server.makeToken(for: "shop.api", write: ["prod/*"])
         }
         #expect(problems?.description.contains("must be letters, digits") == true)
-    }
-}
-
-@Suite struct RightsModeTests {
-    @Test func `rights are enforced only in their mode, and then say what is allowed`() throws {
-        let folder = try TemporaryFolder()
-        try folder.write(
-            "auth.toml", "[office]\naddresses = [\"10.2.0.0/16\"]\nwrite = [\"dev/*\"]\n")
-        let app = try #require(AppKey(env: Array("prod".utf8), appid: Array("shop".utf8)))
-        var settings = AuthSettings()
-        settings.file = folder.path(of: "auth.toml")
-        let silent = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        let rights = try Rights(settings: settings, logger: silent, audit: silent)
-        #expect(rights.principals == nil && !rights.isEnforced)
-        rights.setMode(.report)
-        let office = try #require(rights.principals).principal(Caller(remote: "10.2.0.1"), at: 0)
-        #expect(rights.refuse(office, .write, app, from: "10.2.0.1") == nil)
-        rights.setMode(.enforce)
-        #expect(rights.isEnforced)
-        let refusal = rights.refuse(office, .write, app, from: "10.2.0.1")
-        #expect(
-            refusal?.message == "office may not write prod/shop (from 10.2.0.1); allowed: dev/*")
     }
 }

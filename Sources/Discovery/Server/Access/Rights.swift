@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
 internal import DiscoveryWire
 internal import Logging
 internal import Synchronization
@@ -15,26 +16,15 @@ final class Rights: Sendable {
         var nextEnd: CalendarDay?
     }
 
-    private struct Refusals {
-        var count: UInt64 = 0
-        /// One for reads and one for writes: a client that asks for many apps must not hide that a
-        /// write was refused.
-        var reads = RareNews(pause: 600 * Duration.second)
-        var writes = RareNews(pause: 600 * Duration.second)
-        var strangers = RareNews(pause: 600 * Duration.second)
-    }
-
     private let modeNow: Mutex<AuthSettings.Mode>
-    private let logger: Logger
-    private let audit: Logger
+    private let audit: AuditLog
     /// nil if no file is named. Every client may do everything then.
     private let file: WatchedFiles<Principals>?
-    private let refusals = Mutex(Refusals())
+    private let refusals = Atomic<UInt64>(0)
 
     /// Throws if the file cannot be read or has a mistake. A node does not start then.
-    init(settings: AuthSettings, logger: Logger, audit: Logger) throws {
+    init(settings: AuthSettings, logger: Logger, audit: AuditLog) throws {
         modeNow = Mutex(settings.mode)
-        self.logger = logger
         self.audit = audit
         let path = settings.file
         file =
@@ -63,7 +53,7 @@ final class Rights: Sendable {
     /// `now` is in seconds since 1970.
     func figures(at now: Int) -> Figures {
         Figures(
-            refused: refusals.withLock { $0.count }, hasProblem: file?.hasProblem ?? false,
+            refused: refusals.load(ordering: .relaxed), hasProblem: file?.hasProblem ?? false,
             nextEnd: file?.value.nextEnd(after: now))
     }
 
@@ -74,48 +64,27 @@ final class Rights: Sendable {
     /// Notes that the principal may not write or read the app, or all apps if it is nil. Returns
     /// the answer to the caller; nil: the rights are not enforced, and the request goes on.
     func refuse(
-        _ principal: Principals.Principal, _ act: Act, _ app: AppKey?, from remote: String
+        _ principal: Principals.Principal, _ act: Act, _ app: AppKey?, to request: borrowing Request
     ) -> Rejection? {
-        let name =
-            app.map { app in
-                String(decoding: app.packed[app.env.range], as: UTF8.self) + "/"
-                    + String(decoding: app.packed[app.appid.range], as: UTF8.self)
-            } ?? "the list of all apps"
+        let (name, remote) = (app?.fullName ?? "the list of all apps", request.remoteAddress)
         let patterns = act == .write ? principal.write : principal.readable ?? []
         let allowed = patterns.map(\.description).joined(separator: ", ")
         let sentence =
             "\(principal.name) may not \(act) \(name) (from \(remote)); allowed: "
             + (allowed.isEmpty ? "nothing" : allowed)
-        noteRefusal(act, "\(principal.name) \(name)", sentence)
-        return mode == .enforce ? Rejection(sentence, refusal: .forbidden) : nil
+        let isEnforced = isEnforced
+        refusals.add(1, ordering: .relaxed)
+        audit.noteRefusal(
+            "a \(act) \(isEnforced ? "refused" : "would be refused"): \(sentence)",
+            act == .read ? .refusedReads : .refusedWrites, from: request.source)
+        return isEnforced ? Rejection(sentence, refusal: .forbidden) : nil
     }
+}
 
-    private func noteRefusal(_ act: Act, _ pair: String, _ sentence: String) {
-        let now = Clocks.now.monotonic
-        let outcome = mode == .enforce ? "refused" : "would be refused"
-        let news = "\(pair) \(outcome)"
-        let isNews = refusals.withLock { refusals in
-            refusals.count += 1
-            return switch act {
-            case .read: refusals.reads.isDue(news, at: now)
-            case .write: refusals.writes.isDue(news, at: now)
-            }
-        }
-        if isNews { tell("a \(act) \(outcome): \(sentence)") }
-    }
-
-    /// Notes that a caller was refused who acted as a node of the cluster.
-    func noteStranger(from remote: String) {
-        let now = Clocks.now.monotonic
-        if refusals.withLock({ $0.strangers.isDue(remote, at: now) }) {
-            tell(
-                "another node refused: \(remote) has neither this node's cluster.token nor an "
-                    + "address in its cluster.allow")
-        }
-    }
-
-    private func tell(_ news: String) {
-        logger.warning("\(news)")
-        audit.info("\(news)")
+extension AppKey {
+    /// The app as rights name it: `prod/shop.api`.
+    var fullName: String {
+        [env, appid].map { String(decoding: packed[$0.range], as: UTF8.self) }.joined(
+            separator: "/")
     }
 }

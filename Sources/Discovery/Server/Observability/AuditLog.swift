@@ -1,27 +1,110 @@
+internal import DiscoveryHTTP
 internal import Glibc
 internal import Logging
 internal import Synchronization
 
-/// The log of what operators do and of writes that were refused: a file of its own, with one JSON
-/// object a line. Nobody waits for the disk.
-enum AuditLog {
-    /// An empty path makes a logger that writes nothing. `logger` is told if the file cannot be
-    /// written.
-    static func open(_ path: String, logger: Logger) -> Logger {
-        if path.isEmpty { return Logger(label: "audit") { _ in SwiftLogNoOpLogHandler() } }
-        let hasFailed = Mutex(false)
-        let queue = LogQueue(.json) { lines in
-            let problem = append(lines, to: path)
-            let isNews = hasFailed.withLock { hasFailed in
-                defer { hasFailed = problem != nil }
-                return problem != nil && !hasFailed
+/// The log of what operators do and of requests that were refused: a file of its own, with one JSON
+/// object a line. Nobody waits for the disk. Callable from any thread.
+final class AuditLog: Sendable {
+    /// Lines that any caller can cause. Each topic has its own limit, so that a client that asks
+    /// for many apps does not hide that a write was refused.
+    enum Topic: String {
+        case refusedReads = "refused reads"
+        case refusedWrites = "refused writes"
+    }
+
+    private struct Share: Hashable {
+        let topic: Topic
+        /// nil: all addresses that came after `sharesMax` was reached.
+        let source: SourceAddress?
+    }
+
+    /// Lines about one topic and one address in a minute.
+    static let linesMax = 60
+    private static let sharesMax = 1_000
+
+    private let logger: Logger
+    private let file: AuditFile
+    private let queue: LogQueue
+    /// How many lines each share has asked for in this minute.
+    private let counts = Mutex<[Share: Int]>([:])
+
+    /// With an empty path no file is written. `logger` is told of refusals in any case.
+    init(path: String, logger: Logger) {
+        let file = AuditFile(path: path, logger: logger)
+        self.logger = logger
+        self.file = file
+        queue = LogQueue(.json) { file.write($0) }
+        repeatEvery(milliseconds: 60_000, "audit") { [weak self] in self?.endMinute() }
+    }
+
+    var isOn: Bool { !file.path.isEmpty }
+
+    func note(_ message: String, _ fields: [String: String] = [:]) {
+        if isOn { queue.append(AuditFile.line(message, fields)) }
+    }
+
+    /// Writes a refusal here and to the node's log, unless the address has had too many.
+    func noteRefusal(_ sentence: String, _ topic: Topic, from source: SourceAddress) {
+        guard admitsLine(about: topic, from: source) else { return }
+        logger.warning("\(sentence)")
+        note(sentence)
+    }
+
+    /// Counts a line. Returns false if the line has to be left out.
+    func admitsLine(about topic: Topic, from source: SourceAddress) -> Bool {
+        counts.withLock { counts in
+            var share = Share(topic: topic, source: source)
+            if counts.count >= Self.sharesMax, counts[share] == nil {
+                share = Share(topic: topic, source: nil)
             }
-            if isNews { logger.error("audit.file is not written: \(path): \(problem ?? "")") }
+            let count = counts[share, default: 0] + 1
+            counts[share] = count
+            return count <= Self.linesMax
         }
-        var settings = LogSettings()
-        settings.format = .json
-        return Logger(label: "audit") { _ in
-            LineLogHandler(settings: settings) { queue.append($0) }
+    }
+
+    /// Says how many lines were left out, and lets every address begin anew.
+    private func endMinute() {
+        let ended = counts.withLock { exchange(&$0, with: [:]) }
+        for (share, count) in ended where count > Self.linesMax {
+            let sentence =
+                "\(count - Self.linesMax) more \(share.topic.rawValue) from "
+                + "\(share.source?.description ?? "other addresses") were left out"
+            logger.warning("\(sentence)")
+            note(sentence)
+        }
+    }
+
+    /// Writes the last lines before the process ends. Waits for the disk for a second at most.
+    func flush() {
+        endMinute()
+        queue.flush(milliseconds: 1_000)
+    }
+}
+
+/// The file of the audit log.
+private final class AuditFile: Sendable {
+    let path: String
+    private let logger: Logger
+    private let hasFailed = Atomic(false)
+
+    init(path: String, logger: Logger) {
+        self.path = path
+        self.logger = logger
+    }
+
+    static func line(_ message: String, _ fields: [String: String] = [:]) -> [UInt8] {
+        LogFormat.line(
+            .json, nanosecondsSince1970: Int64(clamping: Clocks.wall), level: .info,
+            message: message, fields: fields.sorted { $0.key < $1.key })
+    }
+
+    /// Only one thread at a time calls this.
+    func write(_ lines: [UInt8]) {
+        let problem = Self.append(lines, to: path)
+        if !hasFailed.exchange(problem != nil, ordering: .relaxed), let problem {
+            logger.error("audit.file is not written: \(path): \(problem)")
         }
     }
 
@@ -30,7 +113,7 @@ enum AuditLog {
         let file = unsafe Glibc.open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o640)
         if file < 0 { return TextFileError.lastOfSystem.description }
         defer { close(file) }
-        let count = unsafe write(file, lines, lines.count)
+        let count = unsafe Glibc.write(file, lines, lines.count)
         return count == lines.count ? nil : TextFileError.lastOfSystem.description
     }
 }

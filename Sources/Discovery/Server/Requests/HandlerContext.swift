@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryWire
-internal import Logging
 
 /// The state that the request handlers of all loops share.
 struct HandlerContext: Sendable {
@@ -17,7 +16,7 @@ struct HandlerContext: Sendable {
     let peers: PeerGuard
     /// Decides which clients may write and read which apps.
     let rights: Rights
-    let audit: Logger
+    let audit: AuditLog
     /// nil: without TLS.
     let tls: WatchedFiles<NodeTLS>?
     let wire: WireSettings

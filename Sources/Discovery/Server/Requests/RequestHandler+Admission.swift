@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
-internal import Logging
 
 /// Decides whether the sender of a request may send it.
 extension RequestHandler {
@@ -23,25 +22,28 @@ extension RequestHandler {
             case .nothing: return
             case .node:
                 if isNode(request) { return }
-                context.rights.noteStranger(from: request.remoteAddress)
+                context.audit.noteRefusal(
+                    "another node refused: \(request.remoteAddress) has neither this node's "
+                        + "cluster.token nor an address in its cluster.allow", .refusedWrites,
+                    from: request.source)
                 throw PeerGuard.rejection
             case .writing(let instance):
                 guard let principal = principal(of: request) else { return }
                 if principal.mayWrite(instance.packed) || isKnownNode(request) { return }
                 let app = AppKey(packed: Array(instance.packed[instance.application.range]))
-                let rejection = context.rights.refuse(
-                    principal, .write, app, from: request.remoteAddress)
+                let rejection = context.rights.refuse(principal, .write, app, to: request)
                 if let rejection { throw rejection }
             case .draining(let app):
                 if mayDrain(app, request) { return }
-                context.audit.info(
-                    "a drain refused", metadata: ["from": "\(request.remoteAddress)"])
+                context.audit.noteRefusal(
+                    "a drain refused: \(callerName(request)) may not drain or undrain "
+                        + "\(app?.fullName ?? "nodes") (from \(request.remoteAddress))",
+                    .refusedWrites, from: request.source)
                 throw PeerGuard.operatorRejection
             case .reading(let apps): try admitReader(request, of: apps)
             case .readingAll:
                 guard let principal = limitedReader(request) else { return }
-                let rejection = context.rights.refuse(
-                    principal, .read, nil, from: request.remoteAddress)
+                let rejection = context.rights.refuse(principal, .read, nil, to: request)
                 if let rejection { throw rejection }
             }
         } catch {
@@ -60,8 +62,7 @@ extension RequestHandler {
         let hidden = apps.indices.filter { !principal.mayRead(apps[$0]) }
         var rejection: Rejection?
         for index in hidden.prefix(Self.namedMax) {
-            rejection = context.rights.refuse(
-                principal, .read, apps[index], from: request.remoteAddress)
+            rejection = context.rights.refuse(principal, .read, apps[index], to: request)
         }
         guard let rejection else { return }
         guard case .polled(_, let poll)? = turn.batch.inputs.last, hidden.count < apps.count
@@ -147,13 +148,19 @@ extension RequestHandler {
     }
 
     private func audit(_ drain: DrainRequest, _ request: borrowing Request) {
-        context.audit.info(
+        context.audit.note(
             drain.length == nil ? "undrain" : "drain",
-            metadata: [
-                "app": "\(text(drain.env))/\(text(drain.appid))", "zone": "\(text(drain.zone))",
-                "hostname": "\(text(drain.hostname))", "reason": "\(text(drain.reason))",
-                "from": "\(request.remoteAddress)", "outcome": "permitted",
+            [
+                "app": "\(text(drain.env))/\(text(drain.appid))", "zone": text(drain.zone),
+                "hostname": text(drain.hostname), "reason": text(drain.reason),
+                "from": request.remoteAddress, "outcome": "permitted",
             ])
+    }
+
+    /// The caller as the audit log names it.
+    private func callerName(_ request: borrowing Request) -> String {
+        if isKnownNode(request) { return "a node or its operator" }
+        return principal(of: request)?.name ?? "others"
     }
 
     private func mayDrain(_ app: AppKey?, _ request: borrowing Request) -> Bool {

@@ -1,0 +1,42 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// The file that says what operators did, and what was refused.
+    @Suite struct AuditTests {
+        private let guarded: GuardedNode
+        private var node: NodeProcess { guarded.node }
+        private let drain = Form.key("a", [("seconds", "60"), ("reason", "a \"new\" disk")])
+
+        init() throws { guarded = try GuardedNode() }
+
+        @Test func `a flood of refusals hides none of another address, and is counted`() throws {
+            for number in 0..<1_010 {
+                #expect(try node.register("a", [("appid", "app\(number)")]).code == -403)
+            }
+            let register = HTTPRequest.post("/discovery/register", Form.register("a"))
+            #expect(try node.connect(source: 2).exchange(register).code == -403)
+            #expect(node.stop() == .exited(0))
+            for text in [guarded.audit, node.child.errors.text] {
+                #expect(text.ranges(of: "(from 127.0.0.1)").count == 60)
+                #expect(text.contains("(from 127.0.0.2)"))
+                #expect(text.contains("950 more refused writes from 127.0.0.1 were left out"))
+            }
+        }
+
+        @Test(.enabled(if: GuardedNode.outside != nil))
+        func `forbidden drains do not flood the audit log`() throws {
+            let client = try HTTPClient(port: node.port, from: try #require(GuardedNode.outside))
+            for _ in 0..<100 {
+                #expect(
+                    try client.exchange(HTTPRequest.post("/discovery/drain", drain)).code == -403)
+            }
+            let own = HTTPRequest.post(
+                "/discovery/drain", drain, ["Discovery-Token: \(GuardedNode.token)"])
+            #expect(try client.exchange(own).code != -403)
+            #expect(guarded.audits("permitted"))
+            #expect(guarded.audit.ranges(of: "a drain refused: others").count == 60)
+        }
+    }
+}
