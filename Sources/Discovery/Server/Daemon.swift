@@ -89,7 +89,8 @@ struct Daemon {
             identity: configuration.identity, queue: queue, counts: counts, rates: services.rates,
             loops: loops, memory: services.memory, scheduler: services.scheduler,
             store: services.store, rights: services.rights,
-            tls: services.tls, reloader: reloader, log: log, libevent: LoopLog.version)
+            tls: services.tls, reloader: reloader, log: log, audit: services.audit,
+            libevent: LoopLog.version)
         return HandlerContext(
             queue: queue, loops: loops,
             admin: AdminPages(

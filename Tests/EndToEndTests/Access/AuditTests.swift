@@ -38,5 +38,17 @@ extension SideBySideTests {
             #expect(guarded.audits("permitted"))
             #expect(guarded.audit.ranges(of: "a drain refused: others").count == 60)
         }
+
+        @Test func `lines that cannot be written are counted, and the file names the gap`() throws {
+            #expect(guarded.audits("started"))
+            try guarded.folder.remove("audit.log")
+            try FileManager.default.createDirectory(
+                atPath: guarded.folder.path(of: "audit.log"), withIntermediateDirectories: false)
+            for host in ["a", "b"] { #expect(try node.register(host).code == -403) }
+            #expect(try eventually { try node.metric("discovery_audit_lines_lost_total") == 2 })
+            try guarded.folder.remove("audit.log")
+            #expect(try node.register("c").code == -403)
+            #expect(guarded.audits("2 lines could not be written"))
+        }
     }
 }

@@ -40,6 +40,9 @@ final class AuditLog: Sendable {
 
     var isOn: Bool { !file.path.isEmpty }
 
+    /// Lines that the disk did not take, or not in time.
+    var lostTotal: UInt64 { queue.droppedTotal + file.lostTotal.load(ordering: .relaxed) }
+
     func note(_ message: String, _ fields: [String: String] = [:]) {
         if isOn { queue.append(AuditFile.line(message, fields)) }
     }
@@ -87,7 +90,9 @@ final class AuditLog: Sendable {
 private final class AuditFile: Sendable {
     let path: String
     private let logger: Logger
-    private let hasFailed = Atomic(false)
+    /// Lines that could not be written: since the start, and since the file last said so.
+    let lostTotal = Atomic<UInt64>(0)
+    private let gap = Atomic<UInt64>(0)
 
     init(path: String, logger: Logger) {
         self.path = path
@@ -102,10 +107,13 @@ private final class AuditFile: Sendable {
 
     /// Only one thread at a time calls this.
     func write(_ lines: [UInt8]) {
-        let problem = Self.append(lines, to: path)
-        if !hasFailed.exchange(problem != nil, ordering: .relaxed), let problem {
-            logger.error("audit.file is not written: \(path): \(problem)")
-        }
+        let missing = gap.exchange(0, ordering: .relaxed)
+        let notice = missing == 0 ? [] : Self.line("\(missing) lines could not be written")
+        guard let problem = Self.append(notice + lines, to: path) else { return }
+        if missing == 0 { logger.error("audit.file is not written: \(path): \(problem)") }
+        let count = UInt64(lines.count { $0 == UInt8(ascii: "\n") })
+        gap.store(missing + count, ordering: .relaxed)
+        lostTotal.add(count, ordering: .relaxed)
     }
 
     /// Opens the file each time, so that it can be rotated at any moment. Returns what went wrong.

@@ -15,6 +15,7 @@ struct MetricsPage: Sendable {
     let tls: WatchedFiles<NodeTLS>?
     let reloader: SettingsReloader
     let log: LogQueue
+    let audit: AuditLog
     let libevent: String
 
     var text: String {
@@ -284,6 +285,9 @@ struct MetricsPage: Sendable {
             "discovery_log_lines_dropped_total",
             help: "Log lines dropped because stderr was not read.",
             log.droppedTotal)
+        text.counter(
+            "discovery_audit_lines_lost_total",
+            help: "Lines that could not be written to audit.file.", audit.lostTotal)
     }
 
     private func writeClients(_ text: inout PrometheusText) {
