@@ -155,7 +155,8 @@ let package = Package(
         .testTarget(
             name: "EndToEndTests",
             dependencies: [
-                "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
+                "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport", "COpenSSL",
+                "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -2,7 +2,7 @@ import Testing
 
 extension SideBySideTests {
     /// Whole answers, byte for byte: clients were written against those of Go nodes.
-    @Suite(.serialized) struct AnswerBytesTests {
+    @Suite(.serialized, .alsoOverTLS) struct AnswerBytesTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess() }
@@ -108,9 +108,10 @@ extension SideBySideTests {
                 node.get("/discovery/fetchs\(query)&zone=sh000&format=array"), code: "0",
                 all + #"{"demo.app":{"instances":[\#(c)],"zone_instances":{"sh000":[\#(c)]},"#
                     + #""latest_timestamp":T}}}"#)
+            let secure = AlsoOverTLS.isOn ? #","https://127.0.0.1:\#(node.securePort ?? 0)""# : ""
             let own =
                 #"{"region":"","zone":"sh001","env":"dev","appid":"infra.discovery","#
-                + #""hostname":"node1","addrs":["http://127.0.0.1:\#(node.port)"],"#
+                + #""hostname":"node1","addrs":["http://127.0.0.1:\#(node.port)"\#(secure)],"#
                 + #""version":"1.0.0","#
                 + #""metadata":{},"status":1,"reg_timestamp":T,"up_timestamp":T,"#
                 + #""renew_timestamp":T,"dirty_timestamp":T,"latest_timestamp":T}"#

@@ -2,7 +2,7 @@ import Testing
 
 extension SideBySideTests {
     /// Input that nobody should send. It is refused by name, counted, and harms nobody.
-    @Suite(.serialized) struct BadInputTests {
+    @Suite(.serialized, .alsoOverTLS) struct BadInputTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess() }

@@ -3,7 +3,7 @@ import Testing
 
 extension EndToEndTests {
     /// Polls that wait: told once, all of them, and forgotten when their client goes.
-    @Suite struct LongPollTests {
+    @Suite(.alsoOverTLS) struct LongPollTests {
         private func polls(_ apps: [(String, Int)], _ more: String = "") -> String {
             let query = apps.map { "appid=\($0.0)&latest_timestamp=\($0.1)" }
             return "/discovery/polls?env=dev&hostname=h&\(query.joined(separator: "&"))\(more)"
@@ -32,7 +32,8 @@ extension EndToEndTests {
             OpenFiles.raiseLimit()
             let node = try NodeProcess(loops: loops)
             #expect(try node.register("a").code == 0)
-            let count = 2000
+            // Two thousand handshakes would take seconds.
+            let count = AlsoOverTLS.isOn ? 320 : 2000
             let clients = try park(count, node, polls([("demo.app", try latest(node))]))
             if loops == 2 {
                 // The kernel spreads connections over both; each has its share of waiters.

@@ -3,7 +3,7 @@ import Testing
 
 extension EndToEndTests {
     /// What the registry is for, from the first register to the last instance gone.
-    @Suite struct MainJobTests {
+    @Suite(.alsoOverTLS) struct MainJobTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess("[registry]\nlease_seconds = 2\n") }

@@ -6,6 +6,7 @@ final class HTTPClient {
     private let descriptor: Int32
     private var received: [UInt8] = []
     private var isOpen = true
+    private var tls: TLSStream?
 
     static let waitSeconds = 10.0
 
@@ -24,6 +25,7 @@ final class HTTPClient {
         var limit = timeval(tv_sec: 10, tv_usec: 0)
         let size = socklen_t(MemoryLayout<timeval>.size)
         unsafe setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
+        unsafe setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, size)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         if source != "127.0.0.1" {
@@ -50,6 +52,10 @@ final class HTTPClient {
 
     deinit { close() }
 
+    func startTLS(trusting authority: String, showing own: TestCertificate?) throws {
+        tls = try TLSStream(descriptor, trusting: authority, showing: own)
+    }
+
     func close() {
         if isOpen { Glibc.close(descriptor) }
         isOpen = false
@@ -73,6 +79,7 @@ final class HTTPClient {
 
     /// False when the node closed before it got everything.
     func sendAll(_ bytes: [UInt8]) -> Bool {
+        if let tls { return tls.send(bytes) }
         var sent = 0
         while sent < bytes.count {
             let count = unsafe bytes[sent...].withUnsafeBytes {
@@ -125,7 +132,7 @@ final class HTTPClient {
             throw Failure("nothing came in time, after \(received.count) bytes")
         }
         var piece = [UInt8](repeating: 0, count: 65_536)
-        let count = unsafe recv(descriptor, &piece, piece.count, 0)
+        let count = unsafe tls?.receive(into: &piece) ?? recv(descriptor, &piece, piece.count, 0)
         if count <= 0 { return false }
         received += piece[..<count]
         return true

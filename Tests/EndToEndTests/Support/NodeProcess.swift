@@ -9,6 +9,8 @@ final class NodeProcess {
     /// 0 for a node without admin pages.
     private(set) var adminPort: UInt16 = 0
     private let folder: TemporaryFolder?
+    /// nil unless the test runs over TLS; see `AlsoOverTLS`.
+    private let certificate: TestCertificate?
     private var admin: HTTPClient?
     private var client: HTTPClient?
 
@@ -28,6 +30,8 @@ final class NodeProcess {
             "serve", "--listen", "127.0.0.1:0", "--admin", admin, "--loops", "\(loops)",
         ]
         words += identity
+        certificate = AlsoOverTLS.isOn ? try TestCertificate("node") : nil
+        let settings = settings + (certificate.map { "\n" + $0.settings } ?? "")
         folder = settings.isEmpty ? nil : try TemporaryFolder()
         if let folder {
             try folder.write("discovery.toml", settings)
@@ -75,7 +79,17 @@ final class NodeProcess {
     // MARK: Talking to it
 
     func connect(source: UInt8 = 1) throws -> HTTPClient {
-        try HTTPClient(port: port, source: source)
+        if let certificate { return try connect(trusting: certificate.chain, source: source) }
+        return try HTTPClient(port: port, source: source)
+    }
+
+    /// Connects to the port for TLS.
+    func connect(
+        trusting authority: String, showing own: TestCertificate? = nil, source: UInt8 = 1
+    ) throws -> HTTPClient {
+        let client = try HTTPClient(port: securePort ?? 0, source: source)
+        try client.startTLS(trusting: authority, showing: own)
+        return client
     }
 
     /// On a connection that is kept for this.
