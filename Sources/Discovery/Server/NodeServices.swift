@@ -23,13 +23,8 @@ struct NodeServices: Sendable {
         store = try StoreWriter(
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
-        rights = try Rights(settings: configuration.auth, logger: logger, audit: audit)
-        tls =
-            configuration.tls.listen == nil
-            ? nil
-            : try WatchedFiles(NodeTLS.files(of: configuration.tls), logger: logger) {
-                try NodeTLS(configuration.tls)
-            }
+        rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
+        tls = try NodeTLS.read(configuration.tls).map { WatchedFiles($0, logger: logger) }
         // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
         loops = LoopGroup.makeHandles(count: configuration.loops)
@@ -43,9 +38,17 @@ struct NodeServices: Sendable {
     }
 
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.
-    func apply(_ configuration: Configuration, changed keys: Set<String>) {
+    /// Throws, and changes nothing, if a file that these settings name cannot be used.
+    func apply(_ configuration: Configuration, changed keys: Set<String>)
+        throws(ConfigurationProblems)
+    {
+        func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
+        let rules = hasChanged("auth.") ? try Rights.read(configuration.auth) : nil
+        let certificates = hasChanged("tls.") ? try NodeTLS.read(configuration.tls) : nil
+
         audit.note("the settings were read again")
-        if keys.contains("auth.mode") { rights.setMode(configuration.auth.mode) }
+        if let rules { rights.replace(by: rules) }
+        if let certificates { tls?.replace(by: certificates) }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)
             loop.post(message: PeerMail.admission(PeerGuard(configuration.admission)))

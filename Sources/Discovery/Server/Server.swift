@@ -28,17 +28,8 @@ package enum Server {
     /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
         let loaded = try load(file, ConfigurationFlags())
-        let auth = loaded.configuration.auth
-        if !auth.file.isEmpty { _ = try Principals(try ConfigurationFile(path: auth.file)) }
-        let tls = loaded.configuration.tls
-        if tls.listen != nil {
-            do throws(TLSProblem) {
-                _ = try NodeTLS(tls)
-            } catch {
-                throw ConfigurationProblems(
-                    all: [.unreadable(path: "[tls]", reason: error.description)])
-            }
-        }
+        _ = try Rights.read(loaded.configuration.auth)
+        _ = try NodeTLS.read(loaded.configuration.tls)
         let scheduler = loaded.configuration.scheduler
         if !scheduler.folder.isEmpty {
             var files = SchedulerFiles(folder: scheduler.folder, shape: scheduler.shape)

@@ -6,11 +6,12 @@ final class SettingsReloader: Sendable {
     /// The settings that take effect without a restart. Certificates, rights and scheduler files
     /// are read again by themselves.
     static let changeable: Set<String> = [
-        "auth.mode", "cluster.allow", "cluster.token", "httpClient.dial", "httpClient.keepAlive",
-        "limits.address_percent",
+        "auth.file", "auth.mode", "cluster.allow", "cluster.token", "httpClient.dial",
+        "httpClient.keepAlive", "limits.address_percent",
         "limits.body_bytes_max", "limits.client_mode", "limits.client_requests_per_second",
         "limits.connections_max", "limits.head_bytes_max",
         "limits.head_seconds", "limits.idle_seconds", "log.level",
+        "tls.ca", "tls.certificate", "tls.client_ca", "tls.clients", "tls.key",
     ]
 
     private struct State {
@@ -41,28 +42,34 @@ final class SettingsReloader: Sendable {
     /// Reads the configuration again. If it has a mistake, nothing changes. Returns what has
     /// happened, in sentences.
     func reload() throws(ConfigurationProblems) -> [String] {
-        let sentences = try state.withLock { state throws(ConfigurationProblems) in
-            let loaded: Configuration.Loaded
+        try state.withLock { state throws(ConfigurationProblems) in
             do throws(ConfigurationProblems) {
-                loaded = try load()
+                let sentences = try take(try load(), into: &state.values)
+                state.hasFailed = false
+                for sentence in sentences { logger.notice("\(sentence)") }
+                return sentences
             } catch {
                 state.hasFailed = true
                 logger.error("the settings stay as they are: \(error)")
                 throw error
             }
-            state.hasFailed = false
-            let (old, new) = (state.values, Self.values(of: loaded))
-            let changed = Set(old.keys).union(new.keys).filter { new[$0] != old[$0] }
-            // Another file with rights is read at the next start.
-            let waiting = changed.contains("auth.file") ? ["auth.mode"] : []
-            let taken = changed.intersection(Self.changeable).subtracting(waiting)
-            for key in taken { state.values[key] = new[key] }
-            services.apply(loaded.configuration, changed: taken)
-            if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
-            return Self.sentences(taken, changed.subtracting(taken))
         }
-        for sentence in sentences { logger.notice("\(sentence)") }
-        return sentences
+    }
+
+    private func take(
+        _ loaded: Configuration.Loaded, into values: inout [String: String]
+    ) throws(ConfigurationProblems) -> [String] {
+        let new = Self.values(of: loaded)
+        let changed = Set(values.keys).union(new.keys).filter { new[$0] != values[$0] }
+        var taken = changed.intersection(Self.changeable)
+        // The keys of [tls] were checked together. If one of them has to wait, all do.
+        if changed.subtracting(taken).contains(where: { $0.hasPrefix("tls.") }) {
+            taken = taken.filter { !$0.hasPrefix("tls.") }
+        }
+        try services.apply(loaded.configuration, changed: taken)
+        for key in taken { values[key] = new[key] }
+        if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
+        return Self.sentences(taken, changed.subtracting(taken))
     }
 
     private static func sentences(_ taken: Set<String>, _ others: Set<String>) -> [String] {

@@ -47,6 +47,12 @@ final class NodeProcess {
         try folder?.write("discovery.toml", settings)
     }
 
+    /// Makes the node read these settings. Returns what `discovery reload` would print.
+    func reload(_ settings: String) throws -> String {
+        try change(settings: settings)
+        return try HTTPClient(port: adminPort).exchange(HTTPRequest.post("/reload", "")).text
+    }
+
     func waitUntilListening() throws {
         guard let port = Self.port("listening on", child) else {
             throw Failure("the node does not listen:\n\(child.errors.text)")
@@ -90,6 +96,16 @@ final class NodeProcess {
         let client = try HTTPClient(port: securePort ?? 0, source: source)
         try client.startTLS(trusting: authority, showing: own)
         return client
+    }
+
+    /// Whether a new connection over TLS gets an answer.
+    func answers(trusting authority: TestCertificate, showing own: TestCertificate? = nil) -> Bool {
+        do {
+            let client = try connect(trusting: authority.chain, showing: own)
+            return try client.exchange(HTTPRequest.get("/discovery/nodes")).code == 0
+        } catch {
+            return false
+        }
     }
 
     /// On a connection that is kept for this.

@@ -7,7 +7,7 @@ struct NodeTLS: Sendable {
     /// For the calls to other nodes; nil: they are made without TLS.
     let security: CallSecurity?
 
-    init(_ settings: TLSSettings) throws(TLSProblem) {
+    private init(_ settings: TLSSettings) throws(TLSProblem) {
         let authority = settings.clientAuthorities
         let clients: Certificate.ClientCheck =
             switch settings.clients {
@@ -29,9 +29,21 @@ struct NodeTLS: Sendable {
         security = CallSecurity(authorities, port: port)
     }
 
-    static func files(of settings: TLSSettings) -> [String] {
-        [
+    /// Returns nil if the node has no address for TLS.
+    static func read(_ settings: TLSSettings) throws(ConfigurationProblems) -> FileReading<NodeTLS>?
+    {
+        if settings.listen == nil { return nil }
+        let paths = [
             settings.certificate, settings.key, settings.clientAuthorities, settings.authorities,
-        ].filter { !$0.isEmpty }
+        ]
+        return try FileReading<NodeTLS>(paths) { () throws(ConfigurationProblems) in
+            do throws(TLSProblem) {
+                return try NodeTLS(settings)
+            } catch {
+                throw ConfigurationProblems(all: [
+                    .unreadable(path: "[tls]", reason: error.description)
+                ])
+            }
+        }
     }
 }

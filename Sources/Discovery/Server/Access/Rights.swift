@@ -16,36 +16,43 @@ final class Rights: Sendable {
         var nextEnd: CalendarDay?
     }
 
-    private let modeNow: Mutex<AuthSettings.Mode>
+    /// The mode and the principals change together, so no request sees one without the other.
+    struct Rules: Sendable {
+        let mode: AuthSettings.Mode
+        /// nil if no file is named.
+        let principals: Principals?
+    }
+
     private let audit: AuditLog
-    /// nil if no file is named. Every client may do everything then.
-    private let file: WatchedFiles<Principals>?
+    private let file: WatchedFiles<Rules>
+    /// Whether the mode is not `off`. Every request asks this, so it takes no lock.
+    private let checks: Atomic<Bool>
     private let refusals = Atomic<UInt64>(0)
 
-    /// Throws if the file cannot be read or has a mistake. A node does not start then.
-    init(settings: AuthSettings, logger: Logger, audit: AuditLog) throws {
-        modeNow = Mutex(settings.mode)
-        self.audit = audit
-        let path = settings.file
-        file =
-            path.isEmpty
-            ? nil
-            : try WatchedFiles([path], logger: logger) {
-                try Principals(try ConfigurationFile(path: path))
-            }
+    /// Throws if the file cannot be read or has a mistake.
+    static func read(_ settings: AuthSettings) throws(ConfigurationProblems) -> FileReading<Rules> {
+        try FileReading<Rules>([settings.file]) { () throws(ConfigurationProblems) in
+            if settings.file.isEmpty { return Rules(mode: .off, principals: nil) }
+            let file = try ConfigurationFile(path: settings.file)
+            return Rules(mode: settings.mode, principals: try Principals(file))
+        }
     }
 
-    private var mode: AuthSettings.Mode { modeNow.withLock { $0 } }
+    init(_ rules: FileReading<Rules>, logger: Logger, audit: AuditLog) {
+        self.audit = audit
+        file = WatchedFiles(rules, logger: logger)
+        checks = Atomic(rules.value.mode != .off)
+    }
 
-    func setMode(_ mode: AuthSettings.Mode) { modeNow.withLock { $0 = mode } }
+    func replace(by rules: FileReading<Rules>) {
+        file.replace(by: rules)
+        checks.store(rules.value.mode != .off, ordering: .relaxed)
+    }
 
-    var isOn: Bool { file != nil && mode != .off }
+    var isOn: Bool { checks.load(ordering: .relaxed) }
 
     /// nil if every client may do everything.
-    var principals: Principals? {
-        guard let file, mode != .off else { return nil }
-        return file.value
-    }
+    var principals: Principals? { isOn ? file.value.principals : nil }
 
     /// Whether some clients may read only some apps.
     var hidesApps: Bool { principals?.hidesApps ?? false }
@@ -53,13 +60,13 @@ final class Rights: Sendable {
     /// `now` is in seconds since 1970.
     func figures(at now: Int) -> Figures {
         Figures(
-            refused: refusals.load(ordering: .relaxed), hasProblem: file?.hasProblem ?? false,
-            nextEnd: file?.value.nextEnd(after: now))
+            refused: refusals.load(ordering: .relaxed), hasProblem: file.hasProblem,
+            nextEnd: file.value.principals?.nextEnd(after: now))
     }
 
-    func watch() { file?.watch() }
+    func watch() { file.watch() }
 
-    var isEnforced: Bool { file != nil && mode == .enforce }
+    var isEnforced: Bool { file.value.mode == .enforce }
 
     /// Notes that the principal may not write or read the app, or all apps if it is nil. Returns
     /// the answer to the caller; nil: the rights are not enforced, and the request goes on.

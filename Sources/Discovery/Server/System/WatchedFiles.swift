@@ -1,74 +1,95 @@
-internal import Dispatch
 internal import Logging
 internal import Synchronization
+
+/// A value that was read from files, with all that is needed to read it again.
+struct FileReading<Value: Sendable>: Sendable {
+    let value: Value
+    fileprivate let paths: [String]
+    /// A hash of the files' content.
+    fileprivate let content: Int
+    fileprivate let read: @Sendable () throws(ConfigurationProblems) -> Value
+
+    /// Empty paths are left out.
+    init(
+        _ paths: [String], read: @escaping @Sendable () throws(ConfigurationProblems) -> Value
+    ) throws(ConfigurationProblems) {
+        self.paths = paths.filter { !$0.isEmpty }
+        self.read = read
+        content = try contentHash(of: self.paths)
+        value = try read()
+    }
+}
+
+private func contentHash(of paths: [String]) throws(ConfigurationProblems) -> Int {
+    var texts: [String] = []
+    for path in paths { texts.append(try ConfigurationFile.text(path: path)) }
+    return texts.hashValue
+}
 
 /// A value that is read from files, and read again within a second after an operator has changed
 /// them. If they have a mistake, the value that was read before stays. Callable from any thread.
 final class WatchedFiles<Value: Sendable>: Sendable {
-    private struct State {
-        var value: Value
-        /// `seen` is a hash of the files' content at the last look. `taken` is that of the content
-        /// that was read last; nil after an error, so that the next look reads again.
+    private struct Watch {
+        var reading: FileReading<Value>
+        var tell: @Sendable (Value) -> Void = { _ in }
+        /// The hash of the files' content at the last look.
         var seen: Int?
-        var taken: Int?
-        var problem: String?
     }
 
-    private let paths: [String]
     private let logger: Logger
-    private let read: @Sendable () throws -> Value
-    private let state: Mutex<State>
-    private static var bytesMax: Int { 1 << 20 }
+    /// This lock is held while files are read, so requests take only the lock of `outcome`.
+    private let state: Mutex<Watch>
+    private let outcome: Mutex<(value: Value, problem: String?)>
 
-    /// Throws what `read` throws.
-    init(_ paths: [String], logger: Logger, read: @escaping @Sendable () throws -> Value) throws {
-        self.paths = paths
+    init(_ reading: FileReading<Value>, logger: Logger) {
         self.logger = logger
-        self.read = read
-        let taken = try Self.content(of: paths)
-        state = Mutex(State(value: try read(), taken: taken))
+        state = Mutex(Watch(reading: reading))
+        outcome = Mutex((reading.value, nil))
     }
 
-    var value: Value { state.withLock { $0.value } }
+    var value: Value { outcome.withLock { $0.value } }
 
-    var hasProblem: Bool { state.withLock { $0.problem != nil } }
+    var hasProblem: Bool { outcome.withLock { $0.problem != nil } }
 
     /// Looks at the files from now on. `tell` gets each new value.
     func watch(_ tell: @escaping @Sendable (Value) -> Void = { _ in }) {
-        repeatEvery(milliseconds: 500, "files") { [self] in look(tell) }
+        state.withLock { $0.tell = tell }
+        repeatEvery(milliseconds: 500, "files") { [self] in look() }
     }
 
-    private func look(_ tell: (Value) -> Void) {
-        do {
-            let content = try Self.content(of: paths)
-            // A file that is just being written may end early. So two looks have to agree.
-            let isNew = state.withLock { state in
-                defer { state.seen = content }
-                guard content == state.seen, content != state.taken else { return false }
-                state.taken = content
-                return true
+    /// Takes the value of `reading`, and watches its files instead of the former ones.
+    func replace(by reading: FileReading<Value>) { state.withLock { take(reading, &$0) } }
+
+    func look() {
+        state.withLock { watch in
+            do {
+                guard try isDue(&watch) else { return }
+                let reading = try FileReading(watch.reading.paths, read: watch.reading.read)
+                take(reading, &watch)
+                let news = "read again and in effect: \(reading.paths.joined(separator: " and "))"
+                logger.notice("\(news)")
+            } catch {
+                noteProblem("\(error)")
             }
-            if !isNew { return }
-            let value = try read()
-            state.withLock { ($0.value, $0.problem) = (value, nil) }
-            logger.notice("read again and in effect: \(paths.joined(separator: " and "))")
-            tell(value)
-        } catch {
-            noteProblem("\(error)")
         }
     }
 
-    private static func content(of paths: [String]) throws(ConfigurationProblems) -> Int {
-        var texts: [String] = []
-        for path in paths { texts.append(try ConfigurationFile.text(path: path)) }
-        return texts.hashValue
+    /// A file that is just being written may end early. So two looks have to agree.
+    private func isDue(_ watch: inout Watch) throws -> Bool {
+        let content = try contentHash(of: watch.reading.paths)
+        defer { watch.seen = content }
+        let isNew = content != watch.reading.content || hasProblem
+        return isNew && content == watch.seen
+    }
+
+    private func take(_ reading: FileReading<Value>, _ watch: inout Watch) {
+        watch = Watch(reading: reading, tell: watch.tell)
+        outcome.withLock { $0 = (reading.value, nil) }
+        watch.tell(reading.value)
     }
 
     private func noteProblem(_ problem: String) {
-        let isNews = state.withLock { state in
-            defer { (state.taken, state.problem) = (nil, problem) }
-            return problem != state.problem
-        }
-        if isNews { logger.error("\(problem); what was read before stays in effect") }
+        let former = outcome.withLock { exchange(&$0.problem, with: problem) }
+        if problem != former { logger.error("\(problem); what was read before stays in effect") }
     }
 }
