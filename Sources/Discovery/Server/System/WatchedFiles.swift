@@ -34,6 +34,8 @@ final class WatchedFiles<Value: Sendable>: Sendable {
         var tell: @Sendable (Value) -> Void = { _ in }
         /// The hash of the files' content at the last look.
         var seen: Int?
+        /// How many looks in a row have found something new.
+        var newLooks = 0
     }
 
     private let logger: Logger
@@ -54,13 +56,13 @@ final class WatchedFiles<Value: Sendable>: Sendable {
     /// Looks at the files from now on. `tell` gets each new value.
     func watch(_ tell: @escaping @Sendable (Value) -> Void = { _ in }) {
         state.withLock { $0.tell = tell }
-        repeatEvery(milliseconds: 500, "files") { [self] in look() }
+        repeatEvery(milliseconds: 200, "files") { [self] in look() }
     }
 
     /// Takes the value of `reading`, and watches its files instead of the former ones.
     func replace(by reading: FileReading<Value>) { state.withLock { take(reading, &$0) } }
 
-    func look() {
+    private func look() {
         state.withLock { watch in
             do {
                 guard try isDue(&watch) else { return }
@@ -74,12 +76,14 @@ final class WatchedFiles<Value: Sendable>: Sendable {
         }
     }
 
-    /// A file that is just being written may end early. So two looks have to agree.
+    /// A file that is just being written may end early. So two looks have to agree. Files that
+    /// never hold still are read at the third look.
     private func isDue(_ watch: inout Watch) throws -> Bool {
         let content = try contentHash(of: watch.reading.paths)
         defer { watch.seen = content }
         let isNew = content != watch.reading.content || hasProblem
-        return isNew && content == watch.seen
+        watch.newLooks = isNew ? watch.newLooks + 1 : 0
+        return isNew && (content == watch.seen || watch.newLooks >= 3)
     }
 
     private func take(_ reading: FileReading<Value>, _ watch: inout Watch) {

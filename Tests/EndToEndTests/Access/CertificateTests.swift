@@ -1,0 +1,64 @@
+import TestSupport
+import Testing
+
+extension TestCertificate {
+    /// Replaces one file after the other. PEM allows a comment in front.
+    fileprivate func overwrite(with other: TestCertificate, comment: String = "") throws {
+        for name in ["chain", "key"] {
+            try folder.write(name, "\(comment)\n\(other.folder.text(name))")
+        }
+    }
+
+    /// The lines of `[tls]` that admit only clients of this authority.
+    fileprivate var required: String { "client_ca = \"\(chain)\"\nclients = \"require\"\n" }
+}
+
+extension EndToEndTests {
+    @Suite struct CertificateSpeedTests {
+        @Test func `a new certificate and a new authority are taken within a second`() throws {
+            let (own, authority) = (try TestCertificate("own"), try TestCertificate("clients"))
+            let (former, next) = (try TestCertificate("former"), try TestCertificate("next"))
+            try authority.overwrite(with: former)
+            let node = try NodeProcess(own.settings + authority.required)
+            #expect(node.answers(trusting: own, showing: former))
+            try own.overwrite(with: next)
+            try authority.overwrite(with: next)
+            #expect(eventually(within: 1) { node.answers(trusting: own, showing: authority) })
+            #expect(!node.answers(trusting: own, showing: former))
+        }
+    }
+}
+
+extension SideBySideTests {
+    /// The certificates of nodes and of their clients.
+    @Suite(.serialized) struct CertificateTests {
+        private let own: TestCertificate
+
+        init() throws { own = try TestCertificate("node") }
+
+        @Test func `certificates that change every 100 ms are taken, and no request fails`() throws
+        {
+            let others = try (0..<4).map { try TestCertificate("other\($0)") }
+            try own.folder.write("all", ([own] + others).map { $0.folder.text("chain") }.joined())
+            let all = own.folder.path(of: "all")
+            let node = try NodeProcess(own.settings, loops: 2)
+            let register = HTTPRequest.post("/discovery/register", Form.register("a"))
+            var kept = try node.connect(trusting: all)
+            var round = 0
+            while node.child.errors.text.ranges(of: "read again and in effect").count < 3 {
+                round += 1
+                try #require(round < 100, "the node takes no certificate")
+                try own.overwrite(with: others[round % others.count], comment: "round \(round)")
+                let end = ContinuousClock.now + .milliseconds(100)
+                while ContinuousClock.now < end {
+                    #expect(try node.connect(trusting: all).exchange(register).code == 0)
+                    let reply = try kept.exchange(register)
+                    #expect(try reply.code == 0)
+                    if reply.header("Connection") == "close" {
+                        kept = try node.connect(trusting: all)
+                    }
+                }
+            }
+        }
+    }
+}
