@@ -60,5 +60,22 @@ extension SideBySideTests {
                 }
             }
         }
+
+        /// Whether the program `openssl` succeeds with these arguments.
+        private func openssl(_ words: String...) throws -> Bool {
+            try ChildProcess("/usr/bin/openssl", words).waitForEnd(within: 20) == .exited(0)
+        }
+
+        @Test func `an expired certificate does not replace a good one`() throws {
+            let good = try TestCertificate("good")
+            try own.overwrite(with: good)
+            let node = try NodeProcess(own.settings)
+            #expect(
+                try openssl(
+                    "x509", "-in", good.chain, "-key", good.key, "-days", "-1", "-out", own.chain))
+            #expect(eventually { node.child.errors.text.contains("the certificate has expired") })
+            #expect(try node.metric("discovery_certificate_problem") == 1)
+            #expect(node.answers(trusting: good))
+        }
     }
 }

@@ -46,6 +46,9 @@ internal import Glibc
         guard unsafe ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter(first)) == 1 else {
             throw TLSProblem(with: chain)
         }
+        if days < 0 || seconds < 0 {
+            throw TLSProblem("\(chain): the certificate has expired; renew it")
+        }
         guard unsafe SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1,
             unsafe SSL_CTX_check_private_key(context) == 1
         else { throw TLSProblem(with: key) }
@@ -115,6 +118,8 @@ extension TLSSession {
 /// Why a certificate, or the file of an authority, cannot be used.
 package struct TLSProblem: Error, Equatable, CustomStringConvertible {
     package let description: String
+
+    fileprivate init(_ description: String) { self.description = description }
 
     /// The last error of OpenSSL, about this file.
     fileprivate init(with path: String) {
