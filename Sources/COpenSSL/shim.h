@@ -20,6 +20,8 @@ static inline int discovery_ssl_configure(SSL_CTX *context) {
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     // With this mode, one call would go on for as long as a client sends records without content.
     SSL_CTX_clear_mode(context, SSL_MODE_AUTO_RETRY);
+    // For TLS 1.2. Without ECDHE, a stolen key would open all traffic that was ever recorded.
+    if (!SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20")) return 0;
     // The client chooses among these. Larger groups would cost tens of milliseconds.
     return SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384");
 }

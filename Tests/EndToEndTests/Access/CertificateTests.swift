@@ -77,5 +77,19 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_certificate_problem") == 1)
             #expect(node.answers(trusting: good))
         }
+
+        @Test func `TLS 1.2 works only with ECDHE`() throws {
+            #expect(
+                try openssl(
+                    "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=node", "-keyout",
+                    own.key, "-out", own.chain))
+            let node = try NodeProcess(own.settings)
+            func connects(_ ciphers: String) throws -> Bool {
+                let address = "127.0.0.1:\(node.securePort ?? 0)"
+                return try openssl("s_client", "-connect", address, "-tls1_2", "-cipher", ciphers)
+            }
+            #expect(try connects("ECDHE"))
+            #expect(try !connects("ALL:!ECDHE"))
+        }
     }
 }
