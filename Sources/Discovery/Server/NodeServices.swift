@@ -24,7 +24,9 @@ struct NodeServices: Sendable {
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
-        tls = try NodeTLS.read(configuration.tls).map { WatchedFiles($0, logger: logger) }
+        tls = try NodeTLS.read(configuration.tls).map { [audit] in
+            WatchedFiles($0, logger: logger, audit: audit)
+        }
         // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
         loops = LoopGroup.makeHandles(count: configuration.loops)
@@ -46,7 +48,6 @@ struct NodeServices: Sendable {
         let rules = hasChanged("auth.") ? try Rights.read(configuration.auth) : nil
         let certificates = hasChanged("tls.") ? try NodeTLS.read(configuration.tls) : nil
 
-        audit.note("the settings were read again")
         if let rules { rights.replace(by: rules) }
         if let certificates { tls?.replace(by: certificates) }
         for loop in loops {

@@ -47,8 +47,11 @@ final class SettingsReloader: Sendable {
                 let sentences = try take(try load(), into: &state.values)
                 state.hasFailed = false
                 for sentence in sentences { logger.notice("\(sentence)") }
+                services.audit.note("reload", ["outcome": sentences.joined(separator: "; ")])
                 return sentences
             } catch {
+                // The error quotes the file, which holds a secret.
+                services.audit.note("reload", ["outcome": "failed: the log says why"])
                 state.hasFailed = true
                 logger.error("the settings stay as they are: \(error)")
                 throw error

@@ -50,5 +50,31 @@ extension SideBySideTests {
             #expect(try node.register("c").code == -403)
             #expect(guarded.audits("2 lines could not be written"))
         }
+
+        @Test func `all that operators do is a line of JSON, and no line has a token`() throws {
+            let shop = ["Discovery-Token: \(GuardedNode.token)"]
+            let set = Form.key("a", [("status", "2")])
+            #expect(try node.post("/discovery/register", Form.register("a"), shop).code == 0)
+            #expect(try node.post("/discovery/set", set, shop).code == 0)
+            #expect(guarded.audits(#""set""#, #""principal":"shop""#, #""status":"2""#))
+            _ = try node.post("/discovery/drain", drain, shop)
+            #expect(guarded.audits(#""drain""#, #""principal":"shop""#))
+            _ = try node.post("/discovery/set", set, shop + ["Origin: http://evil.example"])
+            #expect(guarded.audits("a web page refused"))
+            for form in [set, set + "&replication=true"] {
+                let wrong = ["Discovery-Token: the-token-of-nobody"]
+                #expect(try node.post("/discovery/set", form, wrong).code == -403)
+            }
+            _ = try node.reload("log.level = \"\(GuardedNode.clusterToken)\"")
+            #expect(guarded.audits("reload", "failed"))
+            _ = try node.reload(guarded.settings.replacing("the-nodes", with: "tomorrow"))
+            #expect(guarded.audits("reload", "in effect now: cluster.token"))
+            try guarded.folder.write("auth.toml", "")
+            #expect(guarded.audits("read again", "auth.toml"))
+            for line in guarded.audit.split(separator: "\n") {
+                #expect(try !JSON(Array(line.utf8))["message"].string.isEmpty)
+                #expect(!line.contains("the-token-of"))
+            }
+        }
     }
 }

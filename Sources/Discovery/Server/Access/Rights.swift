@@ -40,7 +40,7 @@ final class Rights: Sendable {
 
     init(_ rules: FileReading<Rules>, logger: Logger, audit: AuditLog) {
         self.audit = audit
-        file = WatchedFiles(rules, logger: logger)
+        file = WatchedFiles(rules, logger: logger, audit: audit)
         checks = Atomic(rules.value.mode != .off)
     }
 

@@ -11,6 +11,7 @@ final class AuditLog: Sendable {
     enum Topic: String {
         case refusedReads = "refused reads"
         case refusedWrites = "refused writes"
+        case sets
     }
 
     private struct Share: Hashable {
@@ -52,6 +53,13 @@ final class AuditLog: Sendable {
         guard admitsLine(about: topic, from: source) else { return }
         logger.warning("\(sentence)")
         note(sentence)
+    }
+
+    /// Notes that a request was refused for its `Origin` or its `Host`; see `WebPages`.
+    func noteWebPage(_ request: borrowing Request) {
+        noteRefusal(
+            "a web page refused: \(request.remoteAddress) has sent a foreign Origin or Host",
+            request.method == .post ? .refusedWrites : .refusedReads, from: request.source)
     }
 
     /// Counts a line. Returns false if the line has to be left out.

@@ -42,11 +42,12 @@ struct AdminPages: Sendable {
     }
 
     func answer(_ request: borrowing Request, on loop: EventLoop) {
-        // No page has a button for this, so a browser that sends it was led astray.
-        if request.method == .post, request.withTarget({ path, _ in path.holds("/reload") }),
-            request.withHeader("Origin", { $0 == nil })
-        {
-            return reload(request.ticket, loop.handle)
+        if request.method == .post, request.withTarget({ path, _ in path.holds("/reload") }) {
+            if request.withHeader("Origin", { $0 == nil }) {
+                return reload(request.ticket, loop.handle)
+            }
+            // No page has a button for this, so a browser that sends it was led astray.
+            metrics.audit.noteWebPage(request)
         }
         guard request.method == .get || request.method == .head else {
             reply(request, "Method Not Allowed\n", AdminPages.wrongMethod, loop)
@@ -58,6 +59,7 @@ struct AdminPages: Sendable {
         let page = Page(rawValue: path)
         let isForMonitoring = page == .metrics || page == .live || page == .ready
         if isOnLoopback, !isForMonitoring, WebPages.hasForeignHost(request) {
+            metrics.audit.noteWebPage(request)
             return WebPages.refuseHost(of: request, on: loop)
         }
         if dashboard.answer(path, query, request.ticket, loop) { return }

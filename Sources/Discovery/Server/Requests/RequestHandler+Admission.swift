@@ -8,6 +8,7 @@ extension RequestHandler {
     func refusePages(_ request: borrowing Request) throws(Rejection) {
         let isAdmin = request.listener == context.adminListener
         guard let rejection = WebPages.rejection(ofWrite: request, isAdmin: isAdmin) else { return }
+        context.audit.noteWebPage(request)
         throw rejection
     }
 
@@ -139,11 +140,32 @@ extension RequestHandler {
         case .set(let id, var setting)? where setting.sender.isClient:
             setting.author = author
             turn.batch.inputs[last] = .set(id, setting)
+            audit(setting, request)
         case .drained(let id, var drain)?:
             drain.author = author
             turn.batch.inputs[last] = .drained(id, drain)
             audit(drain, request)
         default: break
+        }
+    }
+
+    /// Writes a line for each instance. Metadata is left out, because it may hold secrets.
+    private func audit(_ setting: SetRequest, _ request: borrowing Request) {
+        guard context.audit.isOn else { return }
+        for change in setting.changes {
+            guard context.audit.admitsLine(about: .sets, from: request.source) else { continue }
+            let key = change.key
+            func field(_ range: ByteRange) -> String { text(Array(key.packed[range.range])) }
+            context.audit.note(
+                "set",
+                [
+                    "app": "\(field(key.env))/\(field(key.appid))", "zone": field(key.zone),
+                    "hostname": field(key.hostname),
+                    "status": change.status.map { "\($0.rawValue)" } ?? "unchanged",
+                    "metadata": change.metadata == .unchanged ? "unchanged" : "changed",
+                    "from": request.remoteAddress, "principal": callerName(request),
+                    "outcome": "permitted",
+                ])
         }
     }
 
@@ -153,7 +175,8 @@ extension RequestHandler {
             [
                 "app": "\(text(drain.env))/\(text(drain.appid))", "zone": text(drain.zone),
                 "hostname": text(drain.hostname), "reason": text(drain.reason),
-                "from": request.remoteAddress, "outcome": "permitted",
+                "from": request.remoteAddress, "principal": callerName(request),
+                "outcome": "permitted",
             ])
     }
 

@@ -39,11 +39,13 @@ final class WatchedFiles<Value: Sendable>: Sendable {
     }
 
     private let logger: Logger
+    private let audit: AuditLog
     /// This lock is held while files are read, so requests take only the lock of `outcome`.
     private let state: Mutex<Watch>
     private let outcome: Mutex<(value: Value, problem: String?)>
 
-    init(_ reading: FileReading<Value>, logger: Logger) {
+    init(_ reading: FileReading<Value>, logger: Logger, audit: AuditLog) {
+        self.audit = audit
         self.logger = logger
         state = Mutex(Watch(reading: reading))
         outcome = Mutex((reading.value, nil))
@@ -70,6 +72,7 @@ final class WatchedFiles<Value: Sendable>: Sendable {
                 take(reading, &watch)
                 let news = "read again and in effect: \(reading.paths.joined(separator: " and "))"
                 logger.notice("\(news)")
+                audit.note(news)
             } catch {
                 noteProblem("\(error)")
             }
