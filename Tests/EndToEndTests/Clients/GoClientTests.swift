@@ -176,5 +176,28 @@ extension EndToEndTests {
             #expect(try post("register", other.replacing("1.0", with: "1.1")).code == 0)
             #expect(try Self.decode(next.reply(within: 0.9)).data?.count == 2)
         }
+
+        /// Go sends the address `x:TOKEN@host:port` as a password.
+        @Test func `a client with a token in its address works where rights are enforced`() throws {
+            let guarded = try GuardedNode(rights: "read = []\n")
+            let pair = Data("x:\(GuardedNode.token)".utf8).base64EncodedString()
+            let password = ["Authorization: Basic \(pair)"]
+            func poll(_ app: String) throws -> [Instance]? {
+                let target = "/discovery/polls?appid=\(app)&env=dev&hostname=a&latest_timestamp=0"
+                return try Self.decode(guarded.node.get(target, Self.headers + password)).data?[
+                    app]?.instances["sh001"]
+            }
+            func write(_ route: String, _ form: String) throws -> Int {
+                try guarded.node.post("/discovery/\(route)", form, Self.formHeaders + password).code
+            }
+            #expect(try poll("infra.discovery")?.map(\.addrs) == [[]], "so it keeps its address")
+            #expect(try guarded.node.register("a").code == -403)
+            #expect(try write("register", Form.register("a")) == 0)
+            #expect(try poll("demo.app")?.map(\.hostname) == ["a"])
+            for route in ["renew", "set", "cancel"] {
+                #expect(try write(route, Form.key("a", [("status", "1")])) == 0)
+            }
+            #expect(try write("register", Self.registration) == -403)
+        }
     }
 }
