@@ -91,5 +91,59 @@ extension SideBySideTests {
             #expect(try connects("ECDHE"))
             #expect(try !connects("ALL:!ECDHE"))
         }
+
+        /// Nobody listens at the second node's address without TLS.
+        @Test func `nodes and commands show certificates, and a foreign one is refused`() throws {
+            let (shop, foreign) = (try TestCertificate("shop"), try TestCertificate("shop"))
+            try own.folder.write("ca", own.folder.text("chain") + shop.folder.text("chain"))
+            try own.folder.write("auth", "[shop]\ncertificates = [\"shop\"]\nwrite = [\"dev/*\"]")
+            let port = try ReservedPort()
+            let seats = try (1...2).map { number in
+                let plain = try ReservedPort()
+                return NodeGroup.Seat(
+                    name: "node\(number)", zone: "sh001", port: plain,
+                    address: "127.0.0.\(number):\(plain.number)")
+            }
+            let group = try NodeGroup(seats) { seat in
+                NodeGroup.settings(
+                    of: seat, among: seats, "token = \"0123456789abcdef\"",
+                    """
+                    [auth]
+                    mode = "enforce"
+                    file = "\(own.folder.path(of: "auth"))"
+                    [tls]
+                    listen = "\(seat.address.prefix { $0 != ":" }):\(port.number)"
+                    certificate = "\(own.chain)"
+                    key = "\(own.key)"
+                    peers = true
+                    ca = "\(own.chain)"
+                    client_ca = "\(own.folder.path(of: "ca"))"
+                    clients = "require"
+                    """)
+            }
+            try group.waitUntilMet()
+            let first = try group[0]
+            #expect(!first.answers(trusting: own))
+            #expect(!first.answers(trusting: own, showing: foreign))
+            let register = HTTPRequest.post("/discovery/register", Form.register("b"))
+            #expect(
+                try first.connect(trusting: own.chain, showing: own).exchange(register).code == -403
+            )
+            #expect(
+                try first.connect(trusting: own.chain, showing: shop).exchange(register).code == 0)
+            #expect(try eventually { try group[1].hostnames() == ["b"] })
+            let cancel = try ChildProcess(
+                try ChildProcess.discovery(),
+                [
+                    "cancel", "--appid", "demo.app", "--hostname", "b", "--env", "dev", "--zone",
+                    "sh001", "--server", "https://127.0.0.2:\(port.number)",
+                ],
+                environment: [
+                    "DISCOVERY_CA": own.chain, "DISCOVERY_CERT": shop.chain,
+                    "DISCOVERY_KEY": shop.key,
+                ])
+            #expect(cancel.waitForEnd(within: 20) == .exited(0), "\(cancel.errors.text)")
+            #expect(try eventually { try first.hostnames() == [] })
+        }
     }
 }
