@@ -239,6 +239,19 @@ import Testing
         }
     }
 
+    /// Defect: a list of zeros took a hundred times the memory that an answer may have.
+    @Test func `an answer full of tiny values is refused, and one full of instances is not`() {
+        var limits = WireLimits()
+        limits.fetchAllBytesMax = 100_000
+        func filled(with entry: String) -> PeerAnswer.Outcome {
+            let entries = Array(repeating: entry, count: 90_000 / (entry.utf8.count + 1))
+            let body = #"{"code":0,"data":{"a":[\#(entries.joined(separator: ","))]}}"#
+            return reading(.fetchAll, bytes(body), limits: limits)
+        }
+        #expect(filled(with: "0") == .unable("the answer has too many values"))
+        if case .unable(let reason) = filled(with: Self.instance()) { Issue.record("\(reason)") }
+    }
+
     @Test func `what we answer to fetch all is read back`() throws {
         let rows = try (0..<50).map { index in
             var sample = Sample()

@@ -15,6 +15,8 @@ package struct JSONParser {
     private let subject: String
     private var index = 0
     private var depth = 0
+    /// How many more values `tree` may read. Each takes some 60 bytes, however short its text is.
+    var valuesLeft = Int.max
     /// Whether `tree` has read an object with two members of the same name.
     private(set) var hasDuplicateNames = false
 
@@ -85,6 +87,8 @@ package struct JSONParser {
 
     /// Recursive; no deeper than `depthMax`.
     mutating func tree(_ text: Span<UInt8>) throws(Rejection) -> JSONTree {
+        if valuesLeft == 0 { throw Rejection("\(subject) has too many values") }
+        valuesLeft -= 1
         switch try kind(text) {
         case .null:
             try word("null", text)

@@ -23,9 +23,10 @@ package indirect enum JSONTree: Equatable, Sendable {
 
     /// `subject`: how error messages name the text, for example "the answer".
     package static func read(
-        _ text: Span<UInt8>, _ subject: String
+        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max
     ) throws(Rejection) -> JSONTree {
         var parser = JSONParser(subject)
+        parser.valuesLeft = valuesMax
         let tree = try parser.tree(text)
         try parser.end(text)
         return tree
@@ -140,9 +141,9 @@ package protocol JSONReadable {
 extension JSONReadable {
     /// `subject`: how error messages name the text, for example "the answer".
     package static func read(
-        _ text: Span<UInt8>, _ subject: String
+        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max
     ) throws(Rejection) -> Self {
-        guard let value = Self(try JSONTree.read(text, subject)) else {
+        guard let value = Self(try JSONTree.read(text, subject, valuesMax: valuesMax)) else {
             throw JSONParser(subject).malformed(text)
         }
         return value

@@ -24,17 +24,17 @@ enum PeerJSON {
 
     struct All: JSONReadable {
         var code: Int
-        /// Sorted by application, so that equal answers are read alike. An entry that is not an
-        /// instance is nil. The list itself is nil if `data` is not an object.
-        var instances: [HeldInstance?]?
+        /// Sorted by application, so that equal answers are read alike. Nil if `data` is not an
+        /// object.
+        var instances: [JSONTree]?
 
         init?(_ tree: JSONTree) {
             guard let answer = Answer(tree) else { return nil }
             code = answer.code
-            instances = tree["data"].membersIfAny?.flatMap { app -> [HeldInstance?] in
+            instances = tree["data"].membersIfAny?.flatMap { app -> [JSONTree] in
                 // An application whose value is not a list counts as one entry that is not an
                 // instance.
-                app.value.itemsIfAny?.map { HeldInstance($0) } ?? [nil]
+                app.value.itemsIfAny ?? [.null]
             }
         }
     }
@@ -118,10 +118,14 @@ extension PeerJSON.HeldInstance {
 
     private func content(_ limits: WireLimits) -> InstanceContent? {
         // A Go node may hold all addresses in one string, joined by commas.
-        let addrs = addrs.flatMap { $0.utf8.split(separator: UInt8(ascii: ",")) }
+        var pieces: [Substring.UTF8View] = []
+        for text in addrs {
+            pieces += text.utf8.split(separator: UInt8(ascii: ","), maxSplits: limits.addrsMax + 1)
+            if pieces.count > limits.addrsMax { return nil }
+        }
         return HeldContent.make(
             region: Array(region.utf8), version: Array(version.utf8),
-            addrs: addrs.map { Array($0) }, metadata: metadata, limits)
+            addrs: pieces.map { Array($0) }, metadata: metadata, limits)
     }
 
     private func silence(at now: Int64) -> Int64 {

@@ -63,7 +63,7 @@ package enum PeerReplyReader {
         var records: [Record] = []
         var skipped = 0
         for instance in instances {
-            if let record = instance?.record(at: now, limits) {
+            if let record = PeerJSON.HeldInstance(instance)?.record(at: now, limits) {
                 records.append(record)
             } else {
                 skipped += 1
@@ -103,6 +103,8 @@ package enum PeerReplyReader {
         guard body.count <= bytesMax else {
             throw Rejection("the answer may have at most \(bytesMax) bytes, got \(body.count)")
         }
-        return try type.read(body, "the answer")
+        // Real instances have some 18 bytes for each value. A text like `[0,0,0]` has two, and
+        // would take thirty times its size in memory.
+        return try type.read(body, "the answer", valuesMax: max(bytesMax / 16, 1_000))
     }
 }
