@@ -66,6 +66,14 @@ import Testing
         #expect(after.instances[0].version > before.instances[0].version)
     }
 
+    @Test func `the view of a zone weighs only as much as that zone`() throws {
+        let test = TestNode()
+        _ = test.register("h1", zone: "small")
+        _ = test.register("h2", metadata: [("a", String(repeating: "x", count: 50_000))])
+        #expect(try #require(test.fetch(zone: "small")?.view).byteCount < 1_000)
+        #expect(try #require(test.fetch()?.view).byteCount > 50_000)
+    }
+
     static let visibleChanges: [(String, @Sendable (TestNode) -> Void)] = [
         ("addrs", { _ = $0.register("h1", addrs: ["grpc://2.2.2.2:1"]) }),
         ("version", { _ = $0.register("h1", release: "2") }),

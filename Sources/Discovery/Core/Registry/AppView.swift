@@ -21,7 +21,7 @@ package final class AppView: Sendable {
     /// When the view was made, monotonic nanoseconds.
     let made: Int64
     package let instanceCount: Int
-    /// Roughly the memory of the whole application. The view shows no more than that.
+    /// Roughly the memory of the instances in these zones, whatever their status.
     package let byteCount: Int
     package let attachment: (any ViewAttachment)?
 

@@ -10,8 +10,6 @@ struct Application {
     /// Sorted by name. An empty zone stays until its waiters have been told.
     private(set) var zones: [ZoneGroup] = []
     private(set) var instanceCount = 0
-    /// Roughly the memory that the instances take.
-    private(set) var byteCount = 0
     /// The exclusive or of the `face` of every instance.
     private var content: UInt64 = 0
     private(set) var schedule: ZoneSchedule?
@@ -59,7 +57,7 @@ struct Application {
     mutating func add(_ slot: UInt32, _ instance: Instance, zone: Span<UInt8>) -> UInt32 {
         let index = zoneIndex(zone) ?? insertZone(zone)
         instanceCount += 1
-        byteCount += instance.byteCount
+        zones[index].byteCount += instance.byteCount
         content ^= instance.face
         zones[index].content ^= instance.face
         zones[index].count(instance.status, by: 1)
@@ -71,7 +69,7 @@ struct Application {
             preconditionFailure("removed an instance from a zone its application is not in")
         }
         instanceCount -= 1
-        byteCount -= instance.byteCount
+        zones[index].byteCount -= instance.byteCount
         content ^= instance.face
         zones[index].content ^= instance.face
         zones[index].count(instance.status, by: -1)
@@ -80,7 +78,7 @@ struct Application {
 
     mutating func replace(_ old: Instance, by new: Instance, zone: Span<UInt8>) {
         guard let index = zoneIndex(zone) else { return }
-        byteCount += new.byteCount - old.byteCount
+        zones[index].byteCount += new.byteCount - old.byteCount
         content ^= old.face ^ new.face
         zones[index].content ^= old.face ^ new.face
         zones[index].count(old.status, by: -1)
