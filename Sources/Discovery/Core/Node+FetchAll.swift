@@ -43,7 +43,7 @@ extension Node {
         for slot in registry.endCopy() { copy(Int(slot)) }
         let view = RegistryView(
             rows: fullCopy.rows, number: fullCopy.number,
-            attachment: registry.makeAttachment?())
+            attachment: registry.makeAttachment?(fullCopy.rows.count))
         for asker in fullCopy.askers { effects.append(.answer(asker, .fetchedAll(view))) }
         fullCopy = FullCopy(waiting: fullCopy.waiting, number: fullCopy.number + 1)
     }

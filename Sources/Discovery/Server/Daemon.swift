@@ -79,7 +79,7 @@ struct Daemon {
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
-            makeAttachment: { ViewBodies() })
+            makeAttachment: { ViewBodies(rowCount: $0, in: bodies.memory) })
         let encoder = ReplyEncoder(
             log: NodeLog(logger: logger), shape: wire.shape, heads: heads, bodies: bodies)
         let queue = NodeQueue(

@@ -108,7 +108,7 @@ import Testing
         let queue = NodeQueue(
             node: Node(
                 settings: NodeSettings(), id: NodeID(1), seed: 1, now: now,
-                makeAttachment: { ViewBodies() }),
+                makeAttachment: { ViewBodies(rowCount: $0, in: memory) }),
             encoder: Self.makeEncoder(memory), onJoined: {}, onSave: { _ in })
         func run(_ input: (inout Batch) -> Input) {
             var turn = Turn(loop: 0, loopCount: 1)

@@ -2,6 +2,9 @@
 /// An attachment lives as long as its view.
 package protocol ViewAttachment: AnyObject, Sendable {}
 
+/// Makes the attachment of a new view that has so many rows.
+package typealias AttachmentMaker = @Sendable (_ rowCount: Int) -> any ViewAttachment
+
 /// One application as one kind of reader sees it: some zones, some statuses, at one moment.
 package final class AppView: Sendable {
     package let app: AppKey

@@ -132,6 +132,17 @@ final class ViewBodies: ViewAttachment {
     /// Clients can register instances in any zone, so the number of answers needs a limit. Beyond
     /// it the least recently used one is dropped.
     private static let balancesMax = 64
+    private let memory: MemoryBudget?
+    private let rowBytes: Int
+
+    /// The rows of the view are charged to `memory` until the view is freed.
+    init(rowCount: Int = 0, in memory: MemoryBudget? = nil) {
+        self.memory = memory
+        rowBytes = rowCount * MemoryLayout<RegistryView.Row>.stride
+        memory?.charge(rowBytes)
+    }
+
+    deinit { memory?.charge(-rowBytes) }
 
     static func of(_ attachment: (any ViewAttachment)?) -> ViewBodies {
         attachment as? ViewBodies ?? ViewBodies()

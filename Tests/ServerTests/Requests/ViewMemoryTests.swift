@@ -1,0 +1,43 @@
+import DiscoveryHTTP
+import DiscoveryWire
+import Testing
+
+@testable import DiscoveryCore
+@testable import DiscoveryServer
+
+@Suite struct ViewMemoryTests {
+    private let memory = MemoryBudget(bytesMax: .max)
+
+    /// The views of so many apps, each with a hundred instances.
+    private func makeViews(_ count: Int) throws -> [AppView] {
+        var registry = Registry(hashSeed: 1, parts: 1) { [memory] in
+            ViewBodies(rowCount: $0, in: memory)
+        }
+        let version = [UInt8](repeating: 0x61, count: 1_000)
+        let content = try #require(
+            InstanceContent(region: [], version: version, addrs: [], metadata: []))
+        var views: [AppView] = []
+        for number in 0..<count {
+            let name = Array("a\(number)".utf8)
+            let packed = try #require(AppKey(env: name, appid: name)).packed
+            let app = registry.ensureApplication(packed.span)
+            for host in 0..<100 {
+                let hostname = Array("h\(host)".utf8)
+                let key = try #require(
+                    InstanceKey(env: name, appid: name, zone: name, hostname: hostname))
+                let instance = Instance(
+                    key: key, content: content, status: .up, registered: 1, upSince: 1, version: 1)
+                _ = registry.insert(instance, app: app, renewed: 1)
+            }
+            views.append(registry.view(app, zone: nil, statuses: 1, env: nil, at: 0, ageMax: 0))
+        }
+        return views
+    }
+
+    @Test func `the rows of a view count as memory while the view lives`() throws {
+        var views = try makeViews(1)
+        #expect(memory.bytes == 100 * MemoryLayout<RegistryView.Row>.stride)
+        views.removeAll()
+        #expect(memory.bytes == 0)
+    }
+}
