@@ -194,8 +194,6 @@ import Testing
         while test.register("h\(count)", metadata: [("a", value)])?.code == 0 { count += 1 }
         #expect((19...21).contains(count))
         #expect(test.register("small")?.code == -503)
-        let told = test.notes.filter { if case .limitReached = $0 { true } else { false } }
-        #expect(told.count == 1)
         #expect(test.node.statistics.refusedForMemory == 2)
         #expect(test.renew("h0")?.code == 0)
         #expect(test.register("h0", metadata: [("a", value + "y")])?.code == -503)

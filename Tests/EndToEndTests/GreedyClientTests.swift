@@ -57,6 +57,34 @@ extension EndToEndTests {
             #expect(node.stop() == .exited(0))
         }
 
+        @Test func `each limit is logged once, with the address that has reached it`() throws {
+            let node = try NodeProcess("[limits]\nmemory_megabytes = 64\n", loops: 2)
+            let metadata = ("metadata", #"{"a":"\#(String(repeating: "x", count: 59_000))"}"#)
+            let form = Form.register("", [metadata])
+            var refusals = 0
+            // Each request has a connection of its own, so both loops refuse some.
+            for host in 0..<1_000 where refusals < 20 {
+                let request = HTTPRequest.post("/discovery/register?hostname=h\(host)", form)
+                if try node.connect(source: 2).exchange(request).code == -503 { refusals += 1 }
+            }
+            let huge = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 9999999\r\n\r\n"
+            for _ in 0..<20 { #expect(try node.connect(source: 2).exchange(huge).status == 413) }
+            let idle = try (0..<40).map { _ in try HTTPClient(port: node.adminPort, source: 2) }
+            #expect(try idle[0].remainder() == "")
+            let lines = limitLines(of: node)
+            #expect(lines.count == 3, "\(lines)")
+            for limit in ["the instances on this node", "the request body", "all 32 connections"] {
+                #expect(lines.count { $0.contains("by 127.0.0.2: \(limit)") } == 1, "\(lines)")
+            }
+        }
+
+        /// Stops the node, and returns all that it has logged about limits.
+        private func limitLines(of node: NodeProcess) -> [String] {
+            #expect(node.stop() == .exited(0))
+            #expect(node.child.errors.waitForEnd(within: 10))
+            return node.child.errors.lines.filter { $0.contains("a limit is reached") }
+        }
+
         @Test func `who asks too much waits, and nobody else does`() throws {
             let node = try NodeProcess(
                 "[limits]\nclient_mode = \"enforce\"\nclient_requests_per_second = 5\n")

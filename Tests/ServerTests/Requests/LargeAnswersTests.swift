@@ -48,14 +48,15 @@ import Testing
         for number in 40..<200 { ask(number, .fetched(try view(number, [row], byteCount: 100))) }
         ask(200, .renewed(instance, renewed: 1))
         var replies: [AddressedReply] = []
+        var refused: [Overload] = []
         let isDone = eventually(within: 120) {
             var posted = LoopMailbox.Contents()
             loop.mailbox.drain(into: &posted)
             replies += posted.replies
-            return replies.count == 201
+            refused += posted.messages.compactMap { $0 as? Overload }
+            return replies.count + refused.count == 201
         }
         #expect(isDone)
-        let refused = replies.filter { $0.body === ReplyEncoder.tooMuch }
         // Twenty of the large ones may wait, in a sixteenth of the memory.
         #expect(refused.count == 19)
         #expect(refused.allSatisfy { $0.ticket.rawValue < 40 })

@@ -35,17 +35,20 @@ import Testing
         }
         var turn = Turn(loop: 0, loopCount: 1)
         while !memory.isExhausted { #expect(try reply(&turn).code == .exchanged) }
-        let refused = try reply(&turn)
-        #expect(refused.code == .overloaded)
-        guard case .shared(let body) = refused.body else {
-            Issue.record("one refusal serves all")
-            return
-        }
-        #expect(body.count < 200)
+        encoder.encode(.exchanged(sums), to: RequestID(1), in: &turn)
+        #expect(turn.overloads.map(\.sentence) == [MemoryShortage.sentence])
         // The answers were sent, or their askers went away.
         turn.removeAll()
         #expect(memory.bytes == 0)
         #expect(try reply(&turn).code == .exchanged)
+    }
+
+    @Test func `a limit of the node is reported, but its stop is no limit`() {
+        var turn = Turn(loop: 0, loopCount: 1)
+        encoder.encode(.refused(.overloaded, "full"), to: RequestID(1), in: &turn)
+        encoder.encode(Node.stopping, to: RequestID(2), in: &turn)
+        #expect(turn.overloads.map(\.sentence) == ["full"])
+        #expect(turn.replies.map(\.code) == [.overloaded])
     }
 
     @Test func `a renewal is answered though the memory has run out`() throws {

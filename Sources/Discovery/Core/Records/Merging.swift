@@ -94,8 +94,11 @@ extension Node {
         var record = record
         let silence = max(0, record.silence).addingSaturated(inputAge)
         record.silence = min(silence, Duration.day)
-        if let refusal = put(record, state, at: now) { return .refused(refusal) }
-        return .taken
+        guard let refusal = put(record, state, at: now) else { return .taken }
+        if case .refused(.overloaded, let sentence) = refusal {
+            effects.append(.note(.limitReached(sentence)))
+        }
+        return .refused(refusal)
     }
 
     // MARK: What this node holds

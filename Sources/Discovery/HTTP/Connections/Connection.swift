@@ -335,7 +335,8 @@ internal import Glibc
             guard let partial else { return close() }
             refuse(partial.delay)
         case .writing where isReadingOn(): allow(seconds: loop.limits.writeSecondsMax)
-        case .writing, .lingering: close()
+        case .writing: loop.closeSlowReader(self)
+        case .lingering: close()
         case .queued: parseQueued()
         // These wait for the delegate.
         case .answering, .parked, .closed: break
@@ -349,6 +350,7 @@ internal import Glibc
     /// thrown away until the client closes or a limit is reached.
     func refuse(_ violation: Violation) {
         loop.statistics.countRejection(violation)
+        if violation.isLimit { LimitLog.reached(violation.sentence(loop.limits), by: source) }
         // The answer has a few hundred bytes at most. If the socket does not take them, the client
         // does not read, and loses nothing that it would have seen.
         _ = send(violation.answer(loop.limits).span)

@@ -1,5 +1,3 @@
-internal import Glibc
-
 /// For the choice of connections to close when connections or memory run out. The source that has
 /// the most loses some. Sources with little lose nothing, so no client can lock the others out.
 struct Shares {
@@ -16,14 +14,14 @@ struct Shares {
     /// Before this time, no new connection does: the last search has found nothing to close.
     fileprivate var nextLook: UInt64 = 0
     fileprivate var nextFreeing: UInt64 = 0
-    /// When each shortage was last written to the log.
-    fileprivate var told: [String: UInt64] = [:]
+
+    /// The source that has the most connections now.
+    var most: (key: SourceAddress, value: Int)? { counts.max { $0.value < $1.value } }
 }
 
 extension EventLoop {
     /// The pause between searches. Each takes about a millisecond where there are many connections.
     private static let lookPauseNanoseconds: UInt64 = 10_000_000
-    private static let tellPauseNanoseconds: UInt64 = 60_000_000_000
 
     // MARK: Connections
 
@@ -37,6 +35,9 @@ extension EventLoop {
             statistics.connectionsRefused &+= 1
             newcomer.turnAway(Self.refusingHead, Self.tooManyConnectionsText)
         }
+        LimitLog.reached(
+            "all \(limits.connectionsMax) connections are taken (limits.connections_max)",
+            by: shares.largest)
     }
 
     /// Closes a connection if there are too many to reserved listeners. Otherwise idle ones could
@@ -46,6 +47,10 @@ extension EventLoop {
         let idle = connections.compactMap { $0 }.filter {
             $0.isReserved && $0.isIdle && $0 !== newcomer
         }
+        statistics.connectionsGivenUp &+= 1
+        LimitLog.reached(
+            "all \(limits.reservedConnectionsMax) connections to the admin port are taken",
+            by: newcomer.source)
         (idle.max { $0.age < $1.age } ?? newcomer).close()
     }
 
@@ -75,7 +80,7 @@ extension EventLoop {
     /// source has more than its share, the connections that it uses follow. Otherwise the idle ones
     /// of all other sources do. The oldest go first.
     private func findCandidates(besides newcomer: Connection) {
-        guard let (source, count) = shares.counts.max(by: { $0.value < $1.value }) else { return }
+        guard let (source, count) = shares.most else { return }
         shares.largest = source
         shares.takesBusy = count * 100 > statistics.connectionsOpen * limits.sourcePercentMax
         var (idle, next): ([Connection], [Connection]) = ([], [])
@@ -91,11 +96,6 @@ extension EventLoop {
         let candidates = idle.sorted { $0.age > $1.age } + next.sorted { $0.age > $1.age }
         // One search finds enough for many new connections.
         shares.closeCandidates = candidates.prefix(max(64, count / 16)).reversed()
-        if let first = candidates.first(where: { $0.source == source }) {
-            tell(
-                "all \(limits.connectionsMax) connections are taken (limits.connections_max)",
-                first, "has \(count) of the \(statistics.connectionsOpen) on this loop")
-        }
     }
 
     // MARK: Memory
@@ -117,11 +117,6 @@ extension EventLoop {
             let (one, other) = (sums[left.connection.source], sums[right.connection.source])
             return one == other ? left.byteCount > right.byteCount : one ?? 0 > other ?? 0
         }
-        if let first = keepers.first {
-            tell(
-                "all memory is taken (limits.memory_megabytes)", first.connection,
-                "has slow connections that take \((sums[first.connection.source] ?? 0) >> 20) MB")
-        }
         // A shared body is freed only with its last connection, and other loops free memory too.
         // The next call closes more if there is still too little.
         var surplus = memory.bytes - memory.bytesMax / 8 * 7
@@ -131,6 +126,8 @@ extension EventLoop {
             if sums[keeper.connection.source] ?? 0 < most / 2 { break }
             surplus -= keeper.byteCount
             statistics.connectionsOutOfMemory &+= 1
+            LimitLog.reached(
+                "all memory is taken (limits.memory_megabytes)", by: keeper.connection.source)
             giveUp(keeper.connection, Self.noMemoryText)
         }
     }
@@ -144,14 +141,11 @@ extension EventLoop {
         refuse(connection, text)
     }
 
-    /// Writes a line to the log, at most one a minute for each shortage.
-    private func tell(_ shortage: String, _ connection: Connection, _ what: String) {
-        let now = monotonicNanoseconds
-        if let last = shares.told[shortage], now - last < Self.tellPauseNanoseconds { return }
-        shares.told[shortage] = now
-        let address = SocketAddress.peer(of: connection.descriptor)
-        LoopLog.write(
-            .warning, "\(shortage): \(address) \(what). Some of its connections are closed")
+    /// Closes a connection whose client has not taken enough of its reply in time.
+    func closeSlowReader(_ connection: Connection) {
+        statistics.slowReadersClosed &+= 1
+        LimitLog.reached("a reply is read too slowly", by: connection.source)
+        connection.close()
     }
 
     private static let tooManyConnectionsText = Array(

@@ -9,6 +9,8 @@ package struct LoopStatistics: Sendable {
     package var connectionsGivenUp = 0
     /// Connections that were closed because of the memory that they kept.
     package var connectionsOutOfMemory = 0
+    /// Connections that were closed because their client read a reply too slowly.
+    package var slowReadersClosed = 0
     /// Times that accepting was paused for lack of file descriptors or memory.
     package var pausesWithoutDescriptors = 0
     /// Attempts to open a listener that failed; see `LoopHandle.openListeners`.

@@ -189,6 +189,10 @@ struct MetricsPage: Sendable {
                 "discovery_connections_refused_total",
                 help: "Connections refused because there were too many.", labels: label,
                 UInt64(loop.connectionsRefused))
+            text.counter(
+                "discovery_slow_readers_closed_total",
+                help: "Connections closed because their client read a reply too slowly.",
+                labels: label, UInt64(loop.slowReadersClosed))
             for (reason, count) in [
                 ("connections", loop.connectionsGivenUp), ("memory", loop.connectionsOutOfMemory),
             ] {

@@ -4,7 +4,9 @@ internal import DiscoveryWire
 internal import Synchronization
 
 /// Thrown if there is no memory for another answer.
-struct MemoryShortage: Error {}
+struct MemoryShortage: Error {
+    static let sentence = "this node has no memory left for a large answer: ask another node"
+}
 
 /// Makes the bodies of answers that may be large.
 ///

@@ -31,6 +31,7 @@ struct HandlerContext: Sendable {
     func post(_ turn: borrowing Turn) {
         for (loop, replies) in zip(loops, turn.foreign) { loop.post(replies) }
         for answer in turn.large { loops[answer.ticket.loop].post(message: answer) }
+        for overload in turn.overloads { loops[overload.ticket.loop].post(message: overload) }
     }
 
     func makeCaller(_ loop: EventLoop) -> PeerCaller {

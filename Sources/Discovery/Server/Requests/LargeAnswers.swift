@@ -146,7 +146,7 @@ private final class WritingLine: Sendable {
             state.isWorking = true
             return true
         }
-        if !isTaken { send(ReplyEncoder.tooMuch, .overloaded, to: [large.ticket]) }
+        if !isTaken { refuse(large.ticket, MemoryShortage.sentence) }
     }
 
     /// The older copy may have a million rows, so it is freed on the queue.
@@ -165,7 +165,7 @@ private final class WritingLine: Sendable {
                 let body = try bodies.body(of: answer, job.shape)
                 send(body, ReplyCode(answer), to: job.tickets)
             } catch {
-                send(ReplyEncoder.tooMuch, .overloaded, to: job.tickets)
+                for ticket in job.tickets { refuse(ticket, MemoryShortage.sentence) }
             }
         }
     }
@@ -189,6 +189,10 @@ private final class WritingLine: Sendable {
             state.isWorking = false
             return nil
         }
+    }
+
+    private func refuse(_ ticket: Ticket, _ sentence: String) {
+        loops[ticket.loop].post(message: Overload(ticket: ticket, sentence: sentence))
     }
 
     private func send(_ body: SharedBody, _ code: ReplyCode, to tickets: [Ticket]) {

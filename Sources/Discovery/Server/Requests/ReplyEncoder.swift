@@ -12,10 +12,6 @@ struct ReplyEncoder: Sendable {
 
     static let done = body(.done)
     private static let notModified = body(.notModified)
-    static let tooMuch = body(refusal)
-    private static var refusal: Answer {
-        .refused(.overloaded, "this node is too busy for a large answer: ask another node")
-    }
 
     func encode(_ answer: Answer, to id: RequestID, in turn: inout Turn) {
         let ticket = Ticket(rawValue: id.rawValue)
@@ -25,6 +21,8 @@ struct ReplyEncoder: Sendable {
         case .polled, .polledMany: putBody(of: answer, .byZone, ticket, in: &turn)
         case .fetched, .fetchedMany, .fetchedAll, .balanced:
             putBody(of: answer, shape(of: id, in: turn), ticket, in: &turn)
+        case .refused(.overloaded, let sentence) where sentence != Node.stoppingSentence:
+            refuse(ticket, sentence, in: &turn)
         case .renewed, .senderIsOlder, .senderIsNewer, .unknownHost, .unknownWithData, .unknown,
             .pollUnknown, .zoneUnknown, .nodes, .drained, .drains, .events, .exchanged,
             .refused:
@@ -48,7 +46,7 @@ struct ReplyEncoder: Sendable {
         do throws(MemoryShortage) {
             put(.shared(try bodies.body(of: answer, shape)), answer, ticket, in: &turn)
         } catch {
-            put(.shared(ReplyEncoder.tooMuch), ReplyEncoder.refusal, ticket, in: &turn)
+            refuse(ticket, MemoryShortage.sentence, in: &turn)
         }
     }
 
@@ -64,10 +62,14 @@ struct ReplyEncoder: Sendable {
         }
         defer { turn.bytes.removeSubrange(range) }
         if bodies.memory.isExhausted, !answer.isOfRenewal {
-            return put(.shared(ReplyEncoder.tooMuch), ReplyEncoder.refusal, ticket, in: &turn)
+            return refuse(ticket, MemoryShortage.sentence, in: &turn)
         }
         let body = SharedBody(turn.bytes[range], in: bodies.memory)
         put(.shared(body), answer, ticket, in: &turn)
+    }
+
+    private func refuse(_ ticket: Ticket, _ sentence: String, in turn: inout Turn) {
+        turn.overloads.append(Overload(ticket: ticket, sentence: sentence))
     }
 
     private func shape(of id: RequestID, in turn: borrowing Turn) -> InstancesShape {

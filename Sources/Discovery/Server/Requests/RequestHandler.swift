@@ -69,9 +69,7 @@ final class RequestHandler: LoopDelegate {
             if !isAdmin, try isPostponed(request, route) { return }
             try read(request, route)
         } catch {
-            let start = turn.bytes.count
-            AnswerWriter.append(error.answer, to: &turn.bytes)
-            reply(ticket, ReplyCode(error.answer), .bytes(start..<turn.bytes.count))
+            refuse(ticket, error)
         }
     }
 
@@ -118,6 +116,9 @@ final class RequestHandler: LoopDelegate {
 
     func receivedMessage(_ message: any Sendable) {
         if let answer = message as? LargeAnswer { return write(answer) }
+        if let overload = message as? Overload {
+            return refuse(overload.ticket, Rejection(overload.sentence, refusal: .overloaded))
+        }
         switch message as? PeerMail {
         case .calls(let calls): for call in calls { caller?.start(call) }
         case .read(let request, let answer): caller?.answered(request, answer)
@@ -206,6 +207,14 @@ final class RequestHandler: LoopDelegate {
             turn.shapes[id] = shape
             asked[request.ticket.slot].shape = shape
         }
+    }
+
+    private func refuse(_ ticket: Ticket, _ rejection: Rejection) {
+        guard let source = loop.source(of: ticket) else { return }
+        if rejection.refusal == .overloaded { LimitLog.reached(rejection.message, by: source) }
+        let start = turn.bytes.count
+        AnswerWriter.append(rejection.answer, to: &turn.bytes)
+        reply(ticket, ReplyCode(rejection.answer), .bytes(start..<turn.bytes.count))
     }
 
     private func reply(_ ticket: Ticket, _ code: ReplyCode, _ body: Turn.Body) {

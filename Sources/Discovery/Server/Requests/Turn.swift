@@ -2,6 +2,13 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
 
+/// A request that has met a limit. The loop of the request answers -503 and reports the limit,
+/// because only that loop knows the client's address.
+struct Overload: Sendable {
+    let ticket: Ticket
+    let sentence: String
+}
+
 /// One turn of a loop: requests for the node, and its replies. The loop fills, runs and empties it,
 /// and uses it again in the next turn, so that it allocates nothing once it has grown.
 struct Turn: Sendable {
@@ -29,6 +36,7 @@ struct Turn: Sendable {
     var foreign: [[AddressedReply]]
     /// Answers that `LargeAnswers` writes.
     var large: [LargeAnswer] = []
+    var overloads: [Overload] = []
     /// Requests to other nodes.
     var calls: [PeerCall] = []
 
@@ -70,6 +78,7 @@ struct Turn: Sendable {
         replies.removeAll(keepingCapacity: true)
         bytes.removeAll(keepingCapacity: true)
         if !large.isEmpty { large = [] }
+        if !overloads.isEmpty { overloads = [] }
         if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
         for index in foreign.indices where !foreign[index].isEmpty { foreign[index] = [] }
     }
