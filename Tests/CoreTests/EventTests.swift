@@ -103,6 +103,24 @@ struct EventTests {
         #expect(node.events(question)?.events.count == 200)
     }
 
+    @Test func `a question keeps its place after a hang-up, while other nodes are asked`() {
+        final class Place: Sendable {}
+        let cluster = TestCluster()
+        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
+        cluster.wait(5 * Duration.second)
+        weak var kept: Place?
+        let question = nodes[0].send { id, batch in
+            let place = Place()
+            kept = place
+            batch.places[id] = place
+            return .askedWhy(id, EventQuery(app: appKey("a.b")))
+        }
+        nodes[0].hangUp(question)
+        #expect(kept != nil)
+        cluster.settle()
+        #expect(kept == nil)
+    }
+
     @Test func `what a start brings is no event`() {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d1", "d2"])

@@ -78,6 +78,25 @@ extension EndToEndTests {
             }
         }
 
+        /// Defect: one address could take all places in which questions wait.
+        @Test(arguments: [25, 100])
+        func `questions beyond address_percent are refused, and no others`(percent: Int) throws {
+            OpenFiles.raiseLimit()
+            let node = try NodeProcess("[limits]\naddress_percent = \(percent)\n")
+            let why = HTTPRequest.get("/discovery/why?env=dev&appid=demo.app")
+            let clients = try (0..<420).map { try node.connect(source: $0 < 400 ? 2 : 1) }
+            for client in clients { #expect(try client.exchange(why).code == 0) }
+            // After the pause the node finds all questions at once.
+            try node.pause()
+            for client in clients { try client.send(why) }
+            node.child.send(SIGCONT)
+            let codes = try clients.map { try $0.reply().code }
+            #expect(codes[..<400].contains(-503) == (percent == 25))
+            #expect(codes[400...].allSatisfy { $0 == 0 })
+            let named = limitLines(of: node).map { $0.contains("127.0.0.2: too many questions") }
+            #expect(named == (percent == 25 ? [true] : []))
+        }
+
         /// Stops the node, and returns all that it has logged about limits.
         private func limitLines(of node: NodeProcess) -> [String] {
             #expect(node.stop() == .exited(0))

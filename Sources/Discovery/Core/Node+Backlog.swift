@@ -1,66 +1,47 @@
 /// A queue of requests that may take milliseconds each. A step carries out a few of them, so that
-/// renewals are answered in between.
+/// renewals are answered in between. `Batch.places` limits how many wait.
 struct Backlog<Work> {
-    private var waiting: [RequestID: Work] = [:]
+    private var waiting: [RequestID: (work: Work, place: (any Sendable)?)] = [:]
     /// In the order of arrival. Requests that are not in `waiting` are skipped: their client left.
     private var order = Queue<RequestID>()
 
-    /// Some seconds of work. With more, the clients would have given up before they are answered.
-    private static var countMax: Int { 256 }
-
     var isEmpty: Bool { order.isEmpty }
 
-    /// Returns false if too many requests wait already.
-    mutating func add(_ work: Work, for id: RequestID) -> Bool {
-        if waiting.count >= Backlog.countMax { return false }
-        waiting[id] = work
+    mutating func add(_ work: Work, for id: RequestID, of batch: borrowing Batch) {
+        waiting[id] = (work, batch.places[id])
         order.append(id)
-        return true
     }
 
     mutating func clientLeft(_ id: RequestID) {
         if !waiting.isEmpty { waiting[id] = nil }
     }
 
-    mutating func next() -> (id: RequestID, work: Work)? {
+    mutating func next() -> (id: RequestID, work: Work, place: (any Sendable)?)? {
         while let id = order.popFirst() {
-            if let work = waiting.removeValue(forKey: id) { return (id, work) }
+            if let (work, place) = waiting.removeValue(forKey: id) { return (id, work, place) }
         }
         return nil
     }
 }
 
 extension Node {
-    /// Queues a `set`, or refuses it.
-    mutating func wait(_ id: RequestID, for setting: SetRequest) {
-        if sets.add(setting, for: id) { return }
-        effects.append(
-            .answer(
-                id,
-                .refused(.overloaded, "too many set requests wait on this node: ask another node")))
-    }
-
-    /// Queues a comparison that another node has asked for, or tells that node to ask later.
-    mutating func wait(_ id: RequestID, for entries: Entries) {
-        if comparisons.add(entries, for: id) { return }
-        effects.append(.answer(id, .exchanged(.later)))
-    }
-
     mutating func workOff(at now: Moment) {
         var byteCount = 0
-        while byteCount < Node.backlogBytesPerStep, let (id, setting) = sets.next() {
+        while byteCount < Node.backlogBytesPerStep, let (id, setting, _) = sets.next() {
             byteCount += set(id, setting, at: now)
         }
         byteCount = 0
-        while byteCount < Node.backlogBytesPerStep, let (id, entries) = comparisons.next() {
+        while byteCount < Node.backlogBytesPerStep, let (id, entries, _) = comparisons.next() {
             let differences = differences(from: entries, at: now)
             effects.append(.answer(id, .exchanged(.entries(differences))))
             byteCount += entries.instances.count * Node.bytesPerLookUp
             byteCount += differences.records.reduce(0) { $0 + $1.sizeEstimate }
         }
         byteCount = 0
-        while byteCount < Node.backlogBytesPerStep, let (id, question) = eventQuestions.next() {
-            answer(id, question, at: now)
+        while byteCount < Node.backlogBytesPerStep,
+            let (id, question, place) = eventQuestions.next()
+        {
+            answer(id, question, place, at: now)
             byteCount += Node.backlogBytesPerStep / 2
         }
     }

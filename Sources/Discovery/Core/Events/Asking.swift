@@ -11,6 +11,8 @@ struct EventSurvey {
     /// The addresses of the nodes that have not answered yet, by the number of the call.
     var missing: [UInt64: String] = [:]
     var unheard: [String] = []
+    /// See `Batch.places`. The calls go on if the client hangs up, and so does the survey.
+    var place: (any Sendable)?
 
     /// `events`: what this node remembers itself.
     init(request: RequestID, query: EventQuery, events: [Event]) {
@@ -44,30 +46,16 @@ struct EventQuestion {
 }
 
 extension Node {
-    mutating func wait(_ id: RequestID, for query: EventQuery, isFromNode: Bool) {
-        let question = EventQuestion(query: query, isFromNode: isFromNode)
-        if eventQuestions.add(question, for: id) { return }
-        effects.append(
-            .answer(
-                id,
-                isFromNode
-                    ? .exchanged(.later)
-                    : .refused(.overloaded, "too many questions wait on this node: ask another")))
-    }
-
-    mutating func answer(_ id: RequestID, _ question: EventQuestion, at now: Moment) {
+    mutating func answer(
+        _ id: RequestID, _ question: EventQuestion, _ place: (any Sendable)?, at now: Moment
+    ) {
         let events = events(question.query)
         if question.isFromNode {
             effects.append(.answer(id, .exchanged(.events(events))))
             return
         }
-        // Each survey holds a few hundred events until the slowest node has answered.
-        if surveys.count >= Node.surveysMax {
-            effects.append(
-                .answer(id, .refused(.overloaded, "other nodes are slow to answer: try again")))
-            return
-        }
         var survey = EventSurvey(request: id, query: question.query, events: events)
+        survey.place = place
         for peer in cluster.peers.indices
         where cluster.peers[peer].state != .thisNode && !cluster.isAlias(peer) {
             let address = cluster.peers[peer].address
@@ -106,7 +94,6 @@ extension Node {
         effects.append(.answer(survey.request, .events(report)))
     }
 
-    private static let surveysMax = 256
     private static let eventsPerAnswerMax = 200
 
     private func events(_ query: EventQuery) -> [Event] {

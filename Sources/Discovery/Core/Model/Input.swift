@@ -27,6 +27,9 @@ package struct Batch: Sendable {
     /// The applications that a `Poll` or `FetchMany` asks for, from `first` on.
     package var askedApps: [AskedApp] = []
     package var inputs: [Input] = []
+    /// For inputs that wait in a `Backlog`: objects that the node keeps until the work is done or
+    /// dropped. The owner of the node limits the waiting work by them.
+    package var places: [RequestID: any Sendable] = [:]
 
     package init() {}
 
@@ -34,6 +37,7 @@ package struct Batch: Sendable {
         bytes.removeAll(keepingCapacity: true)
         askedApps.removeAll(keepingCapacity: true)
         inputs.removeAll(keepingCapacity: true)
+        if !places.isEmpty { places.removeAll() }
     }
 }
 

@@ -23,6 +23,9 @@ extension EventLoop {
     /// The pause between searches. Each takes about a millisecond where there are many connections.
     private static let lookPauseNanoseconds: UInt64 = 10_000_000
 
+    /// The share of one source, for what the delegate has to share out.
+    package var sourcePercentMax: Int { limits.sourcePercentMax }
+
     // MARK: Connections
 
     /// Called when there is one connection too many. Closes one of the source that has the most. If

@@ -21,6 +21,7 @@ struct HandlerContext: Sendable {
     let tls: WatchedFiles<NodeTLS>?
     let wire: WireSettings
     let stalls = StallWatch()
+    let backlogs = BacklogRooms()
     /// One per loop, in the order of `loops`.
     let counts: [RequestCounts]
     let rates: [ClientRates]

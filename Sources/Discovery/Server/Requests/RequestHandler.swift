@@ -18,7 +18,6 @@ final class RequestHandler: LoopDelegate {
     private var turnNumber: UInt64 = 0
     var peers: PeerGuard
     var callers = KnownCallers()
-    private var comparisons = ComparisonShares()
     /// When the node has to be run again, monotonic; nil: not before the next input. At first at
     /// once, because the node has not said yet when.
     private var deadline: Int64? = .min
@@ -88,14 +87,12 @@ final class RequestHandler: LoopDelegate {
     }
 
     func clientLeft(_ ticket: Ticket) {
-        comparisons.end(ticket)
         turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
     }
 
     func willWriteReply(_ reply: borrowing AddressedReply) {
         // The pages of the admin listener have other heads, and are not counted.
         let (slot, head) = (reply.ticket.slot, reply.head)
-        comparisons.end(reply.ticket)
         guard let code = context.heads.code(of: head) else { return }
         let route = asked[slot].route
         counts.record { $0.count(route, code) }
@@ -185,9 +182,10 @@ final class RequestHandler: LoopDelegate {
             route.isPost ? !peers.isOpen || context.rights.isOn : context.rights.hidesApps
         let isDrain = route == .drain || route == .undrain
         if needsRight || isDrain { try admit(request, since: byteCount) }
-        if case .exchanged(_, .entries)? = turn.batch.inputs.last {
+        if route != .renew, let room = context.backlogs.room(for: turn.batch.inputs.last) {
             do throws(Rejection) {
-                try comparisons.begin(request.ticket, from: request.source)
+                turn.batch.places[id] = try room.enter(
+                    from: request.source, percentMax: loop.sourcePercentMax)
             } catch {
                 turn.batch.inputs.removeLast()
                 throw error
@@ -243,7 +241,6 @@ final class RequestHandler: LoopDelegate {
 
     private func writeReplies() {
         for reply in turn.replies {
-            comparisons.end(reply.ticket)
             switch reply.body {
             case .bytes(let range):
                 loop.reply(
