@@ -1,4 +1,5 @@
 import DiscoveryWire
+import Dispatch
 import TestSupport
 import Testing
 
@@ -6,59 +7,92 @@ import Testing
 @testable import DiscoveryHTTP
 @testable import DiscoveryServer
 
-@Suite(.timeLimit(.minutes(5))) struct LargeAnswersTests {
-    private func view(
-        _ app: Int, _ rows: [RegistryView.Row], byteCount: Int
-    ) throws -> AppView {
-        AppView(
-            app: try #require(AppKey(env: Array("dev".utf8), appid: Array("a\(app)".utf8))),
-            latest: 1, zones: [AppView.Zone(name: [], rows: rows)], env: nil, schedule: nil,
-            filter: nil, statuses: 1, made: 0, byteCount: byteCount,
-            attachment: ViewBodies())
-    }
+/// Nothing is written before a test calls `written`, so all jobs wait until then.
+@Suite(.timeLimit(.minutes(5))) final class LargeAnswersTests {
+    private let loop = LoopHandle(index: 0)
+    private let gate = DispatchSemaphore(value: 0)
+    private let large: LargeAnswers
+    private let instance: Instance
+    /// How many requests were taken. Each has its position as its ticket.
+    private var takenCount: UInt64 = 0
 
-    /// Defect: each question kept a copy of the registry alive until it was answered.
-    @Test func `a client with too many questions about much is refused, but no renewal`() throws {
-        let names = ["dev", "a", "z", "h"].map { Array($0.utf8) }
-        let key = try #require(
-            InstanceKey(env: names[0], appid: names[1], zone: names[2], hostname: names[3]))
+    init() throws {
+        let name = Array("a".utf8)
+        let key = try #require(InstanceKey(env: name, appid: name, zone: name, hostname: name))
         let content = try #require(
             InstanceContent(region: [], version: [], addrs: [], metadata: []))
-        let instance = Instance(
+        instance = Instance(
             key: key, content: content, status: .up, registered: 1, upSince: 1, version: 1)
-        let row = RegistryView.Row(instance: instance, renewed: 1)
-        let loop = LoopHandle(index: 0)
-        let heads = ReplyHeads(node: NodeID(1))
-        let large = LargeAnswers(
-            bodies: AnswerBodies(memory: MemoryBudget(bytesMax: 1 << 30)), loops: [loop],
-            heads: heads)
-        let address: [UInt8] = [2, 0, 0, 80, 127, 0, 0, 1]
-        let source = unsafe address.withUnsafeBytes { unsafe SourceAddress($0) }
-        func ask(_ number: Int, _ answer: Answer) {
-            let ticket = Ticket(rawValue: UInt64(number))
-            large.send(LargeAnswer(ticket: ticket, answer: answer, shape: .byZone), to: source)
-        }
-        // Writing this one takes longer than to ask for all others.
-        let rows = Array(repeating: row, count: 50_000)
-        ask(0, .fetched(try view(0, rows, byteCount: 1)))
-        for number in 1..<40 {
-            ask(number, .fetched(try view(number, [row], byteCount: 3_300_000)))
-        }
-        // Defect: many small answers were refused, too.
-        for number in 40..<200 { ask(number, .fetched(try view(number, [row], byteCount: 100))) }
-        ask(200, .renewed(instance, renewed: 1))
-        var replies: [AddressedReply] = []
-        var refused: [Overload] = []
+        let queue = DispatchQueue(label: "writing")
+        large = LargeAnswers(
+            bodies: AnswerBodies(memory: MemoryBudget(bytesMax: 32_000_000)), loops: [loop],
+            heads: ReplyHeads(node: NodeID(1)), target: queue)
+        queue.async { [gate] in gate.wait() }
+    }
+
+    private func fetch(byteCount: Int) -> Answer {
+        .fetched(
+            AppView(
+                app: AppKey(packed: [0, 0]), latest: 1, zones: [], env: nil, schedule: nil,
+                filter: nil, statuses: 1, made: 0, byteCount: byteCount))
+    }
+
+    /// Returns whether the request is taken.
+    private func ask(_ answer: Answer, _ shape: InstancesShape = .byZone, from: UInt8 = 2) -> Bool {
+        let job = LargeAnswer(ticket: Ticket(rawValue: takenCount), answer: answer, shape: shape)
+        do { try large.send(job, to: .local(from), percentMax: 25) } catch { return false }
+        takenCount += 1
+        return true
+    }
+
+    /// Returns the tickets in the order in which they are answered.
+    private func written() -> [UInt64] {
+        gate.signal()
+        var tickets: [UInt64] = []
         let isDone = eventually(within: 120) {
             var posted = LoopMailbox.Contents()
             loop.mailbox.drain(into: &posted)
-            replies += posted.replies
-            refused += posted.messages.compactMap { $0 as? Overload }
-            return replies.count + refused.count == 201
+            tickets += posted.replies.map(\.ticket.rawValue)
+            return tickets.count == Int(takenCount)
         }
         #expect(isDone)
-        // Twenty of the large ones may wait, in a sixteenth of the memory.
-        #expect(refused.count == 19)
-        #expect(refused.allSatisfy { $0.ticket.rawValue < 40 })
+        return tickets
+    }
+
+    /// Defect: each question kept a copy of the registry alive until it was answered.
+    @Test func `a client with too many questions about much is refused, but no renewal`() {
+        for _ in 0..<40 { _ = ask(fetch(byteCount: 100_000)) }
+        #expect(takenCount == 20, "a sixteenth of the memory")
+        // Defect: many small answers were refused, too.
+        for _ in 0..<600 { #expect(ask(fetch(byteCount: 100))) }
+        #expect(ask(.renewed(instance, renewed: 1)))
+        #expect(written().count == 621)
+        #expect(ask(fetch(byteCount: 100_000)))
+    }
+
+    @Test func `a second address is not refused, and does not wait for all of the first`() {
+        for _ in 0..<40 { _ = ask(fetch(byteCount: 100_000)) }
+        for _ in 0..<2 { #expect(ask(fetch(byteCount: 100_000), from: 1)) }
+        #expect(Set(written().prefix(4)) == [0, 1, 20, 21])
+    }
+
+    @Test func `queries of Prometheus cannot pile up`() {
+        let all = Answer.fetchedAll(RegistryView(rows: []))
+        for number in 0..<1_000 {
+            var query = TargetQuery()
+            query.env = Array("\(number)".utf8)
+            _ = ask(all, .targets(query))
+        }
+        #expect(takenCount == 256)
+        // Requests for the same bytes need only one place.
+        for _ in 0..<1_000 { _ = ask(all, from: 1) }
+        #expect(written().count == 1_256)
+    }
+
+    @Test func `lists of drains cannot pile up`() {
+        let drain = Drain(length: 1, reason: [], author: [])
+        let entry = DrainEntry(key: instance.key, drain: drain, begin: 1, end: 2, status: nil)
+        for _ in 0..<40 { _ = ask(.drains(Array(repeating: entry, count: 250))) }
+        #expect(written().count == 20)
     }
 }

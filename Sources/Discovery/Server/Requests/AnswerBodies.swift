@@ -16,7 +16,7 @@ struct MemoryShortage: Error {
 struct AnswerBodies: Sendable {
     let memory: MemoryBudget
 
-    private static let drainByteCount = 400
+    static let drainByteCount = 400
 
     /// How many bytes have to be written for the answer, besides those that are kept already.
     func unwrittenCount(_ answer: Answer, _ shape: InstancesShape) -> Int {

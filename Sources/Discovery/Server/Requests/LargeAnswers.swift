@@ -17,8 +17,8 @@ struct LargeAnswer: Sendable {
         case .fetched(let view), .polled(let view), .balanced(let view, _): view.byteCount
         case .fetchedMany(let views), .polledMany(let views, _):
             views.reduce(0) { $0 + $1.byteCount }
-        // A renewal, which is never refused, the list of drains, or the whole registry, of which
-        // there is one copy for all.
+        case .drains(let drains): drains.count * AnswerBodies.drainByteCount
+        // A renewal, or the whole registry, of which there is one copy for all.
         default: 0
         }
     }
@@ -33,16 +33,37 @@ final class LargeAnswers: Sendable {
     private let applications: WritingLine
     /// Writes `fetch/all`. A million instances take seconds.
     private let everything: WritingLine
+    /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
+    private let heavyJobs: WaitingRoom
+    /// For jobs that keep little. One change may give each of thousands of polls its own.
+    private let lightJobs = WaitingRoom(for: "answers", size: 65_536)
+    /// For jobs that go through the whole registry: one for each query of Prometheus.
+    private let registryJobs = WaitingRoom(for: "lists of all instances")
 
-    init(bodies: AnswerBodies, loops: [LoopHandle], heads: ReplyHeads) {
-        applications = WritingLine("discovery.applications", bodies, loops, heads)
-        everything = WritingLine("discovery.everything", bodies, loops, heads)
+    /// `target`: the queue that does the writing; nil: one of the system.
+    init(
+        bodies: AnswerBodies, loops: [LoopHandle], heads: ReplyHeads, target: DispatchQueue? = nil
+    ) {
+        heavyJobs = WaitingRoom(for: "large answers", size: bodies.memory.bytesMax / 8)
+        applications = WritingLine("discovery.applications", target, bodies, loops, heads)
+        everything = WritingLine("discovery.everything", target, bodies, loops, heads)
     }
 
     /// Callable from any thread. The ticket's loop sends the reply.
-    func send(_ large: LargeAnswer, to source: SourceAddress) {
+    func send(_ large: LargeAnswer, to source: SourceAddress, percentMax: Int) throws(Rejection) {
         let line = if case .fetchedAll = large.answer { everything } else { applications }
-        line.add(large, from: source)
+        try line.add(large, from: source) { () throws(Rejection) in
+            guard let (room, weight) = self.room(for: large) else { return nil }
+            return try room.enter(from: source, percentMax: percentMax, weight: weight)
+        }
+    }
+
+    /// Returns nil for a renewal, which is never refused.
+    private func room(for large: LargeAnswer) -> (WaitingRoom, Int)? {
+        if large.answer.isOfRenewal { return nil }
+        if case .fetchedAll = large.answer { return (registryJobs, 1) }
+        let byteCount = large.byteCount
+        return byteCount > Turn.copiedBytesMax ? (heavyJobs, byteCount) : (lightJobs, 1)
     }
 }
 
@@ -85,7 +106,7 @@ private final class WritingLine: Sendable {
         var answer: Answer?
         let shape: InstancesShape
         let source: SourceAddress
-        let byteCount: Int
+        let place: WaitingRoom.Place?
         var tickets: [Ticket]
     }
 
@@ -94,8 +115,6 @@ private final class WritingLine: Sendable {
         var jobs: [Subject: Job] = [:]
         /// The latest copy of the registry. nil if no job needs it.
         var registry: RegistryView?
-        /// What the waiting jobs of each source keep in memory.
-        var byteCounts: [SourceAddress: Int] = [:]
         var isWorking = false
     }
 
@@ -105,18 +124,25 @@ private final class WritingLine: Sendable {
     private let loops: [LoopHandle]
     private let heads: ReplyHeads
 
-    init(_ label: String, _ bodies: AnswerBodies, _ loops: [LoopHandle], _ heads: ReplyHeads) {
+    init(
+        _ label: String, _ target: DispatchQueue?, _ bodies: AnswerBodies, _ loops: [LoopHandle],
+        _ heads: ReplyHeads
+    ) {
         // Dispatch gives its threads for such work a low priority, so the loops come first on a
         // machine with few cores.
-        queue = DispatchQueue(label: label, qos: .background)
+        queue = DispatchQueue(label: label, qos: .background, target: target)
         self.bodies = bodies
         self.loops = loops
         self.heads = heads
     }
 
-    func add(_ large: LargeAnswer, from source: SourceAddress) {
+    /// `enter` is called only if the answer needs a job of its own.
+    func add(
+        _ large: LargeAnswer, from source: SourceAddress,
+        enter: () throws(Rejection) -> WaitingRoom.Place?
+    ) throws(Rejection) {
         let subject = Subject(large)
-        let isTaken = state.withLock { state in
+        try state.withLock { state throws(Rejection) in
             var answer: Answer? = large.answer
             if case .fetchedAll(let copy) = large.answer {
                 answer = nil
@@ -127,26 +153,15 @@ private final class WritingLine: Sendable {
                 // This source may have its turn before the one that asked first.
                 if source != job.source { state.order.add(subject, from: source, byteCount: 1) }
                 state.jobs[subject] = job
-                return true
+                return
             }
-            let byteCount = state.byteCounts[source] ?? 0
-            // What waits is in no other budget. One client could fill the memory by asking for the
-            // same in ever new ways. One question is always answered, and so is every small one.
-            if large.byteCount > Turn.copiedBytesMax, byteCount > 0,
-                large.byteCount > bodies.memory.bytesMax / 16 - byteCount
-            {
-                return false
-            }
-            state.byteCounts[source] = byteCount + large.byteCount
             state.jobs[subject] = Job(
-                answer: answer, shape: large.shape, source: source, byteCount: large.byteCount,
+                answer: answer, shape: large.shape, source: source, place: try enter(),
                 tickets: [large.ticket])
             state.order.add(subject, from: source, byteCount: 1)
             if !state.isWorking { queue.async { [self] in work() } }
             state.isWorking = true
-            return true
         }
-        if !isTaken { refuse(large.ticket, MemoryShortage.sentence) }
     }
 
     /// The older copy may have a million rows, so it is freed on the queue.
@@ -178,8 +193,6 @@ private final class WritingLine: Sendable {
             while let subject = state.order.next() {
                 // The job may be done already, in the turn of another source.
                 guard let job = state.jobs.removeValue(forKey: subject) else { continue }
-                let byteCount = (state.byteCounts[job.source] ?? 0) - job.byteCount
-                state.byteCounts[job.source] = byteCount > 0 ? byteCount : nil
                 guard let answer = job.answer ?? state.registry.map({ .fetchedAll($0) }) else {
                     continue
                 }

@@ -102,7 +102,7 @@ struct ReplyEncoder: Sendable {
 
 extension Answer {
     /// Renewals are never refused, however little memory is left.
-    fileprivate var isOfRenewal: Bool {
+    var isOfRenewal: Bool {
         switch self {
         case .renewed, .senderIsOlder, .senderIsNewer: true
         default: false

@@ -256,7 +256,11 @@ final class RequestHandler: LoopDelegate {
         guard let source = loop.source(of: answer.ticket) else { return }
         var answer = answer
         answer.shape = asked[answer.ticket.slot].shape ?? answer.shape
-        context.large.send(answer, to: source)
+        do throws(Rejection) {
+            try context.large.send(answer, to: source, percentMax: loop.sourcePercentMax)
+        } catch {
+            refuse(answer.ticket, error)
+        }
     }
 
     /// Counts what was answered. The time of a request is that of its turn: from the first callback
