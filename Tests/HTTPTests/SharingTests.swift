@@ -101,6 +101,45 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         memory.charge(-5 << 20)
     }
 
+    private static let unfinished = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nx"
+
+    /// Connects until the kernel gives the connection to that loop.
+    private func connect(_ server: TestServer, loop: Int, source: UInt8) throws -> TestSocket {
+        while true {
+            let socket = server.connect(receiveBufferBytes: 4096, source: source)
+            socket.send(park)
+            let ticket = try #require(server.events.nextTicket())
+            server.post(ticket, "here")
+            #expect(socket.receiveReply()?.status == 200)
+            if ticket.loop == loop { return socket }
+        }
+    }
+
+    @Test func `a greedy reader on another loop is closed, and no modest client`() throws {
+        let memory = MemoryBudget(bytesMax: 4 << 20)
+        let server = try TestServer(loops: 2, memory: memory)
+        let greedy = try connect(server, loop: 0, source: 2)
+        let own = try connect(server, loop: 1, source: 1)
+        greedy.send(big)
+        #expect(server.statistics { $0.slowReplies == 1 }.slowReplies == 1)
+        memory.charge(5 << 20)
+        own.send(Self.unfinished)
+        #expect(server.statistics { $0.connectionsOutOfMemory == 1 }.connectionsOutOfMemory == 1)
+        #expect(own.sendAndReceive("x")?.status == 200)
+        greedy.close()
+    }
+
+    @Test func `no connection is closed for memory that something else has taken`() throws {
+        let memory = MemoryBudget(bytesMax: 4 << 20)
+        let server = try TestServer(memory: memory)
+        let own = server.connect()
+        own.send(Self.unfinished)
+        #expect(eventually { memory.bytes > 0 })
+        memory.charge(5 << 20)
+        #expect(server.connect().sendAndReceive(get)?.status == 200)
+        #expect(own.sendAndReceive("x")?.status == 200)
+    }
+
     @Test func `what connections keep is given back`() throws {
         let memory = MemoryBudget(bytesMax: 1 << 30)
         let server = try TestServer(memory: memory)

@@ -103,11 +103,10 @@ extension EventLoop {
 
     // MARK: Memory
 
-    /// Closes connections until there is memory again: those of the source that keeps most, the
-    /// largest first.
+    /// Closes connections until there is memory again: those of the source that keeps most on any
+    /// loop, the largest first.
     func freeMemory() {
         guard memory.isExhausted, shares.nextFreeing <= monotonicNanoseconds else { return }
-        shares.nextFreeing = monotonicNanoseconds + Self.lookPauseNanoseconds
         var sums: [SourceAddress: Int] = [:]
         var keepers: [(connection: Connection, byteCount: Int)] = []
         for case let connection? in connections where !connection.isReserved {
@@ -116,6 +115,13 @@ extension EventLoop {
             keepers.append((connection, byteCount))
             sums[connection.source, default: 0] += byteCount
         }
+        let own = KeptMemory.Figures(most: sums.values.max() ?? 0, total: sums.values.reduce(0, +))
+        guard let all = memory.kept.compare(own, of: handle, at: monotonicNanoseconds) else {
+            return
+        }
+        shares.nextFreeing = monotonicNanoseconds + Self.lookPauseNanoseconds
+        // Connections that keep so little are not the cause, and closing them would not help.
+        if all.total < memory.bytesMax / 8 { return }
         keepers.sort { left, right in
             let (one, other) = (sums[left.connection.source], sums[right.connection.source])
             return one == other ? left.byteCount > right.byteCount : one ?? 0 > other ?? 0
@@ -123,10 +129,9 @@ extension EventLoop {
         // A shared body is freed only with its last connection, and other loops free memory too.
         // The next call closes more if there is still too little.
         var surplus = memory.bytes - memory.bytesMax / 8 * 7
-        let most = keepers.first.flatMap { sums[$0.connection.source] } ?? 0
         for keeper in keepers where surplus > 0 {
-            // Sources that keep much less than the first one lose nothing.
-            if sums[keeper.connection.source] ?? 0 < most / 2 { break }
+            // Sources that keep much less than the greediest one lose nothing.
+            if sums[keeper.connection.source] ?? 0 < all.most / 2 { break }
             surplus -= keeper.byteCount
             statistics.connectionsOutOfMemory &+= 1
             LimitLog.reached(

@@ -76,6 +76,7 @@ internal import Glibc
 
     /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
+        memory.kept.add(handle)
         (alarm, calls) = (Alarm(self), CallPool(self))
         guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true else {
             throw .outOfMemory
