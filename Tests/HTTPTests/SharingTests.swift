@@ -140,6 +140,20 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(own.sendAndReceive("x")?.status == 200)
     }
 
+    @Test func `a reader counts for the whole reply, also for what it has read`() throws {
+        // The reply has a little more than an eighth of this, and its unsent rest has less.
+        let memory = MemoryBudget(bytesMax: 63 << 20)
+        let server = try TestServer(memory: memory)
+        let greedy = server.connect(receiveBufferBytes: 65_536, source: 2)
+        greedy.send(big)
+        var count = 0
+        while count < 256 << 10 { count += try #require(greedy.receiveSome()).count }
+        memory.charge(64 << 20)
+        #expect(server.connect().sendAndReceive(get)?.status == 200)
+        #expect(server.statistics { $0.connectionsOutOfMemory == 1 }.connectionsOutOfMemory == 1)
+        greedy.close()
+    }
+
     @Test func `what connections keep is given back`() throws {
         let memory = MemoryBudget(bytesMax: 1 << 30)
         let server = try TestServer(memory: memory)

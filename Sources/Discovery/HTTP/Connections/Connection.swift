@@ -218,9 +218,7 @@ internal import Glibc
 
     /// Roughly the memory that closing this connection would free.
     var keptCount: Int {
-        let readerCount = sharedReply?.readerCount ?? 1
-        let sharedCount = sharedReply == nil ? 0 : unsentCount / max(1, readerCount)
-        return ownCount + sharedCount + (state == .parked ? delegateCount : 0)
+        ownCount + (sharedReply?.countPerReader ?? 0) + (state == .parked ? delegateCount : 0)
     }
 
     /// Updates `ownCount`. Called where the memory may have grown, and at the end, but not for a

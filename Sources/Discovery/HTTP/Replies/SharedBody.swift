@@ -26,8 +26,9 @@ package final class SharedBody: Sendable {
         count = bodies.reduce(0) { $0 + $1.count }
     }
 
-    /// How many connections are being sent the body and have not taken all of it yet.
-    var readerCount: Int { readers.load(ordering: .relaxed) }
+    /// The bytes that count for each connection that is being sent the body. A connection keeps the
+    /// whole body alive until it has taken the last byte.
+    var countPerReader: Int { count / max(1, readers.load(ordering: .relaxed)) }
     func countReader(_ difference: Int) { readers.wrappingAdd(difference, ordering: .relaxed) }
 
     /// Puts the addresses of the first pieces into `parts`, as long as there is room and they have
