@@ -113,6 +113,23 @@ struct SetTests {
         #expect(test.set(Array(statuses.prefix(70)))?.code == 0)
     }
 
+    @Test func `large sets are spread over steps, and renewals get in between`() {
+        let test = TestNode()
+        let hosts = (0..<20).map { "h\($0)" }
+        let value = String(repeating: "x", count: 50_000)
+        for host in hosts { _ = test.register(host, metadata: [("a", value)]) }
+        let changes = hosts.map { SetRequest.Change(key: key($0), status: .waiting) }
+        let setting = SetRequest(changes: changes, sender: .client, version: 0)
+        var batch = Batch()
+        for id in UInt64(1_000)..<1_005 { batch.inputs.append(.set(RequestID(id), setting)) }
+        test.step(batch)
+        #expect(test.answers.count == 1)
+        #expect(test.renew("h0")?.code == 0)
+        #expect(test.answers.count == 2)
+        test.wait(0)
+        #expect(test.answers.values.map(\.code) == [0, 0, 0, 0, 0])
+    }
+
     @Test func `metadata cannot get more entries by set than by register`() {
         let test = TestNode()
         _ = test.register("h1")

@@ -161,6 +161,28 @@ struct StayingDeadTests {
         #expect(node.hosts() == ["h1"], "this has been said since")
     }
 
+    /// One of twenty is too few for self-preservation, so only the stall can save the instance.
+    @Test(arguments: [true, false])
+    func `a lease that lapses during a stall evicts nobody`(isStalled: Bool) {
+        let node = TestNode()
+        node.send { _, _ in .started }
+        node.announce("d1")
+        for host in 0..<20 { _ = node.register("h\(host)") }
+        // The last round leaves out h0.
+        for first in [0, 0, 0, 0, 1] {
+            node.wait(45 * Duration.second)
+            for host in first..<20 { _ = node.renew("h\(host)") }
+        }
+        if isStalled {
+            node.now.monotonic += 50 * Duration.second
+            node.now.wall += 50 * Duration.second
+            node.tick()
+        } else {
+            node.wait(50 * Duration.second)
+        }
+        #expect(evicted(node) == (isStalled ? [] : ["h0"]))
+    }
+
     /// Defect: they counted as old, and the node evicted who renewed elsewhere.
     @Test func `answers to what a node asks after a stop are new`() {
         let cluster = TestCluster()

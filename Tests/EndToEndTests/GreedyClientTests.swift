@@ -104,6 +104,30 @@ extension EndToEndTests {
             return node.child.errors.lines.filter { $0.contains("a limit is reached") }
         }
 
+        @Test func `greedy polls for unknown apps go, and the poll of another stays`() throws {
+            OpenFiles.raiseLimit()
+            let node = try NodeProcess("[limits]\nmemory_megabytes = 64\n", loops: 2)
+            func poll(_ apps: [String], source: UInt8) throws -> HTTPClient {
+                let query = apps.map { "&appid=\($0)&latest_timestamp=0" }.joined()
+                let client = try node.connect(source: source)
+                _ = client.sendAll(Array(HTTPRequest.get("/discovery/polls?env=dev\(query)").utf8))
+                return client
+            }
+            let own = try poll(["demo.app", "other.app"], source: 1)
+            let greedy = try (0..<700).map { number in
+                try poll((0..<200).map { "a\(number).\($0)" }, source: 2)
+            }
+            let line = node.child.errors.wait(within: 25) { lines in
+                lines.first { $0.contains("by 127.0.0.2: all memory is taken") }
+            }
+            #expect(line != nil)
+            #expect(eventually { greedy.contains { !$0.isSilent(for: 0) } })
+            for client in greedy { client.close() }
+            #expect(try node.holds(1))
+            #expect(try node.register("a").code == 0)
+            #expect(try own.reply().json["data"]["demo.app"].hostnames == ["a"])
+        }
+
         @Test func `who asks too much waits, and nobody else does`() throws {
             let node = try NodeProcess(
                 "[limits]\nclient_mode = \"enforce\"\nclient_requests_per_second = 5\n")

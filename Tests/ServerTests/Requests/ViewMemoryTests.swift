@@ -34,6 +34,17 @@ import Testing
         return views
     }
 
+    @Test func `twenty apps in two hundred orders take about the memory of one answer`() throws {
+        var views = try makeViews(20)
+        let bodies = AnswerBodies(memory: memory)
+        var answers: [SharedBody] = []
+        for number in 0..<200 {
+            views.swapAt(number % 20, number / 10)
+            answers.append(try bodies.body(of: .fetchedMany(views), .byZone))
+        }
+        #expect(memory.bytes > answers[0].count && memory.bytes < answers[0].count * 3 / 2)
+    }
+
     @Test func `the rows of a view count as memory while the view lives`() throws {
         var views = try makeViews(1)
         #expect(memory.bytes == 100 * MemoryLayout<RegistryView.Row>.stride)
