@@ -27,6 +27,20 @@ extension SideBySideTests {
             #expect(watch.waitForEnd(within: 5) == .killed(signal: SIGTERM))
         }
 
+        @Test func `the next node is not sent the timestamps of the one that failed`() throws {
+            let (first, next) = (try NodeProcess(), try GoNodePeer())
+            #expect(try first.register("a").code == 0)
+            let watch = try ClientCommandTests.start(
+                Self.printing + ["--server", "127.0.0.1:\(first.port),\(next.address)"])
+            #expect(eventually { watch.output.lines.count == 1 })
+            first.child.send(SIGKILL)
+            #expect(eventually { !next.requests.isEmpty })
+            let poll = try #require(next.requests.first)
+            #expect(poll.path.hasSuffix("&latest_timestamp=0"))
+            watch.send(SIGTERM)
+            _ = watch.waitForEnd(within: 5)
+        }
+
         @Test func `each change has the time and what happened`() throws {
             let node = try NodeProcess()
             let watch = try ClientCommandTests.start(Self.printing, node)

@@ -63,31 +63,38 @@ final class RegistryConnection: Sendable {
         group.join()
     }
 
-    /// Throws if no node answers, but never because of the code in an answer. `hold`: milliseconds
-    /// after which a poll is to be answered at the latest.
+    /// Throws if no node answers, but never because of the code in an answer.
     func get(
-        _ route: Route, _ fields: [(String, String)], seconds: Int = 10, hold: Int? = nil
+        _ route: Route, _ fields: [(String, String)], seconds: Int = 10
     ) throws(CommandFailure) -> Answer {
-        try ask(.get, route, fields, seconds, hold)
+        try ask(.get, route, seconds) { _ in fields }
+    }
+
+    /// Like `get`, with fields for each node, because timestamps are valid at one node only.
+    /// `hold`: milliseconds after which the poll is to be answered at the latest.
+    func poll(
+        seconds: Int, hold: Int?, fields: (Endpoint) -> [(String, String)]
+    ) throws(CommandFailure) -> Answer {
+        try ask(.get, .polls, seconds, hold: hold, fields: fields)
     }
 
     func post(
         _ route: Route, _ fields: [(String, String)], seconds: Int = 10
     ) throws(CommandFailure) -> Answer {
-        try ask(.post, route, fields, seconds)
+        try ask(.post, route, seconds) { _ in fields }
     }
 
     private func ask(
-        _ method: Method, _ route: Route, _ fields: [(String, String)], _ seconds: Int,
-        _ hold: Int? = nil
+        _ method: Method, _ route: Route, _ seconds: Int, hold: Int? = nil,
+        fields: (Endpoint) -> [(String, String)]
     ) throws(CommandFailure) -> Answer {
-        let form = FormText.join(fields)
         var failures: [String] = []
         var refusal: Answer?
         var refusedByHTTP: [CommandFailure] = []
         for place in nodes.indices {
             let index = (present.load(ordering: .relaxed) + place) % nodes.count
             let node = nodes[index]
+            let form = FormText.join(fields(node))
             var call = OutgoingCall(
                 id: 0, host: node.host, port: node.port, method: method, target: route.path,
                 timeoutMilliseconds: seconds * 1000, replyBytesMax: RegistryConnection.replyBytesMax

@@ -38,9 +38,9 @@ struct AppFollower {
         var news: JSONTree?
         var outcome = PollPace.Outcome.failure
         do throws(CommandFailure) {
-            let answer = try registry.get(
-                .polls, fields, seconds: AppFollower.pollSeconds,
-                hold: isQuick ? AppFollower.quickMilliseconds : nil)
+            let answer = try registry.poll(
+                seconds: AppFollower.pollSeconds,
+                hold: isQuick ? AppFollower.quickMilliseconds : nil, fields: { fields(for: $0) })
             guard answer.code == 0 || answer.code == -304 else {
                 throw .refused(code: answer.code, message: answer.message)
             }
@@ -63,11 +63,11 @@ struct AppFollower {
         return news
     }
 
-    private var fields: [(String, String)] {
+    private func fields(for node: Endpoint) -> [(String, String)] {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(
-                of: app.name, at: cursor.node, hasList: app.data != .null && !app.isGone)
+                of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
         }
         return fields
