@@ -119,7 +119,8 @@ extension RegistryClient {
             // An app that was forgotten, and is followed again, begins anew.
             guard let snapshot = apps[appID]?.snapshot else { return (appID: appID, latest: 0) }
             let hasList = !snapshot.instances.isEmpty
-            return (appID: appID, latest: cursor.latest(of: appID, at: node, hasList: hasList))
+            let latest = cursor.latest(of: appID, at: node, hasList: hasList, now: .now)
+            return (appID: appID, latest: latest)
         }
         let began = ContinuousClock.now
         let api = self.api
@@ -189,7 +190,7 @@ extension RegistryClient {
     // MARK: Answers and failures
 
     private func noteAnswer(of node: String, to number: Int) {
-        polls[number].cursor.answered(by: node)
+        polls[number].cursor.answered(by: node, now: .now)
         if nodes.current == node, nodes.isHome { homePause = RegistryClient.homePauseFirst }
         if isRegistryUnreachable {
             logger.notice("the registry answers", metadata: ["node": "\(node)"])

@@ -44,7 +44,7 @@ struct AppFollower {
             guard answer.code == 0 || answer.code == -304 else {
                 throw .refused(code: answer.code, message: answer.message)
             }
-            cursor.answered(by: "\(answer.node)")
+            cursor.answered(by: "\(answer.node)", now: .now)
             if isLost { StandardStream.error.write(line: "the registry answers again") }
             isLost = false
             if answer.code == 0, take(answer.data) { news = answer.data }
@@ -67,7 +67,7 @@ struct AppFollower {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(
-                of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone)
+                of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone, now: .now)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
         }
         return fields

@@ -7,16 +7,16 @@ package struct PollCursor: Sendable {
     package private(set) var node: String?
     private var latest: [String: Int64] = [:]
     /// When this node gave its first answer.
-    private var nodeSince = ContinuousClock.now
+    private var nodeSince: ContinuousClock.Instant?
 
     package init() {}
 
     /// The timestamp to send for an app in the next poll. `hasList`: whether the consumer knows
     /// instances of the app. If it does, the node says if none are left.
     package func latest(
-        of app: String, at node: String?, hasList: Bool, now: ContinuousClock.Instant = .now
+        of app: String, at node: String?, hasList: Bool, now: ContinuousClock.Instant
     ) -> Int64 {
-        guard node == self.node else { return 0 }
+        guard node == self.node, let nodeSince else { return 0 }
         // Providers that have renewed only at the former node come to this one with their next
         // renewal, and until then it must not say that the app has no instances.
         let mayLack = now < nodeSince + PollCursor.renewalInterval
@@ -28,7 +28,7 @@ package struct PollCursor: Sendable {
     private static let renewalInterval = Duration.seconds(30)
 
     /// To be called after every answer. If another node gave the timestamps, they are forgotten.
-    package mutating func answered(by node: String, now: ContinuousClock.Instant = .now) {
+    package mutating func answered(by node: String, now: ContinuousClock.Instant) {
         if node != self.node { (self.node, latest, nodeSince) = (node, [:], now) }
     }
 
