@@ -44,9 +44,9 @@ import Testing
 
     @Test(arguments: [
         (Int64(1), Int64(3), "33.3 %"), (2, 3, "66.7 %"), (1, 1, "100.0 %"), (0, 5, "0.0 %"),
-        (.max, 1, "922337203685477580700.0 %"),
+        (.max, 1, "100.0 %"), (.min, 1, "0.0 %"), (0, 0, "0.0 %"),
     ])
-    func `a share is a percentage, whatever a node answers`(
+    func `a share is from 0 to 100 percent, whatever a node answers`(
         _ part: Int64, _ whole: Int64, _ text: String
     ) {
         #expect(BalanceCommand.percent(part, of: whole) == text)

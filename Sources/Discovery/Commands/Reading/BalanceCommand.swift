@@ -53,7 +53,7 @@ struct BalanceCommand: ClientCommand {
     static func percent(_ part: Int64, of whole: Int64) -> String {
         // Anything may have answered, so neither a zero nor a huge number may crash the command.
         let total = Int128(max(1, whole))
-        let tenths = (Int128(part) * 1000 + total / 2) / total
-        return "\(tenths / 10).\(abs(tenths % 10)) %"
+        let tenths = (min(Int128(max(0, part)), total) * 1000 + total / 2) / total
+        return "\(tenths / 10).\(tenths % 10) %"
     }
 }
