@@ -1,7 +1,22 @@
+import Logging
 import Testing
 
 @testable import DiscoveryClient
 @testable import DiscoveryTesting
+
+/// Lets a test wait for a message in the log.
+private struct StreamedLog: LogHandler {
+    let sink: AsyncStream<String>.Continuation
+    var metadata: Logger.Metadata = [:]
+    var logLevel = Logger.Level.info
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { sink.yield("\(event.message)") }
+}
 
 /// The registry that users' tests run against, and the client with it.
 @Suite(.timeLimit(.minutes(5))) struct InMemoryRegistryTests {
@@ -25,7 +40,7 @@ import Testing
             #expect(await lists.next()?.instances.count == 1)
             try await registry.deregister("stock")
             #expect(await lists.next()?.instances == [])
-            #expect(throws: Never.self) { stock.pick() == nil }
+            #expect(stock.pick() == nil)
             await #expect(throws: Picker.NoInstance(appID: "stock")) {
                 try await stock.call { _ in }
             }
@@ -35,10 +50,14 @@ import Testing
     @Test func `a program without a registry is registered as soon as there is one`() async throws {
         let registry = InMemoryRegistry()
         await registry.setReachable(false)
-        let client = try registry.makeClient(hostname: "me") {
+        let (messages, sink) = AsyncStream.makeStream(of: String.self)
+        let logger = Logger(label: "test") { _ in StreamedLog(sink: sink) }
+        let client = try registry.makeClient(hostname: "me", logger: logger) {
             $0.registrations = [Registration(appID: "shop", addresses: ["http://10.0.0.2:80"])]
         }
         try await running(client) {
+            let hasFailed = await messages.contains { $0.contains("could not be registered") }
+            #expect(hasFailed)
             await registry.setReachable(true)
             while try await registry.instances(of: "shop").map(\.hostname) != ["me"] {
                 try await Task.sleep(for: .milliseconds(5))

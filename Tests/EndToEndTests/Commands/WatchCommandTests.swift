@@ -50,11 +50,11 @@ extension SideBySideTests {
             #expect(try node.holds(1))
             #expect(try node.cancel("a").code == 0)
             #expect(eventually { watch.output.lines.count == 2 })
-            let lines = watch.output.lines.map { $0.replacing(#/^..:..:.. /#, with: "") }
+            let lines = watch.output.lines.map { $0.replacing(#/^\d\d:\d\d:\d\d/#, with: "TIME") }
             #expect(
                 lines == [
-                    "+ demo.app  sh001  a  http://10.0.0.1:80 version=v1 weight=10",
-                    "- demo.app  sh001  a",
+                    "TIME + demo.app  sh001  a  http://10.0.0.1:80 version=v1 weight=10",
+                    "TIME - demo.app  sh001  a",
                 ])
             watch.send(SIGTERM)
             _ = watch.waitForEnd(within: 5)

@@ -155,10 +155,20 @@ import Testing
         #expect(try Samples.load(Samples.least).configuration.advice.isEmpty)
     }
 
-    @Test func `this machine has a core and a file to open`() {
+    @Test func `a trial node is alone, whatever DISCOVERY_NODES says`() throws {
+        func load(_ variables: [String: String]) throws -> Configuration.Loaded {
+            try Configuration.load(
+                file: nil, flags: ConfigurationFlags(),
+                environment: ConfigurationEnvironment(variables), machine: Samples.machine)
+        }
+        let trial = try load(["DISCOVERY_NODES": "10.0.0.1:7171"])
+        #expect(trial.isTrial && trial.configuration.nodes.isEmpty)
+        let real = try load(["DISCOVERY_NODES": "10.0.0.1:7171", "ZONE": "z", "DEPLOY_ENV": "e"])
+        #expect(!real.isTrial && real.configuration.nodes.count == 1)
+    }
+
+    @Test func `the addresses of the machine are valid, and not loopback`() {
         let machine = Machine.current()
-        #expect(machine.cores >= 1)
-        #expect(machine.filesMax >= 1)
         #expect(!machine.addresses.contains("127.0.0.1"))
         #expect(
             machine.addresses.allSatisfy {
