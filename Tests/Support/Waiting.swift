@@ -21,6 +21,18 @@ package func eventually(
     }
 }
 
+/// The same for asynchronous tests. Other tasks can use the thread meanwhile.
+package func eventuallyAsync(
+    within seconds: Double = 10, _ condition: () async throws -> Bool
+) async throws -> Bool {
+    let end = ContinuousClock.now + .seconds(seconds)
+    while ContinuousClock.now < end {
+        if try await condition() { return true }
+        try await Task.sleep(for: .milliseconds(10))
+    }
+    return try await condition()
+}
+
 /// Seconds that `action` takes.
 package func seconds(_ action: () throws -> Void) rethrows -> Double {
     let start = DispatchTime.now().uptimeNanoseconds

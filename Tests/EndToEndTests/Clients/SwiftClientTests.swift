@@ -31,18 +31,6 @@ extension SideBySideTests {
             }
         }
 
-        /// Leaves the thread to others meanwhile: the clients need it.
-        private func eventually(
-            within seconds: Double = 10, _ condition: () async throws -> Bool
-        ) async throws -> Bool {
-            let end = ContinuousClock.now + .seconds(seconds)
-            while ContinuousClock.now < end {
-                if try await condition() { return true }
-                try await Task.sleep(for: .milliseconds(10))
-            }
-            return try await condition()
-        }
-
         private func hosts(_ client: RegistryClient) async -> [String] {
             await client.snapshot(of: Self.appID)?.instances.map(\.hostname) ?? []
         }
@@ -62,14 +50,15 @@ extension SideBySideTests {
                 try await running([provider]) {
                     let picker = await consumer.picker(for: Self.appID)
                     try await provider.register(registration())
-                    #expect(try await eventually { picker.pick()?.url == "http://127.0.0.1:80" })
                     #expect(
-                        try await eventually {
+                        try await eventuallyAsync { picker.pick()?.url == "http://127.0.0.1:80" })
+                    #expect(
+                        try await eventuallyAsync {
                             try node.metric("discovery_writes_total", ["kind": "renew"]) > 2
                         })
                     try await provider.update(Self.appID, metadata: ["weight": "7"])
                     #expect(
-                        try await eventually {
+                        try await eventuallyAsync {
                             await consumer.snapshot(of: Self.appID)?.instances.first?
                                 .metadata["weight"] == "7"
                         })
@@ -77,7 +66,7 @@ extension SideBySideTests {
                     #expect(try node.holds(2))
                 }
                 #expect(try node.hostnames() == [])
-                #expect(try await eventually { await hosts(consumer) == [] })
+                #expect(try await eventuallyAsync { await hosts(consumer) == [] })
             }
         }
 
@@ -91,15 +80,17 @@ extension SideBySideTests {
             try await running([consumer, provider]) {
                 try await provider.register(registration())
                 _ = await consumer.picker(for: Self.appID)
-                #expect(try await eventually { await hosts(consumer) == ["me"] })
+                #expect(try await eventuallyAsync { await hosts(consumer) == ["me"] })
                 try group.kill(0)
                 try await Task.sleep(for: .milliseconds(500))
                 #expect(await hosts(consumer) == ["me"])
                 let node = try group.start(0)
-                #expect(try await eventually(within: 15) { try node.hostnames() == ["me"] })
+                #expect(try await eventuallyAsync(within: 15) { try node.hostnames() == ["me"] })
                 #expect(try node.register("other").code == 0)
                 #expect(
-                    try await eventually(within: 15) { await hosts(consumer) == ["me", "other"] })
+                    try await eventuallyAsync(within: 15) {
+                        await hosts(consumer) == ["me", "other"]
+                    })
             }
         }
 
@@ -115,18 +106,18 @@ extension SideBySideTests {
             try await running([consumer, provider]) {
                 try await provider.register(registration())
                 _ = await consumer.picker(for: Self.appID)
-                #expect(try await eventually { await hosts(consumer) == ["me"] })
+                #expect(try await eventuallyAsync { await hosts(consumer) == ["me"] })
                 // Either of the two may be the one it polls by now.
                 for lost in 0..<2 {
                     proxies[lost].set(.stalled)
                     #expect(try group[1 - lost].register("h\(lost)").code == 0)
                     #expect(
-                        try await eventually(within: 15) {
+                        try await eventuallyAsync(within: 15) {
                             await hosts(consumer).contains("h\(lost)")
                         })
                     proxies[lost].set(.open)
                 }
-                #expect(try await eventually { try group[0].hostnames().contains("me") })
+                #expect(try await eventuallyAsync { try group[0].hostnames().contains("me") })
             }
         }
 
@@ -138,13 +129,15 @@ extension SideBySideTests {
                     "DISCOVERY_NODES": "127.0.0.1:\(node.port)", "DEPLOY_ENV": NodeProcess.env,
                     "ZONE": NodeProcess.zone, "HOSTNAME": "me",
                 ])
-            #expect(try await eventually { try node.hostnames("shop") == ["me"] })
+            #expect(try await eventuallyAsync { try node.hostnames("shop") == ["me"] })
             #expect(try node.holds(1))
             #expect(try node.register("h", [("appid", "stock")]).code == 0)
             // The list of nodes, and that of stock.
             let polls = ["route": "polls", "code": "0"]
             #expect(
-                try await eventually { try node.metric("discovery_requests_total", polls) >= 2 })
+                try await eventuallyAsync {
+                    try node.metric("discovery_requests_total", polls) >= 2
+                })
             program.send(SIGTERM)
             #expect(program.waitForEnd(within: 10) == .exited(0))
             #expect(program.output.text.contains("1 of stock, next is http://"))
@@ -157,13 +150,13 @@ extension SideBySideTests {
             try await running([consumer]) {
                 let picker = await consumer.picker(for: Self.appID)
                 #expect(
-                    try await eventually { try node.metric("discovery_pollers") == 1 })
+                    try await eventuallyAsync { try node.metric("discovery_pollers") == 1 })
                 try await Task.sleep(for: .seconds(1))
                 #expect(
                     try node.metric("discovery_requests_total", ["route": "polls"]) <= 4)
                 #expect(picker.pick() == nil)
                 #expect(try node.register("h").code == 0)
-                #expect(try await eventually { picker.pick() != nil })
+                #expect(try await eventuallyAsync { picker.pick() != nil })
             }
         }
     }

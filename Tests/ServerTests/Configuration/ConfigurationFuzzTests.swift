@@ -1,3 +1,4 @@
+import DiscoveryCore
 import Foundation
 import TestSupport
 import Testing
@@ -8,19 +9,6 @@ import Testing
 ///
 /// CONFIG_FUZZ_SEED repeats a run, FUZZ_SECONDS makes it longer than two seconds.
 @Suite struct ConfigurationFuzzTests {
-    /// SplitMix64: the same seed gives the same mutations everywhere.
-    private struct Generator: RandomNumberGenerator {
-        var state: UInt64
-
-        mutating func next() -> UInt64 {
-            state &+= 0x9e37_79b9_7f4a_7c15
-            var mixed = state
-            mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-            mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-            return mixed ^ (mixed >> 31)
-        }
-    }
-
     private static let tokens = [
         "[", "]", "[[", "]]", "\"", "'''", "\"\"\"", "=", ".", ",", "{", "}", "\n", "#", "\\u0000",
         "\\", "-9223372036854775808", "9223372036854775807", "0x", "1e999", "nan", "inf", "true",
@@ -32,7 +20,7 @@ import Testing
         let seed = variables["CONFIG_FUZZ_SEED"].flatMap { UInt64($0) } ?? 20_260_102
         let seconds = variables["FUZZ_SECONDS"].flatMap { Int($0) } ?? 2
         print("CONFIG_FUZZ_SEED=\(seed)")
-        var generator = Generator(state: seed)
+        var generator = SplitMix64(seed: seed)
 
         let originals = try [
             "Tests/ServerTests/Fixtures/go-node.toml", "config/discovery.toml",
@@ -65,7 +53,7 @@ import Testing
             lines.filter { $0.first != UInt8(ascii: "#") }.joined(separator: [UInt8(ascii: "\n")]))
     }
 
-    private static func mutate(_ bytes: inout [UInt8], _ generator: inout Generator) {
+    private static func mutate(_ bytes: inout [UInt8], _ generator: inout SplitMix64) {
         let place = Int.random(in: 0...bytes.count, using: &generator)
         let end = min(bytes.count, place + Int.random(in: 1...40, using: &generator))
         switch Int.random(in: 0..<6, using: &generator) {
