@@ -171,14 +171,14 @@ import Testing
 
     @Test func `the program goes on for a while after its cancels`() async throws {
         let transport = ScriptedTransport(Scripted.takeWrites)
-        let drain = Duration.milliseconds(300)
-        let client = try Scripted.makeClient(transport) { $0.drainTime = drain }
+        let grace = Duration.milliseconds(300)
+        let client = try Scripted.makeClient(transport) { $0.gracePeriod = grace }
         try await Scripted.running(client) { client in
             try await client.register(Registration(appID: "a", addresses: ["http://h:1"]))
         }
         let cancel = try #require(transport.asked.last)
         #expect(cancel.request.route == "cancel")
-        #expect(ContinuousClock.now - cancel.time >= drain)
+        #expect(ContinuousClock.now - cancel.time >= grace)
     }
 
     @Test func `a write that hangs does not keep the program from ending`() async throws {

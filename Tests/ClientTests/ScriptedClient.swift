@@ -15,7 +15,7 @@ enum Scripted {
     ) throws -> RegistryClient {
         var configuration = ClientConfiguration(
             nodes: nodes, env: "dev", zone: "sh001", hostname: "me")
-        configuration.drainTime = .zero
+        configuration.gracePeriod = .zero
         // A busy machine may take a minute for what takes none.
         configuration.requestTimeout = .seconds(3_600)
         change(&configuration)

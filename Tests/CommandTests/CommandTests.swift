@@ -134,11 +134,11 @@ import Testing
 
     @Test func `a program has its own arguments behind the dashes`() throws {
         let words = [
-            "run", "demo.hello", "--addr", "http://h:1", "--drain", "2s", "--", "ls", "--appid",
+            "run", "demo.hello", "--addr", "http://h:1", "--grace", "2s", "--", "ls", "--appid",
         ]
         let command = try #require(DiscoveryCommand.parseAsRoot(words) as? RunCommand)
         #expect(command.instance.app.appID == "demo.hello")
-        #expect(command.drain.milliseconds == 2_000)
+        #expect(command.grace.milliseconds == 2_000)
         #expect(command.program == ["ls", "--appid"])
     }
 
@@ -165,7 +165,7 @@ import Testing
 
     @Test(arguments: [
         ["serve", "--loops", "x"], ["fetch"], ["cancel", "a", "--appid", "b"],
-        ["run", "a", "--addr", "http://h:1", "--drain", "2", "--", "ls"],
+        ["run", "a", "--addr", "http://h:1", "--grace", "2", "--", "ls"],
         ["serve", "--frobnicate"], ["check-config"], ["x"],
     ])
     func `wrong usage exits with 64`(_ words: [String]) {

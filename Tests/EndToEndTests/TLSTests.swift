@@ -45,7 +45,7 @@ extension SideBySideTests {
                 nodes: ["127.0.0.1:\(port)"], env: NodeProcess.env, zone: NodeProcess.zone,
                 hostname: "me")
             configuration.usesTLS = true
-            configuration.drainTime = .zero
+            configuration.gracePeriod = .zero
             configuration.registrations = [
                 Registration(appID: "demo.app", addresses: ["http://127.0.0.1:80"])
             ]

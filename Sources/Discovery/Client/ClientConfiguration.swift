@@ -37,7 +37,7 @@ public struct ClientConfiguration: Sendable {
     public var switchInterval = Duration.seconds(30 * 60)
     /// How long the client waits after it has deregistered the program, so that consumers hear of
     /// it before the program stops serving them.
-    public var drainTime = Duration.seconds(1)
+    public var gracePeriod = Duration.seconds(1)
     /// How long it may take to deregister everything at the end.
     public var leaveTimeout = Duration.seconds(5)
     /// How long the client follows an app that the program does not use: it holds no picker,
@@ -114,7 +114,7 @@ public struct ClientConfiguration: Sendable {
             ("pollTimeout", pollTimeout, .milliseconds(1)),
             ("requestTimeout", requestTimeout, .milliseconds(1)),
             ("switchInterval", switchInterval, .milliseconds(1)),
-            ("drainTime", drainTime, .zero), ("leaveTimeout", leaveTimeout, .zero),
+            ("gracePeriod", gracePeriod, .zero), ("leaveTimeout", leaveTimeout, .zero),
             ("forgetAfter", forgetAfter, .zero),
         ] where time < least || time > longest {
             throw DiscoveryError.misconfigured(

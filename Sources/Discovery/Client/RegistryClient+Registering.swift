@@ -218,7 +218,7 @@ extension RegistryClient {
             }
             group.cancelAll()
         }
-        do { try await Task.sleep(for: configuration.drainTime) } catch {}
+        do { try await Task.sleep(for: configuration.gracePeriod) } catch {}
     }
 
     private func leave(_ appID: String) async {

@@ -139,7 +139,7 @@ public actor RegistryClient: Service {
     /// Keeps the program registered and follows apps, until the service group shuts down or the
     /// task is cancelled.
     ///
-    /// Then deregisters the program, and returns after `drainTime`. Run a client only once.
+    /// Then deregisters the program, and returns after `gracePeriod`. Run a client only once.
     public func run() async {
         isRunning = true
         for registration in configuration.registrations

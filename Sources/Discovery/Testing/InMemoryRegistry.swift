@@ -24,7 +24,7 @@ public struct InMemoryRegistry: Sendable {
             nodes: ["in-memory:1"], env: InMemoryNode.env, zone: InMemoryNode.zone,
             hostname: hostname)
         // A test has no consumers that need time to hear of the end.
-        configuration.drainTime = .zero
+        configuration.gracePeriod = .zero
         change(&configuration)
         return try RegistryClient(
             configuration, transport: node, random: SystemRandomNumberGenerator(), logger: logger)

@@ -16,7 +16,7 @@ extension SideBySideTests {
                 nodes: nodes, env: NodeProcess.env, zone: NodeProcess.zone, hostname: host)
             configuration.renewInterval = .milliseconds(200)
             configuration.requestTimeout = .seconds(1)
-            configuration.drainTime = .zero
+            configuration.gracePeriod = .zero
             change(&configuration)
             return try RegistryClient(configuration)
         }

@@ -10,15 +10,15 @@ extension SideBySideTests {
             let port: ReservedPort
             let child: ChildProcess
 
-            init(_ node: NodeProcess, drain: Int = 5000) throws {
+            init(_ node: NodeProcess, grace: Int = 5000) throws {
                 port = try ReservedPort()
-                child = try ClientCommandTests.start(Self.words(port, drain), node)
+                child = try ClientCommandTests.start(Self.words(port, grace), node)
             }
 
-            static func words(_ port: ReservedPort, _ drain: Int) throws -> [String] {
+            static func words(_ port: ReservedPort, _ grace: Int) throws -> [String] {
                 [
                     "run", "--appid", "demo.app", "--hostname", "me", "--addr",
-                    "http://\(port.address)", "--meta", "a=b", "--drain", "\(drain)ms",
+                    "http://\(port.address)", "--meta", "a=b", "--grace", "\(grace)ms",
                 ] + ClientCommandTests.place + [
                     // It is not to join the registry.
                     "--", "/usr/bin/env", "-u", "DISCOVERY_NODES", try ChildProcess.discovery(),
@@ -80,9 +80,9 @@ extension SideBySideTests {
             #expect(program.child.errors.text.contains("stopping signal=SIGTERM"))
         }
 
-        @Test func `a second signal ends the drain`() throws {
+        @Test func `a second signal ends the grace period`() throws {
             let node = try NodeProcess()
-            let program = try Program(node, drain: 600_000)
+            let program = try Program(node, grace: 600_000)
             #expect(try eventually { try node.hostnames() == ["me"] })
             program.child.send(SIGINT)
             #expect(try eventually { try statuses(node) == [2] })
@@ -94,11 +94,11 @@ extension SideBySideTests {
 
         @Test func `a registry that hangs does not keep the program from ending`() throws {
             let node = try NodeProcess()
-            let program = try Program(node, drain: 600_000)
+            let program = try Program(node, grace: 600_000)
             #expect(try eventually { try node.hostnames() == ["me"] })
             try node.pause()
             program.child.send(SIGTERM)
-            // Not the ten minutes of the drain: nobody has heard of it.
+            // Not the ten minutes of the grace period: nobody has heard of it.
             #expect(program.child.waitForEnd(within: 30) == .exited(0))
             node.child.send(SIGCONT)
         }
@@ -138,7 +138,7 @@ extension SideBySideTests {
             let child = try ClientCommandTests.start(
                 [
                     "run", "--appid", "demo.app", "--hostname", "me", "--addr",
-                    "http://\(node.address)", "--drain", "50ms", "--server", node.address,
+                    "http://\(node.address)", "--grace", "50ms", "--server", node.address,
                 ] + ClientCommandTests.place + [
                     "--", "/bin/bash", "-c",
                     "trap 'touch \(flag); exit 3' TERM; for i in {1..400}; do sleep 0.05; done",
@@ -184,7 +184,7 @@ extension SideBySideTests {
         @Test func `Ctrl-C cancels at once, while the program ends by itself`() throws {
             let node = try NodeProcess()
             let port = try ReservedPort()
-            // A drain would be seen by the status.
+            // A grace period would be seen by the status.
             let terminal = try startInTerminal(try Program.words(port, 600_000), node)
             #expect(try eventually { try node.hostnames() == ["me"] })
             try terminal.pressControl("c")

@@ -13,7 +13,7 @@ struct RunCommand: ClientCommand {
             registration. When the program ends, the registration is cancelled at once.
 
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
-            status of the instance is set to waiting, so that consumers leave it. After --drain, \
+            status of the instance is set to waiting, so that consumers leave it. After --grace, \
             or at a second signal, the registration is cancelled and the program gets the signal. \
             If the registry does not answer, this takes up to six seconds longer for each node, \
             plus six seconds.
@@ -56,7 +56,7 @@ struct RunCommand: ClientCommand {
             """
             Time that consumers have to leave before the program is stopped, like 500ms, 2s or 1m.
             """, valueName: "time"))
-    var drain = TimeArgument(milliseconds: 1_000)
+    var grace = TimeArgument(milliseconds: 1_000)
 
     @OptionGroup var nodes: NodeOptions
 
@@ -67,7 +67,7 @@ struct RunCommand: ClientCommand {
 
     func validate() throws {
         if program.isEmpty { throw ValidationError("Give the program to run after --.") }
-        try drain.check("--drain", in: 0...600_000)
+        try grace.check("--grace", in: 0...600_000)
     }
 
     func carryOut() throws(CommandFailure) {
@@ -123,7 +123,7 @@ struct RunCommand: ClientCommand {
                     survivesAt = Clocks.monotonic + RunCommand.surviveNanoseconds
                     continue
                 }
-                if let code = drain(child, registration, signals) { return code }
+                if let code = withdraw(child, registration, signals) { return code }
                 registration.cancel(within: registration.answerSeconds)
                 kill(child.id, signal.number)
             default: passOn(signal, to: child)
@@ -139,13 +139,13 @@ struct RunCommand: ClientCommand {
 
     /// Gives consumers time to leave the program. Returns the exit code if the child ends
     /// meanwhile.
-    private func drain(
+    private func withdraw(
         _ child: ChildProgram, _ registration: Registered, _ signals: SignalQueue
     ) -> Int32? {
         // If the registry has not taken it out of traffic, consumers do not leave: waiting is
         // useless.
         guard registration.setWaiting(within: registration.answerSeconds) else { return nil }
-        let end = Clocks.monotonic + UInt64(drain.milliseconds) * 1_000_000
+        let end = Clocks.monotonic + UInt64(grace.milliseconds) * 1_000_000
         while let signal = signals.next(before: end) {
             if let code = child.reap() { return code }
             if [SIGTERM, SIGINT, SIGQUIT].contains(signal.number) { return nil }
