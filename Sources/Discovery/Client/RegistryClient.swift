@@ -103,7 +103,7 @@ public actor RegistryClient: Service {
     /// Without an `httpClient` all clients of the program share one. If you pass your own, shut it
     /// down after the service has ended. Turn its `retryConnectionEstablishment` off, or a request
     /// to an unreachable node takes its whole timeout. If it has a read timeout, that must be
-    /// longer than `pollTimeout`.
+    /// longer than `pollTimeout`. Set its `tracing.tracer` to nil, or every poll is traced.
     public init(
         _ configuration: ClientConfiguration, httpClient: HTTPClient? = nil,
         logger: Logger = Logger(label: "discovery.client")
