@@ -99,7 +99,7 @@ final class StoreWriter: Sendable {
     private func note(_ problem: String) {
         failures.add(1, ordering: .relaxed)
         logger.error(
-            "the store has a problem, and the node goes on without it",
+            "the store has a problem: the node keeps serving, and retries failed writes",
             metadata: ["reason": "\(problem)"])
     }
 
