@@ -40,7 +40,7 @@ struct InstanceStoryTests {
         (#""status":1,"drained":false,"silent_milliseconds":9"#, "h1 is registered and takes"),
         (#""status":2,"drained":false,"silent_milliseconds":9"#, "its status is waiting"),
         (#""status":2,"drained":true,"silent_milliseconds":9"#, "an operator keeps it out"),
-        (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and is evicted soon"),
+        (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and will be evicted soon"),
     ])
     func `a registered instance is described as it is`(_ fields: String, _ words: String) throws {
         let story = try story(registered, #""instances":[{\#(fields)}]"#)

@@ -47,7 +47,7 @@ struct DrainTests {
         _ = node.drain("h1")
         #expect(node.undrain("h1") != nil)
         #expect(node.up == ["h1", "h2"])
-        #expect(node.undrain("h1") == nil, "it is not drained any more")
+        #expect(node.undrain("h1") == nil, "it is no longer drained")
     }
 
     @Test func `an instance can be drained before it registers`() {

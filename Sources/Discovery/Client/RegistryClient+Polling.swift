@@ -29,7 +29,7 @@ extension RegistryClient {
         guard RegistryAPI.isUsable(appID) else {
             // A node would refuse the whole poll, with all other apps in it.
             logger.error(
-                "the name of the app is not allowed, so its instances are not followed",
+                "the app's name is invalid, so its instances are not followed",
                 metadata: ["appid": "\(appID)"])
             return
         }
@@ -245,7 +245,7 @@ extension RegistryClient {
         }
         for appID in appIDs where apps[appID]?.isRefused == false {
             logger.warning(
-                "the registry refuses to give the instances of an app",
+                "the registry refuses to list the instances of an app",
                 metadata: ["appid": "\(appID)", "reason": "\(error)"])
             apps[appID]?.isRefused = true
         }

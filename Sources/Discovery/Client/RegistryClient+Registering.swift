@@ -31,7 +31,7 @@ extension RegistryClient {
         }
         logger.info("registered", metadata: ["appid": "\(appID)"])
         if !isRunning {
-            logger.warning("registered, but not renewed until the client runs")
+            logger.warning("registered, but the lease is not renewed until you call run()")
         }
         // The client began to end while the register was under way.
         if isLeaving {

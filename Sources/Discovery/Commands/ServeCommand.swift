@@ -7,7 +7,7 @@ struct ServeCommand: ParsableCommand {
         commandName: "serve",
         abstract: "Run a node until it gets SIGTERM or SIGINT.",
         discussion: """
-            Without any setting, this command starts a single node for a first try, on \
+            Without any setting, this command starts a single trial node on \
             127.0.0.1:7171, in zone local and env dev. For real use, write a configuration file: \
             config/discovery.toml explains every key. If a key or value is wrong, the node does \
             not start.

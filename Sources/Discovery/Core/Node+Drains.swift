@@ -89,8 +89,8 @@ extension Node {
         else { return nil }
         return .refused(
             .invalid,
-            "this is the last instance of the application that takes traffic: to drain it all the "
-                + "same, give force=true")
+            "this is the last instance of the application that takes traffic: to drain it "
+                + "anyway, give force=true")
     }
 
     /// How many other instances of the application take traffic.

@@ -13,7 +13,7 @@ extension SideBySideTests {
             let group = try NodeGroup(["sh001", "sh001", "sh002"])
             try group.waitUntilMet()
             let good = try check(group[0])
-            #expect(good.code == 0 && good.text.contains("all 3 nodes are well"))
+            #expect(good.code == 0 && good.text.contains("all 3 nodes are healthy"))
             try group.kill(1)
             let bad = try check(group[0])
             #expect(bad.code == 1)

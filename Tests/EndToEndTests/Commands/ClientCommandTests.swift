@@ -201,7 +201,7 @@ extension SideBySideTests {
             // Defect: the second time, the living instances of the target got old data.
             #expect(
                 try Self.run(["import", folder.path(of: "x")], one).output
-                    == "registered 0 instances; left 2 as they are, because they are registered\n")
+                    == "registered 0 instances; skipped 2 that were already registered\n")
             // A node's answer about everything may be a second old.
             #expect(try eventually { try Self.run(["export"], two).lines.count == 2 })
             // The versions are those of the new registrations.

@@ -151,7 +151,7 @@ import Testing
         let problems = #expect(throws: ConfigurationProblems.self) {
             try Server.makeToken(for: "shop", write: [], expires: text)
         }
-        #expect(problems?.description.contains("a day that exists") == true)
+        #expect(problems?.description.contains("a valid date") == true)
     }
 
     @Test(arguments: [

@@ -119,7 +119,7 @@ public final class Picker: Sendable {
         public init(appID: String) { self.appID = appID }
 
         public var description: String {
-            "no instance of \(appID) is known that this picker may use"
+            "no usable instance of \(appID) is known"
         }
     }
 

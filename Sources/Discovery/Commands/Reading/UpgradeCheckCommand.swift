@@ -10,11 +10,11 @@ struct UpgradeCheckCommand: ClientCommand {
         discussion: """
             Use this command between two restarts, when you upgrade the nodes of a cluster one \
             after the other. It asks every node whether it answers reads, which nodes it knows, \
-            and which others of its zone it reaches. The next node may be restarted if all of \
-            them are well.
+            and which others of its zone it reaches. The next node may be restarted if all of them \
+            are healthy.
 
-            A node that has been stopped is not registered, so say with --count how many nodes \
-            the cluster has.
+            A node that has been stopped is not registered, so give the size of the cluster with \
+            --count.
 
             EXAMPLE
               $ discovery upgrade-check --count 5 && ssh node2 systemctl restart discovery
@@ -24,7 +24,7 @@ struct UpgradeCheckCommand: ClientCommand {
               64 wrong usage
             """)
 
-    @Option(help: "How many nodes there have to be. Default: as many as are registered.")
+    @Option(help: "The expected number of nodes. Default: as many as are registered.")
     var count: Int?
 
     @OptionGroup var nodes: NodeOptions
@@ -46,7 +46,7 @@ struct UpgradeCheckCommand: ClientCommand {
                 let count = Self.members(known.data, secure: member.address.isSecure).count
                 if known.code == 0, count != members.count {
                     problems.append(
-                        "\(member.address) knows \(count) nodes, and another one \(members.count)")
+                        "\(member.address) knows \(count) nodes instead of \(members.count)")
                 }
                 // No app has this name, so a node that answers reads says -404, or -403 to whoever
                 // may not read every app.
@@ -73,13 +73,13 @@ struct UpgradeCheckCommand: ClientCommand {
             problems.append("\(members.count) of \(count) nodes are registered")
         }
         if members.count < 2 {
-            problems.append("there is only one node: nobody is answered while it restarts")
+            problems.append("there is only one node: the registry is down while it restarts")
         }
         if !problems.isEmpty {
             throw .nothing((["wait:"] + problems).joined(separator: "\n"))
         }
         try CommandOutput.write(
-            line: "all \(members.count) nodes are well: the next one may be restarted")
+            line: "all \(members.count) nodes are healthy: the next one may be restarted")
     }
 
     private static func members(

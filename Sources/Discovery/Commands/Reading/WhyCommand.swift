@@ -10,9 +10,8 @@ struct WhyCommand: ClientCommand {
         abstract: "Say why an instance is there, or why it is gone.",
         discussion: """
             Use this command when an instance has vanished, or does not get traffic. It asks all \
-            nodes what they remember, prints what happened with the time, and ends with a \
-            sentence that says how things are now. Without a hostname it shows all instances of \
-            the app.
+            nodes what they remember, prints what happened with the time, and ends with the \
+            current state. Without a hostname it shows all instances of the app.
 
             Each node remembers the latest 50,000 events. After a restart it remembers them only \
             if it has a store.
@@ -29,7 +28,7 @@ struct WhyCommand: ClientCommand {
 
     @OptionGroup var env: EnvOptions
 
-    @Flag(help: "Go on, and print what happens. Press Ctrl-C to stop.")
+    @Flag(help: "Keep printing events as they happen. Press Ctrl-C to stop.")
     var follow = false
 
     @OptionGroup var nodes: NodeOptions
@@ -76,7 +75,7 @@ struct WhyCommand: ClientCommand {
         if !story.unheard.isEmpty {
             let nodes = story.unheard.joined(separator: ", ")
             try CommandOutput.write(
-                line: Message.shown("not asked, because they do not answer: \(nodes)"))
+                line: Message.shown("no answer from these nodes: \(nodes)"))
         }
     }
 }
@@ -138,7 +137,7 @@ struct InstanceStory {
                 + (node.isEmpty ? "" : "; the last one was sent to \(node)")
         case "drained": return "drained\(by)\(at): \(text)"
         case "undrained": return "put back into traffic\(by)\(at)"
-        case "drain_ended": return "back in traffic, because the time of the drain was over"
+        case "drain_ended": return "back in traffic, because the drain expired"
         case "refused": return "refused\(by)\(at): \(text)"
         case let kind: return kind
         }
@@ -177,7 +176,7 @@ struct InstanceStory {
             return "\(hostname) has not renewed for \(silent) s, "
                 + (isSelfPreserving
                     ? "but is kept: too many instances fell silent at the same time."
-                    : "and is evicted soon.")
+                    : "and will be evicted soon.")
         }
         if instance["status"].integer != 1 {
             return "\(hostname) is registered, but takes no traffic: its status is waiting."

@@ -133,8 +133,7 @@ struct EnvOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Deployment environment, like dev, uat or prod. Default: the environment variable \
-            DEPLOY_ENV, or dev if the node is one that discovery serve has started to try things \
-            out.
+            DEPLOY_ENV, or dev for a trial node (discovery serve without settings).
             """, valueName: "name"))
     var env: String?
 

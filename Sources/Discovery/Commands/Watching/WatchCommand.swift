@@ -16,8 +16,8 @@ struct WatchCommand: ClientCommand {
 
             With --template and --output, the instances are written to a file instead. Use this \
             for a program that reads its backends from a file, such as nginx. The file is replaced \
-            as a whole, and only if its text changes. Then the command of --exec runs, and runs \
-            again if it fails. If an app loses its last instance, the file keeps the last ones. \
+            atomically, and only if its content changed. Then the --exec command runs, and is \
+            retried if it fails. If an app loses its last instance, the file keeps the last ones. \
             The file is not written before each of its apps has had an instance, so use one watch \
             and one file per app if some may have none.
 
@@ -34,7 +34,7 @@ struct WatchCommand: ClientCommand {
             with --scheme. The weight is the final one for a caller in --zone.
 
             Providers choose these values, so they are checked. An instance is left out if a value \
-            that the template uses is empty, or has other characters than letters, digits and \
+            that the template uses is empty, or has characters other than letters, digits and \
             ._:/@+%=,-[]. The flag --raw turns the check off.
 
             EXAMPLE

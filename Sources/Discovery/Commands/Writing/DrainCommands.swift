@@ -40,15 +40,15 @@ struct DrainCommand: ClientCommand {
         abstract: "Keep an instance out of traffic for a while.",
         discussion: """
             Use this command before you work on a machine. Consumers do not see the instance until \
-            the time is over, or until discovery undrain. The drain stays whatever the program \
-            does: it may register again, stop or start. It also stays when nodes restart.
+            the drain expires or you run discovery undrain. The drain lasts even if the program \
+            restarts or registers again, and when nodes restart.
 
             The command says which nodes have told their consumers. Some clients ask once more \
             within 5 s, so stop the program after that.
 
-            Only operators may drain, and who may write the app: ask from the machine of a node or \
-            from an address in cluster.allow, or set DISCOVERY_TOKEN to the cluster.token of the \
-            nodes or to the token of a team.
+            Only operators and teams that may write the app can drain it. Run the command on a \
+            node's machine or at an address in cluster.allow, or set DISCOVERY_TOKEN to the \
+            cluster.token of the nodes or to the token of a team.
 
             EXAMPLE
               $ discovery drain demo.hello host-3 --for 2h --reason "new disk"
@@ -64,7 +64,7 @@ struct DrainCommand: ClientCommand {
             "How long, like 30m or 2h. At most 168h, which is a week.", valueName: "time"))
     var length: TimeArgument
 
-    @Option(help: ArgumentHelp("Why. Others see it in discovery drains.", valueName: "text"))
+    @Option(help: ArgumentHelp("The reason, shown by discovery drains.", valueName: "text"))
     var reason: String
 
     @Flag(help: "Drain the instance even if it is the last one of its app that takes traffic.")
@@ -108,13 +108,12 @@ struct DrainCommand: ClientCommand {
         let untold = data["untold"].items.map(\.text).joined(separator: ", ")
         if !untold.isEmpty {
             try CommandOutput.write(
-                line: Message.shown("not reached, and told as soon as they are: \(untold)"))
+                line: Message.shown("unreachable nodes will be told later: \(untold)"))
         }
         if data["stored"] == .boolean(false) {
             try CommandOutput.write(
                 line:
-                    "not on disk yet: the store of the node is behind, or has a problem that "
-                    + "its log names"
+                    "not on disk yet: the node's store is behind or failing; see the node's log"
             )
         }
     }
@@ -126,7 +125,7 @@ struct UndrainCommand: ClientCommand {
         commandName: "undrain",
         abstract: "Let a drained instance take traffic again.",
         discussion: """
-            Use this command when the work is done before the time of the drain is over.
+            Use this command when the work is done before the drain expires.
 
             EXAMPLE
               $ discovery undrain demo.hello host-3
@@ -145,7 +144,7 @@ struct UndrainCommand: ClientCommand {
         let answer = try registry.post(.undrain, try instance.fields(at: registry))
             .checked("\(instance.hostname) is not drained; see discovery drains")
         if format.json { return try format.show(answer.data) }
-        try CommandOutput.write(line: Message.shown("\(instance.hostname) is not drained any more"))
+        try CommandOutput.write(line: Message.shown("\(instance.hostname) is no longer drained"))
         try DrainCommand.show(answer.data)
     }
 }

@@ -90,7 +90,7 @@ struct ImportCommand: ClientCommand {
         discussion: """
             Use this command to copy the output of discovery export into another registry. The \
             registry evicts each instance after 90 s, unless its program renews it. Instances that \
-            the registry has already stay as they are. If one line of the file cannot be read, no \
+            are already registered are skipped. If one line of the file cannot be read, no \
             instance is registered.
 
             EXAMPLE
@@ -141,7 +141,7 @@ struct ImportCommand: ClientCommand {
             let line = #"{"registered":\#(missing.count),"already_there":\#(known)}"#
             return try CommandOutput.write(line: line)
         }
-        let rest = known == 0 ? "" : "; left \(known) as they are, because they are registered"
+        let rest = known == 0 ? "" : "; skipped \(known) that were already registered"
         try CommandOutput.write(line: "registered \(missing.count) instances\(rest)")
     }
 

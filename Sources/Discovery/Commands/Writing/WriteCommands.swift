@@ -131,7 +131,7 @@ struct SetCommand: ClientCommand {
         if status == nil, meta.isEmpty { throw ValidationError("Give --status or --meta.") }
         if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
             throw ValidationError(
-                "Clients read weight=0 as no weight, which is 10. To stop the traffic of an "
+                "Clients treat weight=0 as the default weight, 10. To stop traffic to an "
                     + "instance, use discovery drain.")
         }
     }

@@ -79,7 +79,7 @@ function overview(answer) {
             fact(to("/nodes"), number(answer.polls), "polls held at this node")),
         h("section", null, h("h2", null, "Time since the last renewal"),
             h("p", { class: "lead" },
-                "A program that has stopped wanders to the right, ",
+                "A program that has stopped moves to the right, ",
                 `and is evicted after ${duration(answer.lease)}.`),
             answer.zones.map((zone) => pulse(answer, zone))),
         h("section", null, h("h2", null, h("a", { href: to("/events") }, "What happened")),
@@ -145,7 +145,7 @@ function apps(answer) {
         h("h1", null, many(answer.total, "app")),
         stateFilter(),
         answer.apps.length > 0 && table("Apps",
-            [["App"], ["Instances", "n"], ["Not in order"], ["Zones", "wide"],
+            [["App"], ["Instances", "n"], ["Problems"], ["Zones", "wide"],
                 ["Versions", "wide"]],
             answer.apps.map((app) => h("tr", { "data-key": app.id },
                 h("th", { scope: "row" }, appLink(app.id),
@@ -180,7 +180,7 @@ function app(answer) {
         h("div", { class: "columns" },
             h("section", null, h("h2", null, "Where requests go"), answer.traffic.map(traffic)),
             h("section", null,
-                h("h2", null, "Who asks for it ", h("small", null, "polls at this node")),
+                h("h2", null, "Consumers ", h("small", null, "polls at this node")),
                 answer.callers.length
                     ? h("ul", { class: "callers" }, answer.callers.map(([id, count]) =>
                         h("li", null,
@@ -295,9 +295,9 @@ function nodes(answer) {
     const title = !answer.peers.length ? "This node is alone"
         : bad.length ? `This node does not reach ${and(bad.map((peer) => peer.address))}`
         : differing.length
-            ? `Not the same as ${and(differing.map((peer) => peer.address))} when last compared`
+            ? `Out of sync with ${and(differing.map((peer) => peer.address))} when last compared`
         : answer.peers.some((peer) => peer.divergent === null) ? "This node reaches all others"
-            : "All nodes hold the same";
+            : "All nodes are in sync";
     return [
         h("h1", null, (bad.length > 0 || differing.length > 0) && mark("overdue"), title),
         h("p", { class: "lead" },
@@ -315,7 +315,7 @@ function nodes(answer) {
                 h("td", { class: "n" },
                     peer.isTarget
                     ? (peer.queue ? `${number(peer.queue)}, ${duration(peer.lag)}` : "0")
-                    : "told by another"),
+                    : "via another node"),
                 h("td", { class: "n" },
                     peer.divergent === null ? "not compared yet" : number(peer.divergent)),
                 h("td", { class: "wide" }, peer.isGo ? "bilibili/discovery" : "this program")))),
@@ -329,7 +329,7 @@ function events(answer) {
         h("h1", null, "What happened"),
         h("p", { class: "lead" },
             "The latest events that this node remembers. ",
-            "All nodes together tell the story of an instance: ",
+            "For the history of an instance on all nodes: ",
             h("code", null, "discovery why APPID HOSTNAME")),
         h("section", null, feed(answer.events, true)),
     ];

@@ -89,7 +89,7 @@ export function story(event) {
     case "evicted": return `evicted: no renewal for ${duration(event.silence)}`;
     case "drained": return `drained${by}: ${event.text}`;
     case "undrained": return `back in traffic${by}`;
-    case "drain_ended": return "back in traffic: the time of the drain was over";
+    case "drain_ended": return "back in traffic: the drain expired";
     case "refused": return `refused${by}: ${event.text}`;
     default: return event.kind;
     }

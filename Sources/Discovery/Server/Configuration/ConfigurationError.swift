@@ -53,7 +53,7 @@ enum Rule {
         "a list of IP addresses and ranges, like [\"10.0.0.1\", \"10.1.0.0/16\", "
         + "\"2001:db8::/32\"], where a range begins with its first address"
     static let boolean = "true or false"
-    static let day = "a day that exists, like 2027-06-01, in a file without quotes"
+    static let day = "a valid date like 2027-06-01 (unquoted in a file)"
     static let duration = "a duration like \"250ms\", \"40s\" or \"2m\""
     static let name =
         "a name of at most \(NodeIdentity.nameBytesMax) bytes without spaces or control characters"

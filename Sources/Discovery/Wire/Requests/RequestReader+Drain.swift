@@ -6,14 +6,14 @@ extension RequestReader {
     func drainRequest() throws(Rejection) -> DrainRequest {
         var request = try undrainRequest()
         let range = fields.first(.seconds)
-        if range.isEmpty { throw Rejection("seconds is required: every drain ends by itself") }
+        if range.isEmpty { throw Rejection("seconds is required: say how long the drain lasts") }
         let seconds = try fields.number(.seconds)
         let secondsMax = Drain.lengthMax / Duration.second
         guard (1...secondsMax).contains(seconds) else {
             throw Rejection("seconds must be from 1 to \(secondsMax) (7 days), got \(seconds)")
         }
         let reason = fields.first(.reason)
-        if reason.isEmpty { throw Rejection("reason is required: it tells others why") }
+        if reason.isEmpty { throw Rejection("reason is required: say why you drain it") }
         try fields.check(.reason, reason, bytesMax: Drain.reasonBytesMax)
         request.length = seconds * Duration.second
         request.reason = array(reason)
