@@ -16,7 +16,7 @@ struct Shop: Service {
             Registration(appID: "shop", addresses: ["http://127.0.0.1:8080"])
         ]
         let registry = try RegistryClient(configuration, logger: logger)
-        // Services end in reverse order: consumers leave before the program stops to serve them.
+        // Services end in reverse order: consumers leave before the program stops serving them.
         let group = ServiceGroup(
             services: [Shop(registry: registry), registry],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)

@@ -287,7 +287,7 @@ function traffic({ from, to, bySchedule }) {
             "aria-label": `Callers in ${from}: ${and(words)}` }, bands));
 }
 
-// ---- Nodes: does this one reach the others, and do they hold the same?
+// ---- Nodes: does this one reach the others, and are they in sync?
 
 function nodes(answer) {
     const bad = answer.peers.filter((peer) => !peer.isReachable),
