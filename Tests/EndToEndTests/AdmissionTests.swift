@@ -1,9 +1,9 @@
 import Foundation
 import Testing
 
-extension EndToEndTests {
+extension SideBySideTests {
     /// Clients that may write as a node does, and others.
-    @Suite struct AdmissionTests {
+    @Suite(.serialized) struct AdmissionTests {
         private static let token = "0123456789abcdef"
         private static let closed = "[cluster]\ntoken = \"\(token)\"\n"
         private static let form = "Content-Type: application/x-www-form-urlencoded"

@@ -3,8 +3,16 @@ import Testing
 
 /// The program itself, in a process of its own, over real sockets.
 ///
-/// One test after the other: each has the machine to itself, so "at once" can be told from "late".
-@Suite(.serialized, .onOwnThread) struct EndToEndTests {}
+/// These tests tell "at once" from "late", so only a few run at a time: one of each suite directly
+/// inside this one. Add a new suite to one of those below.
+@Suite(.onOwnThread) struct EndToEndTests {
+    /// Tests that keep a processor busy. No two of them may run together.
+    @Suite(.serialized) struct UnderLoad {}
+    /// Tests of one node that is mostly idle.
+    @Suite(.serialized) struct OneNode {}
+    /// Tests of several nodes that are mostly idle.
+    @Suite(.serialized) struct Clusters {}
+}
 
 /// Tests of the program that mostly wait: for processes, leases and silent nodes. The suites run at
 /// the same time, and in most of them one test after the other.

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.UnderLoad {
     /// Faults of this node that these tests found, each named after what was wrong.
     @Suite struct FaultTests {
         @Test func `zones that look alike to people do not end the node`() throws {

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// What a Go node was observed to get wrong on its own, and this one must not.
     @Suite struct GoNodeBugTests {
         let node: NodeProcess

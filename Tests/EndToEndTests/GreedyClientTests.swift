@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.UnderLoad {
     /// What a client without any token can do to others: not much. It comes from 127.0.0.2.
     @Suite struct GreedyClientTests {
         /// Defects: 2 MB of `set` silenced a node for ten seconds; answers that nobody read took

@@ -4,7 +4,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.UnderLoad {
     /// Many clients at once, doing everything, right and wrong.
     @Suite struct HammerTests {
         static let threads = 8

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// Every limit has an answer, and ends nothing but what went over it.
     @Suite struct LimitTests {
         /// With 24 files they run out before the limit of connections is reached.

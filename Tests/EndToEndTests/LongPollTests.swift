@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.UnderLoad {
     /// Polls that wait: told once, all of them, and forgotten when their client goes.
     @Suite(.alsoOverTLS) struct LongPollTests {
         private func polls(_ apps: [(String, Int)], _ more: String = "") -> String {

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// What the registry is for, from the first register to the last instance gone.
     @Suite(.alsoOverTLS) struct MainJobTests {
         let node: NodeProcess

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// How a node ends, in order and not, and comes back.
     @Suite struct StopTests {
         static let polls = HTTPRequest.get(

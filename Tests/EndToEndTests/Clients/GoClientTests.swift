@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// The Go clients: `naming` of bilibili/discovery and its fork in kratos v0. Whole exchanges,
     /// as they send them; keys sorted, because Go sorts them.
     @Suite struct GoClientTests {

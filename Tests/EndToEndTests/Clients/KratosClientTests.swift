@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// kratos v2 and v3: all parameters in the query, POSTs without a body.
     @Suite struct KratosClientTests {
         let node: NodeProcess

@@ -1,6 +1,6 @@
 import Testing
 
-extension EndToEndTests {
+extension EndToEndTests.OneNode {
     /// The Python client: lists joined by commas, its own zone only, and its memory of all apps
     /// replaced by whatever the last answer held.
     @Suite struct PythonClientTests {

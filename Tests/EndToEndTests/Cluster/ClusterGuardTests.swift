@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+extension EndToEndTests.Clusters {
     /// Nodes that are let into a cluster, and one that is not.
-    @Suite(.serialized) struct ClusterGuardTests {
+    @Suite struct ClusterGuardTests {
         private static let token = "token = \"0123456789abcdef\""
         private static let other = "token = \"fedcba9876543210\""
 

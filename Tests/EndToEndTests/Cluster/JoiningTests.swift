@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+extension EndToEndTests.Clusters {
     /// Starts, with the others there, absent, and neither.
-    @Suite(.serialized) struct JoiningTests {
+    @Suite struct JoiningTests {
         @Test func `a node whose seeds are all down serves, and finds them when they come`() throws
         {
             let group = try NodeGroup(["sh001", "sh001", "sh002"], starts: false)

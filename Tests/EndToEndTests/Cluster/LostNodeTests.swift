@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+extension EndToEndTests.Clusters {
     /// Nodes that are killed, stopped and started again, and what the others make of it.
-    @Suite(.serialized) struct LostNodeTests {
+    @Suite struct LostNodeTests {
         private static let zone = ["sh001", "sh001", "sh001"]
 
         private func fill(_ node: NodeProcess, _ hosts: Range<Int>) throws {

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
     /// Nodes whose ways to each other are disturbed.
-    @Suite struct PartitionTests {
+    @Suite(.serialized) struct PartitionTests {
         /// One node in each zone, each reached through a proxy only.
         private func start(
             _ zones: [String], cluster: String = NodeGroup.allowed
