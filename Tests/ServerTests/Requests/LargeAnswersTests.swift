@@ -89,6 +89,18 @@ import Testing
         #expect(written().count == 1_256)
     }
 
+    /// Defect: `set` and `fetch/all` in turn filled a gigabyte in 15 s.
+    @Test func `an old copy of the registry is freed while jobs still wait`() {
+        weak var oldest: RegistryView?
+        for number in 0..<2 {
+            let copy = RegistryView(rows: [], number: number)
+            if number == 0 { oldest = copy }
+            #expect(ask(.fetchedAll(copy)))
+        }
+        #expect(eventually(within: 120) { oldest == nil })
+        #expect(written().count == 2)
+    }
+
     @Test func `lists of drains cannot pile up`() {
         let drain = Drain(length: 1, reason: [], author: [])
         let entry = DrainEntry(key: instance.key, drain: drain, begin: 1, end: 2, status: nil)

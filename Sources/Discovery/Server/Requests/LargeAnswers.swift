@@ -164,14 +164,15 @@ private final class WritingLine: Sendable {
         }
     }
 
-    /// The older copy may have a million rows, so it is freed on the queue.
+    /// The older copy may have a million rows, so another thread frees it. On `queue` it would wait
+    /// until there are no more jobs, and keep instances alive that have been replaced since.
     private func keepLatest(_ copy: RegistryView, in state: inout State) {
         let known = state.registry
         if let known, known === copy { return }
         let isNewer = copy.number > (known?.number ?? -1)
         if isNewer { state.registry = copy }
         let older = isNewer ? known : copy
-        queue.async { withExtendedLifetime(older) {} }
+        DispatchQueue.global().async { withExtendedLifetime(older) {} }
     }
 
     private func work() {
