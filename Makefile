@@ -5,6 +5,8 @@ BUILD_FLAGS ?=
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 SWIFT_SOURCES := Package.swift Sources Tests bench
+# Warnings are errors; see Package.swift.
+export DISCOVERY_STRICT ?= 1
 # The time one fuzz run may take, in seconds.
 FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
@@ -69,7 +71,8 @@ test-bench: deps
 
 # Test a web service that uses the libraries, in a package of its own.
 test-example: deps
-	$(SWIFT) test --package-path Tests/WebExample --scratch-path .build-example
+	DISCOVERY_STRICT= $(SWIFT) test $(TEST_FLAGS) \
+	    --package-path Tests/WebExample --scratch-path .build-example
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps

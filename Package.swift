@@ -1,8 +1,10 @@
 // swift-tools-version:6.2
 import PackageDescription
 
-/// Whether this package was fetched for another one, which has its own opinion about warnings.
-let isDependency = Context.packageDirectory.contains("/checkouts/")
+/// The Makefile sets the variable. A warning of a newer compiler must not stop the build of a
+/// program that depends on this package.
+let warnings: [SwiftSetting] =
+    Context.environment["DISCOVERY_STRICT"] == "1" ? [.treatAllWarnings(as: .error)] : []
 
 let strict: [SwiftSetting] =
     [
@@ -14,7 +16,7 @@ let strict: [SwiftSetting] =
         .enableUpcomingFeature("InternalImportsByDefault"),
         // Every unsafe expression is marked `unsafe`; DiscoveryCore has none.
         .strictMemorySafety(),
-    ] + (isDependency ? [] : [.treatAllWarnings(as: .error)])
+    ] + warnings
 
 let package = Package(
     name: "discovery",
@@ -176,7 +178,7 @@ let package = Package(
                 "DiscoveryClient", .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            path: "Tests/ClientExample", swiftSettings: [.treatAllWarnings(as: .error)]),
+            path: "Tests/ClientExample", swiftSettings: warnings),
 
         // The repository's own rules, as tests.
         .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
