@@ -13,6 +13,11 @@ FUZZ_SECONDS ?= 60
 SEEDS ?= 10000
 FROM ?= 1
 
+# Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
+TEST_FLAGS ?= --disable-xctest -debug-info-format none \
+    -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
+RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
+
 # These tell "at once" from "late", so nothing else may use the processors meanwhile.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so many run at the same time.
@@ -21,7 +26,7 @@ WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean
+    package-check clean test-only
 
 # List the targets.
 help:
@@ -56,16 +61,16 @@ run: build
 cluster: build
 	exec config/cluster/run.sh .build/release/discovery
 
-# Run all tests.
+# Build the examples, and run all tests of this package.
 test: deps
-	$(SWIFT) build --build-tests
-	$(SWIFT) test --skip-build --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'
-	$(SWIFT) test --skip-build --filter '$(WAITING_TESTS)'
-	$(SWIFT) test --skip-build --filter '$(TIMED_TESTS)'
+	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'
+	$(RUN_TESTS) --filter '$(WAITING_TESTS)'
+	$(RUN_TESTS) --filter '$(TIMED_TESTS)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
-	$(SWIFT) build --product discovery
+	$(SWIFT) build $(TEST_FLAGS) --product discovery
 	$(SWIFT) build --package-path bench
 	bench/.build/debug/bench-load smoke
 
@@ -76,9 +81,14 @@ test-example: deps
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
-	$(SWIFT) build --build-tests
-	$(SWIFT) test --skip-build --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' \
+	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' \
 	    --skip '^ClusterTests\.'
+
+# Run one suite or test, such as NAME=CoreTests.PollTests.
+test-only: deps
+	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(RUN_TESTS) --filter '$(or $(NAME),$(error say which tests: NAME=CoreTests.PollTests))'
 
 # Check the format of the sources.
 lint:
@@ -112,7 +122,7 @@ tsan: deps
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
 	FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
-	    CONFIG_FUZZ_SEED=$$(date +%s) $(SWIFT) test --filter '[Ff]uzz'
+	    CONFIG_FUZZ_SEED=$$(date +%s) $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps

@@ -39,6 +39,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         // Only in tests: the certificates that a client trusts.
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.36.0"),
+        // Only in an example.
+        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"),
         // The client library is a service of the program that uses it.
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
@@ -171,7 +173,7 @@ let package = Package(
                 "DiscoveryClient", "DiscoveryTesting",
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: strict),
-        // The program of the README, compiled as a user would.
+        // The programs of docs/CLIENTS.md, compiled as a user would.
         .executableTarget(
             name: "client-example",
             dependencies: [
@@ -179,6 +181,12 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             path: "Tests/ClientExample", swiftSettings: warnings),
+        .executableTarget(
+            name: "hummingbird-example",
+            dependencies: [
+                "DiscoveryClient", .product(name: "Hummingbird", package: "hummingbird"),
+            ],
+            path: "Tests/WebExample/Sources", swiftSettings: warnings),
 
         // The repository's own rules, as tests.
         .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
