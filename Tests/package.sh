@@ -34,6 +34,11 @@ SCRIPT
 try "$root" 0:0 --config /etc/discovery/discovery.toml
 echo "package: installed, and serves"
 
+chroot "$root" apt-get install -y --no-install-recommends systemd >/dev/null
+unit=/lib/systemd/system/discovery.service
+chroot "$root" systemd-analyze verify "$unit"
+chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
+
 image=$(config/oci/image.sh)
 layer=$(grep -ho 'layer[^"]*","digest":"sha256:[0-9a-f]*' "$image"/blobs/sha256/* | cut -d: -f3)
 mkdir "$root/image"
