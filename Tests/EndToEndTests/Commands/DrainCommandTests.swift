@@ -86,8 +86,8 @@ extension SideBySideTests {
             let key = "env=dev&appid=demo.app&hostname=h1"
             #expect(
                 try node.post("/discovery/drain", key).text
-                    == #"{"code":-400,"message":"seconds is required: say how long the drain lasts","#
-                    + #""ttl":1}"#)
+                    == #"{"code":-400,"message":"seconds is required: "#
+                    + #"say how long the drain lasts","ttl":1}"#)
             let reply = try node.post("/discovery/drain", key + "&seconds=60")
             #expect(reply.text.contains("reason is required"))
         }
