@@ -141,6 +141,16 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         for thread in threads { thread.join() }
     }
 
+    @Test func `a deadline in the past does not make a loop deaf to messages`() throws {
+        let server = try TestServer()
+        let handle = server.group.handles[0]
+        handle.perform { $0.setDeadline(monotonicNanoseconds: 0) }
+        for number in 0..<5 {
+            handle.post(message: "\(number)")
+            #expect(server.events.next() == .message("\(number)"))
+        }
+    }
+
     @Test func `a burst costs one wake-up`() {
         let mailbox = LoopMailbox()
         for _ in 0..<10 { mailbox.post { $0.actions.append { _ in } } }

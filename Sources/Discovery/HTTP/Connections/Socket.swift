@@ -113,17 +113,21 @@ internal import Glibc
     /// Makes libevent call `ready` whenever the socket has this readiness; never if it is empty.
     func wake(when readiness: Readiness) {
         guard readiness != awaited, let event = unsafe event else { return }
-        unsafe event_del(event)
         awaited = readiness
-        let flags = Int16(readiness.rawValue | EV_PERSIST)
+        unsafe register(event)
+        if timeLimit != .none { startTimer() }
+    }
+
+    /// Registers the event anew, for `awaited` and without a timer.
+    private func register(_ event: OpaquePointer) {
+        unsafe event_del(event)
+        let flags = Int16(awaited.rawValue | EV_PERSIST)
         unsafe event_assign(
             event, loop.base.pointer, descriptor, flags, socketReady,
             event_get_callback_arg(event))
-        if !readiness.isEmpty {
-            let status = unsafe event_add(event, nil)
-            precondition(status == 0, "out of memory")
-        }
-        if timeLimit != .none { startTimer() }
+        if awaited.isEmpty { return }
+        let status = unsafe event_add(event, nil)
+        precondition(status == 0, "out of memory")
     }
 
     /// Sets `timeLimit` to the time in so many seconds.
@@ -134,6 +138,11 @@ internal import Glibc
 
     private func startTimer() {
         guard let event = unsafe event else { return }
+        // When a timer expires, libevent 2.1.12 stops watching the descriptor too. It does not resume
+        // if the time was 0, or is changed before the callback (event.c, event_persist_closure).
+        if unsafe event_pending(event, Int16(EV_READ | EV_WRITE), nil) == 0 {
+            unsafe register(event)
+        }
         switch timeLimit {
         case .none: unsafe event_remove_timer(event)
         case .idle:
