@@ -115,6 +115,10 @@ ssize_t send(int file, const void *place, size_t bytes, int flags) {
     return call(SYS_sendto, file, (long)place, (long)bytes, flags, 0, 0);
 }
 
+ssize_t sendmsg(int file, const struct msghdr *message, int flags) {
+    return call(SYS_sendmsg, file, (long)message, flags, 0, 0, 0);
+}
+
 int epoll_wait(int epoll, struct epoll_event *events, int number, int milliseconds) {
     return (int)call(SYS_epoll_pwait, epoll, (long)events, number, milliseconds, 0, 8);
 }

@@ -35,7 +35,8 @@ extension Bench {
                     reach: "<= 2.1",
                     measured: "node \(decimal(ours.system)), baseline \(decimal(least.system))",
                     ratio: decimal(ours.system / max(0.01, least.system)),
-                    verdict: ours.system <= 2.1 ? .reached : .missed),
+                    // Fewer than a read and a write: a kind of call is not counted.
+                    verdict: (2...2.1).contains(ours.system) ? .reached : .missed),
             ]
         }
         try node.stop()

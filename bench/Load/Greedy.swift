@@ -156,7 +156,7 @@ private final class GreedyClient {
 
     private static var allRequests: [RequestTemplate] {
         let names = (0..<200).map { "&appid=none.{N}.\($0)&latest_timestamp=0" }.joined()
-        // Zeros in front, as the templates write numbers. So many hosts are just not refused.
+        // Zeros in front, as the templates write numbers. A few more hosts would be refused.
         let hosts = (10..<80).map { "&hostname=large-00000\($0)" }.joined()
         let pairs = (0..<9_000).map { "\"k\($0)\":1" }.joined(separator: ",")
         // A comparison of 2,048 parts in which the sender holds nothing.
