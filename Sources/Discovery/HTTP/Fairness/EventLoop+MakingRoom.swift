@@ -5,7 +5,7 @@ struct Shares {
     var counts: [SourceAddress: Int] = [:]
     /// Connections to close next, taken from the end.
     fileprivate var closeCandidates: [Connection] = []
-    /// Whether `closeCandidates` may be in use too, because their source has more than its share.
+    /// Whether busy connections may be closed too, because their source has more than its share.
     fileprivate var takesBusy = false
     /// The source that had the most connections at the last search.
     fileprivate var largest: SourceAddress?
@@ -13,7 +13,6 @@ struct Shares {
     fileprivate var nextOwnLook: UInt64 = 0
     /// Before this time, no new connection does: the last search has found nothing to close.
     fileprivate var nextLook: UInt64 = 0
-    fileprivate var nextFreeing: UInt64 = 0
 
     /// The source that has the most connections now.
     var most: (key: SourceAddress, value: Int)? { counts.max { $0.value < $1.value } }
@@ -23,7 +22,7 @@ extension EventLoop {
     /// The pause between searches. Each takes about a millisecond where there are many connections.
     private static let lookPauseNanoseconds: UInt64 = 10_000_000
 
-    /// The share of one source, for what the delegate has to share out.
+    /// The delegate gives one source the same share of its waiting work.
     package var sourcePercentMax: Int { limits.sourcePercentMax }
 
     // MARK: Connections
@@ -106,7 +105,8 @@ extension EventLoop {
     /// Closes connections until there is memory again: those of the source that keeps most on any
     /// loop, the largest first.
     func freeMemory() {
-        guard memory.isExhausted, shares.nextFreeing <= monotonicNanoseconds else { return }
+        guard memory.isExhausted, let memoryAlarm, memoryAlarm.timeLimit == .none else { return }
+        memoryAlarm.timeLimit = .until(monotonicNanoseconds + Self.lookPauseNanoseconds)
         var sums: [SourceAddress: Int] = [:]
         var keepers: [(connection: Connection, byteCount: Int)] = []
         for case let connection? in connections where !connection.isReserved {
@@ -119,7 +119,6 @@ extension EventLoop {
         guard let all = memory.kept.compare(own, of: handle, at: monotonicNanoseconds) else {
             return
         }
-        shares.nextFreeing = monotonicNanoseconds + Self.lookPauseNanoseconds
         // Connections that keep so little are not the cause, and closing them would not help.
         if all.total < memory.bytesMax / 8 { return }
         keepers.sort { left, right in

@@ -33,6 +33,8 @@ package struct FairQueue<Element> {
         guard let entry = entries.popLast() else { return nil }
         clock = entry.start
         if entries.isEmpty { (ends, clock) = ([:], 0) }
+        // A queue that is never empty must not remember every source that it has seen.
+        if ends.count > 2 * entries.count + 1_024 { ends = [:] }
         return entry.element
     }
 }

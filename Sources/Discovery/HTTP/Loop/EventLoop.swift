@@ -56,8 +56,10 @@ internal import Glibc
     private var isTimeCached = false
     /// Empty between turns.
     private var mail = LoopMailbox.Contents()
-    /// These two refer to the loop, so they are nil before `start` and after `close`.
+    /// These three refer to the loop, so they are nil before `start` and after `close`.
     private(set) var alarm: Alarm?
+    /// Ends the pause between two attempts of `freeMemory`.
+    private(set) var memoryAlarm: Alarm?
     private(set) var calls: CallPool?
 
     init(
@@ -77,8 +79,10 @@ internal import Glibc
     /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
         memory.kept.add(handle)
-        (alarm, calls) = (Alarm(self), CallPool(self))
-        guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true else {
+        (alarm, memoryAlarm, calls) = (Alarm(self), Alarm(self), CallPool(self))
+        guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true,
+            memoryAlarm?.open(-1, wakingWhen: []) == true
+        else {
             throw .outOfMemory
         }
         var ports = addresses.map(\.port)
@@ -204,7 +208,8 @@ internal import Glibc
     func close() {
         // The descriptor belongs to the mailbox, to which other threads may still post.
         alarm?.stopWatching()
-        (alarm, calls, delegate) = (nil, nil, nil)
+        memoryAlarm?.stopWatching()
+        (alarm, memoryAlarm, calls, delegate) = (nil, nil, nil, nil)
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
         handshakes = HandshakeQueue()
