@@ -240,6 +240,18 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(!isServed())
     }
 
+    @Test func `a stranger loses its connection when certificates become required`() throws {
+        let folder = try TemporaryFolder()
+        let (chain, key) = (folder.path(of: "node.crt"), folder.path(of: "node.key"))
+        try SelfSigned.make(chain: chain, key: key, name: "node")
+        let server = try TestServer(certificate: try Certificate(chain: chain, key: key))
+        let stranger = try connect(server)
+        server.group.handles[0].replaceCertificate(
+            by: try Certificate(chain: chain, key: key, clients: .require(authority: chain)))
+        #expect(stranger.sendAndReceive(get)?.header("Connection") == "close")
+        #expect(stranger.receiveSome() == nil)
+    }
+
     @Test func `a wrong file is named`() throws {
         let folder = try TemporaryFolder()
         try folder.write("empty", "")

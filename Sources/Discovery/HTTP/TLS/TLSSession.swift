@@ -101,11 +101,12 @@ internal import Glibc
         }
     }
 
-    /// Whether the client's certificate was checked before the listener got its present files. The
-    /// authority may have been removed since, so the connection ends with its next reply.
+    /// Whether the listener has got new settings that might refuse this client: its authority may
+    /// be gone, or a certificate is required now. Then the connection ends with its next reply.
     func needsNewCheck(by present: Certificate?) -> Bool {
-        unsafe SSL_get_SSL_CTX(session) != present?.context
-            && SSL_get0_peer_certificate(session) != nil
+        guard let present, unsafe SSL_get_SSL_CTX(session) != present.context else { return false }
+        return unsafe SSL_get0_peer_certificate(session) != nil
+            || SSL_CTX_get_verify_mode(present.context) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT != 0
     }
 
     /// Roughly the memory that OpenSSL keeps for the session.
