@@ -24,8 +24,9 @@ struct NodeServices: Sendable {
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
-        tls = try NodeTLS.read(configuration.tls).map { [audit] in
-            WatchedFiles($0, logger: logger, audit: audit)
+        tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
+            if $0.value.certificate.hasExpired { logger.error("[tls]: \(NodeTLS.expired)") }
+            return WatchedFiles($0, logger: logger, audit: audit)
         }
         // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)

@@ -66,7 +66,7 @@ extension SideBySideTests {
             try ChildProcess("/usr/bin/openssl", words).waitForEnd(within: 20) == .exited(0)
         }
 
-        @Test func `an expired certificate does not replace a good one`() throws {
+        @Test func `an expired certificate replaces no good one, and stops no start`() throws {
             let good = try TestCertificate("good")
             try own.overwrite(with: good)
             let node = try NodeProcess(own.settings)
@@ -76,6 +76,9 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains("the certificate has expired") })
             #expect(try node.metric("discovery_certificate_problem") == 1)
             #expect(node.answers(trusting: good))
+            let restarted = try NodeProcess(own.settings)
+            #expect(restarted.child.errors.text.contains("the certificate has expired"))
+            #expect(try restarted.register("a").code == 0)
         }
 
         @Test func `TLS 1.2 works only with ECDHE`() throws {

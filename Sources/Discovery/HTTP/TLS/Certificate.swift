@@ -8,6 +8,7 @@ internal import Glibc
     nonisolated(unsafe) let context: OpaquePointer
     /// When it ends, seconds since 1970.
     package let expires: Int
+    package var hasExpired: Bool { expires < time(nil) }
 
     /// Which certificates clients need.
     package enum ClientCheck: Sendable {
@@ -45,9 +46,6 @@ internal import Glibc
         var (days, seconds): (Int32, Int32) = (0, 0)
         guard unsafe ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter(first)) == 1 else {
             throw TLSProblem(with: chain)
-        }
-        if days < 0 || seconds < 0 {
-            throw TLSProblem("\(chain): the certificate has expired; renew it")
         }
         guard unsafe SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1,
             unsafe SSL_CTX_check_private_key(context) == 1
@@ -118,8 +116,6 @@ extension TLSSession {
 /// Why a certificate, or the file of an authority, cannot be used.
 package struct TLSProblem: Error, Equatable, CustomStringConvertible {
     package let description: String
-
-    fileprivate init(_ description: String) { self.description = description }
 
     /// The last error of OpenSSL, about this file.
     fileprivate init(with path: String) {

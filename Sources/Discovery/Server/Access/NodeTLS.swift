@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import Synchronization
 
 /// The certificates of a node, read from the files that `[tls]` names.
 struct NodeTLS: Sendable {
@@ -29,21 +30,30 @@ struct NodeTLS: Sendable {
         security = CallSecurity(authorities, port: port)
     }
 
-    /// Returns nil if the node has no address for TLS.
-    static func read(_ settings: TLSSettings) throws(ConfigurationProblems) -> FileReading<NodeTLS>?
+    /// Returns nil if the node has no address for TLS. An expired certificate is a problem, except
+    /// at the start: the node has no better one then, and its other port must not stay closed.
+    static func read(_ settings: TLSSettings, atStart: Bool = false) throws(ConfigurationProblems)
+        -> FileReading<NodeTLS>?
     {
         if settings.listen == nil { return nil }
         let paths = [
             settings.certificate, settings.key, settings.clientAuthorities, settings.authorities,
         ]
+        let mayBeExpired = Atomic(atStart)
         return try FileReading<NodeTLS>(paths) { () throws(ConfigurationProblems) in
+            let reason: String
             do throws(TLSProblem) {
-                return try NodeTLS(settings)
+                let tls = try NodeTLS(settings)
+                if mayBeExpired.exchange(false, ordering: .relaxed) || !tls.certificate.hasExpired {
+                    return tls
+                }
+                reason = "\(settings.certificate): \(expired)"
             } catch {
-                throw ConfigurationProblems(all: [
-                    .unreadable(path: "[tls]", reason: error.description)
-                ])
+                reason = error.description
             }
+            throw ConfigurationProblems(all: [.unreadable(path: "[tls]", reason: reason)])
         }
     }
+
+    static let expired = "the certificate has expired; renew it"
 }
