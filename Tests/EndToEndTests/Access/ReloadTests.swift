@@ -42,7 +42,7 @@ extension SideBySideTests {
         @Test func `a good change beside a bad one is not applied`() throws {
             let certificate = try TestCertificate("node")
             let guarded = try GuardedNode(more: certificate.settings)
-            let good = guarded.settings.replacing("enforce", with: "off")
+            let good = guarded.settings.replacing("enforce", with: "report")
             for bad in [
                 good + "unknown = 1\n", good.replacing("auth.toml", with: "missing.toml"),
                 good.replacing(certificate.key, with: certificate.chain),
@@ -62,6 +62,14 @@ extension SideBySideTests {
                 try node.reload("")
                     == "in effect after a restart: tls.certificate, tls.key, tls.listen\n")
             #expect(node.answers(trusting: second) && !node.answers(trusting: first))
+        }
+
+        @Test func `rights can be turned off while their file is broken`() throws {
+            let broken = try GuardedNode()
+            try broken.folder.write("auth.toml", "[")
+            #expect(try broken.node.register("a").code == -403)
+            _ = try broken.node.reload(broken.settings.replacing("enforce", with: "off"))
+            #expect(try broken.node.register("a").code == 0)
         }
     }
 }

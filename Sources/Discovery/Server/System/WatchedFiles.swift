@@ -34,7 +34,7 @@ final class WatchedFiles<Value: Sendable>: Sendable {
         var tell: @Sendable (Value) -> Void = { _ in }
         /// The hash of the files' content at the last look.
         var seen: Int?
-        /// How many looks in a row have found something new.
+        /// How many looks in a row have each found another content.
         var newLooks = 0
     }
 
@@ -85,7 +85,7 @@ final class WatchedFiles<Value: Sendable>: Sendable {
         let content = try contentHash(of: watch.reading.paths)
         defer { watch.seen = content }
         let isNew = content != watch.reading.content || hasProblem
-        watch.newLooks = isNew ? watch.newLooks + 1 : 0
+        watch.newLooks = isNew && content != watch.seen ? watch.newLooks + 1 : 0
         return isNew && (content == watch.seen || watch.newLooks >= 3)
     }
 
