@@ -39,7 +39,7 @@ import Testing
         collector.gate.signal()
         queue.flush(milliseconds: 10_000)
         let lines = collector.lines
-        let told = lines.filter { $0.hasSuffix("because stderr was read too slowly") }
+        let told = lines.filter { $0.hasSuffix("because writing the log was too slow") }
         let counts = told.compactMap { UInt64($0.split(separator: " ")[2]) }
         #expect(counts.reduce(0, +) == dropped)
         #expect(lines.count - told.count == 30_000 - Int(dropped))

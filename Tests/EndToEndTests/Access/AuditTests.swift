@@ -25,6 +25,12 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `a client that retries hides no other app of its address`() throws {
+            for _ in 0..<100 { #expect(try node.register("a").code == -403) }
+            #expect(try node.register("a", [("appid", "neighbour")]).code == -403)
+            #expect(guarded.audits("neighbour"))
+        }
+
         @Test(.enabled(if: GuardedNode.outside != nil))
         func `forbidden drains do not flood the audit log`() throws {
             let client = try HTTPClient(port: node.port, from: try #require(GuardedNode.outside))
@@ -36,7 +42,7 @@ extension SideBySideTests {
                 "/discovery/drain", drain, ["Discovery-Token: \(GuardedNode.token)"])
             #expect(try client.exchange(own).code != -403)
             #expect(guarded.audits("permitted"))
-            #expect(guarded.audit.ranges(of: "a drain refused: others").count == 60)
+            #expect(guarded.audit.ranges(of: "a drain refused: others").count == 3)
         }
 
         @Test func `lines that cannot be written are counted, and the file names the gap`() throws {

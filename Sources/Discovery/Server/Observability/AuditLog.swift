@@ -22,13 +22,21 @@ final class AuditLog: Sendable {
 
     /// Lines about one topic and one address in a minute.
     static let linesMax = 60
+    /// Equal lines among them. A client that retries must not use up the lines of its neighbours.
+    private static let repeatsMax = 3
     private static let sharesMax = 1_000
 
     private let logger: Logger
     private let file: AuditFile
     private let queue: LogQueue
-    /// How many lines each share has asked for in this minute.
-    private let counts = Mutex<[Share: Int]>([:])
+    private let counts = Mutex<[Share: Lines]>([:])
+
+    /// The lines of one share in this minute.
+    private struct Lines {
+        /// A hash of each line that was written.
+        var written: [Int] = []
+        var leftOut = 0
+    }
 
     /// With an empty path no file is written. `logger` is told of refusals in any case.
     init(path: String, logger: Logger) {
@@ -50,7 +58,7 @@ final class AuditLog: Sendable {
 
     /// Writes a refusal here and to the node's log, unless the address has had too many.
     func noteRefusal(_ sentence: String, _ topic: Topic, from source: SourceAddress) {
-        guard admitsLine(about: topic, from: source) else { return }
+        guard admitsLine(sentence, about: topic, from: source) else { return }
         logger.warning("\(sentence)")
         note(sentence)
     }
@@ -63,24 +71,29 @@ final class AuditLog: Sendable {
     }
 
     /// Counts a line. Returns false if the line has to be left out.
-    func admitsLine(about topic: Topic, from source: SourceAddress) -> Bool {
-        counts.withLock { counts in
+    func admitsLine(_ line: some Hashable, about topic: Topic, from source: SourceAddress) -> Bool {
+        let hash = line.hashValue
+        return counts.withLock { counts in
             var share = Share(topic: topic, source: source)
             if counts.count >= Self.sharesMax, counts[share] == nil {
                 share = Share(topic: topic, source: nil)
             }
-            let count = counts[share, default: 0] + 1
-            counts[share] = count
-            return count <= Self.linesMax
+            var lines = counts.removeValue(forKey: share) ?? Lines()
+            let fits =
+                lines.written.count < Self.linesMax
+                && lines.written.count(where: { $0 == hash }) < Self.repeatsMax
+            if fits { lines.written.append(hash) } else { lines.leftOut += 1 }
+            counts[share] = lines
+            return fits
         }
     }
 
     /// Says how many lines were left out, and lets every address begin anew.
     private func endMinute() {
         let ended = counts.withLock { exchange(&$0, with: [:]) }
-        for (share, count) in ended where count > Self.linesMax {
+        for (share, lines) in ended where lines.leftOut > 0 {
             let sentence =
-                "\(count - Self.linesMax) more \(share.topic.rawValue) from "
+                "\(lines.leftOut) more \(share.topic.rawValue) from "
                 + "\(share.source?.description ?? "other addresses") were left out"
             logger.warning("\(sentence)")
             note(sentence)

@@ -60,7 +60,7 @@ final class LogQueue: Sendable {
             write(lines)
             if dropped > 0 {
                 let message =
-                    "\(dropped) log lines were dropped, because stderr was read too slowly"
+                    "\(dropped) log lines were dropped, because writing the log was too slow"
                 write(
                     LogFormat.line(
                         format, nanosecondsSince1970: Int64(clamping: Clocks.wall), level: .warning,

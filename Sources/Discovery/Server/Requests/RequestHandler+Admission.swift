@@ -149,23 +149,23 @@ extension RequestHandler {
         }
     }
 
-    /// Writes a line for each instance. Metadata is left out, because it may hold secrets.
+    /// Names the first 20 hosts. Metadata is left out, because it may hold secrets.
     private func audit(_ setting: SetRequest, _ request: borrowing Request) {
-        guard context.audit.isOn else { return }
-        for change in setting.changes {
-            guard context.audit.admitsLine(about: .sets, from: request.source) else { continue }
-            let key = change.key
-            func field(_ range: ByteRange) -> String { text(Array(key.packed[range.range])) }
-            context.audit.note(
-                "set",
-                [
-                    "app": "\(field(key.env))/\(field(key.appid))", "zone": field(key.zone),
-                    "hostname": field(key.hostname),
-                    "status": change.status.map { "\($0.rawValue)" } ?? "unchanged",
-                    "metadata": change.metadata == .unchanged ? "unchanged" : "changed",
-                    "from": request.remoteAddress, "principal": callerName(request),
-                    "outcome": "permitted",
-                ])
+        guard context.audit.isOn, let key = setting.changes.first?.key else { return }
+        func field(_ range: ByteRange) -> String { text(Array(key.packed[range.range])) }
+        func list(_ item: (SetRequest.Change) -> String) -> String {
+            setting.changes.prefix(20).map(item).joined(separator: ",")
+        }
+        let fields = [
+            "app": "\(field(key.env))/\(field(key.appid))", "zone": field(key.zone),
+            "hosts": "\(setting.changes.count)",
+            "hostname": list { text(Array($0.key.packed[$0.key.hostname.range])) },
+            "status": list { $0.status.map { "\($0.rawValue)" } ?? "unchanged" },
+            "metadata": list { $0.metadata == .unchanged ? "unchanged" : "changed" },
+            "from": request.remoteAddress, "principal": callerName(request), "outcome": "permitted",
+        ]
+        if context.audit.admitsLine(fields, about: .sets, from: request.source) {
+            context.audit.note("set", fields)
         }
     }
 
