@@ -28,7 +28,7 @@ extension SourceAddress {
 
     @Test func `one address gets half of the room, and nobody is locked out`() {
         var places = [fill(1), fill(2), fill(3), fill(4)]
-        #expect(places.map(\.count) == [50, 25, 25, 1])
+        #expect(places.map(\.count) == [50, 25, 25, 3])
         places.removeAll()
         #expect(fill(4, percent: 100).count == 100)
     }
