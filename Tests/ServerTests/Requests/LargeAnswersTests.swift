@@ -101,6 +101,20 @@ import Testing
         #expect(written().count == 2)
     }
 
+    @Test func `renewals of ever new versions cannot pile up, and none is refused`() throws {
+        let address = [UInt8](repeating: 0x61, count: 49_000)
+        let content = try #require(
+            InstanceContent(region: [], version: [], addrs: [address], metadata: []))
+        for version: Int64 in 1...100 {
+            let next = Instance(
+                key: instance.key, content: content, status: .up, registered: 1, upSince: 1,
+                version: version)
+            #expect(ask(.renewed(next, renewed: 1)))
+        }
+        // Forty wait, in a sixteenth of the memory. The others were answered at once.
+        #expect(written().first == 40)
+    }
+
     @Test func `lists of drains cannot pile up`() {
         let drain = Drain(length: 1, reason: [], author: [])
         let entry = DrainEntry(key: instance.key, drain: drain, begin: 1, end: 2, status: nil)

@@ -18,7 +18,10 @@ struct LargeAnswer: Sendable {
         case .fetchedMany(let views), .polledMany(let views, _):
             views.reduce(0) { $0 + $1.byteCount }
         case .drains(let drains): drains.count * AnswerBodies.drainByteCount
-        // A renewal, or the whole registry, of which there is one copy for all.
+        case .renewed(let instance, _), .senderIsOlder(let instance, _),
+            .senderIsNewer(let instance, _):
+            instance.content.packed.count
+        // The whole registry, of which there is one copy for all.
         default: 0
         }
     }
@@ -35,6 +38,8 @@ final class LargeAnswers: Sendable {
     private let everything: WritingLine
     /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
     private let heavyJobs: WaitingRoom
+    /// For renewals of large instances, in bytes.
+    private let renewalJobs: WaitingRoom
     /// For jobs that keep little. One change may give each of thousands of polls its own.
     private let lightJobs = WaitingRoom(for: "answers", size: 65_536)
     /// For jobs that go through the whole registry: one for each query of Prometheus.
@@ -45,6 +50,7 @@ final class LargeAnswers: Sendable {
         bodies: AnswerBodies, loops: [LoopHandle], heads: ReplyHeads, target: DispatchQueue? = nil
     ) {
         heavyJobs = WaitingRoom(for: "large answers", size: bodies.memory.bytesMax / 8)
+        renewalJobs = WaitingRoom(for: "large answers", size: bodies.memory.bytesMax / 8)
         applications = WritingLine("discovery.applications", target, bodies, loops, heads)
         everything = WritingLine("discovery.everything", target, bodies, loops, heads)
     }
@@ -52,15 +58,20 @@ final class LargeAnswers: Sendable {
     /// Callable from any thread. The ticket's loop sends the reply.
     func send(_ large: LargeAnswer, to source: SourceAddress, percentMax: Int) throws(Rejection) {
         let line = if case .fetchedAll = large.answer { everything } else { applications }
-        try line.add(large, from: source) { () throws(Rejection) in
-            guard let (room, weight) = self.room(for: large) else { return nil }
-            return try room.enter(from: source, percentMax: percentMax, weight: weight)
+        do throws(Rejection) {
+            try line.add(large, from: source) { () throws(Rejection) in
+                let (room, weight) = self.room(for: large)
+                return try room.enter(from: source, percentMax: percentMax, weight: weight)
+            }
+        } catch {
+            // The lease is renewed already, so the client is told that, without its instance.
+            guard case .renewed = large.answer else { throw error }
+            line.send(ReplyEncoder.done, ReplyCode(.done), to: [large.ticket])
         }
     }
 
-    /// Returns nil for a renewal, which is never refused.
-    private func room(for large: LargeAnswer) -> (WaitingRoom, Int)? {
-        if large.answer.isOfRenewal { return nil }
+    private func room(for large: LargeAnswer) -> (WaitingRoom, Int) {
+        if large.answer.isOfRenewal { return (renewalJobs, large.byteCount) }
         if case .fetchedAll = large.answer { return (registryJobs, 1) }
         let byteCount = large.byteCount
         return byteCount > Turn.copiedBytesMax ? (heavyJobs, byteCount) : (lightJobs, 1)
@@ -106,7 +117,7 @@ private final class WritingLine: Sendable {
         var answer: Answer?
         let shape: InstancesShape
         let source: SourceAddress
-        let place: WaitingRoom.Place?
+        let place: WaitingRoom.Place
         var tickets: [Ticket]
     }
 
@@ -139,7 +150,7 @@ private final class WritingLine: Sendable {
     /// `enter` is called only if the answer needs a job of its own.
     func add(
         _ large: LargeAnswer, from source: SourceAddress,
-        enter: () throws(Rejection) -> WaitingRoom.Place?
+        enter: () throws(Rejection) -> WaitingRoom.Place
     ) throws(Rejection) {
         let subject = Subject(large)
         try state.withLock { state throws(Rejection) in
@@ -209,7 +220,7 @@ private final class WritingLine: Sendable {
         loops[ticket.loop].post(message: Overload(ticket: ticket, sentence: sentence))
     }
 
-    private func send(_ body: SharedBody, _ code: ReplyCode, to tickets: [Ticket]) {
+    func send(_ body: SharedBody, _ code: ReplyCode, to tickets: [Ticket]) {
         for ticket in tickets {
             loops[ticket.loop].post([
                 AddressedReply(ticket: ticket, head: heads[code], body: body)
