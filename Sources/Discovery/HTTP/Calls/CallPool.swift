@@ -99,7 +99,7 @@
 
 extension EventLoop {
     /// Sends a request to another host. The delegate is told the reply or the failure exactly once,
-    /// in a later call. In its turn, that call comes before `turnEnded`. Loop thread only; every
+    /// later, and before `turnEnded` of that turn. Loop thread only; every
     /// method of the delegate may call it.
     ///
     /// If a connection that was kept open turns out to be closed by the other side, the call is

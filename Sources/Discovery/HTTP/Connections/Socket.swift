@@ -138,8 +138,8 @@ internal import Glibc
 
     private func startTimer() {
         guard let event = unsafe event else { return }
-        // When a timer expires, libevent 2.1.12 stops watching the descriptor too. It does not resume
-        // if the time was 0, or is changed before the callback (event.c, event_persist_closure).
+        // When a timer expires, libevent 2.1.12 stops watching the descriptor too. It does not
+        // resume if the time was 0, or is changed before the callback (event.c, timeout_process).
         if unsafe event_pending(event, Int16(EV_READ | EV_WRITE), nil) == 0 {
             unsafe register(event)
         }
@@ -228,7 +228,7 @@ internal import Glibc
     /// Makes the system call if the bytes may go straight to the socket. Returns how many the
     /// socket has taken; below 0 after an error.
     private func sendNow(_ call: () -> Int) -> Int {
-        // Earlier bytes have to leave first. And `UnsentOutput` encrypts.
+        // The bytes go through `unsent` if earlier ones wait there, or if they must be encrypted.
         if unsent != nil || tls != nil { return 0 }
         let count = call()
         return count < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : count

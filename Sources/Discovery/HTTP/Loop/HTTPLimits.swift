@@ -14,7 +14,7 @@ package struct HTTPLimits: Sendable, Equatable {
     /// Bytes of a request body without its framing. Over it: 413 and close.
     package var bodyBytesMax = 256 * 1024
     /// From a head's first byte (or from accept) to its last. Over it: 400 and close, or only close
-    /// if no byte has arrived.
+    /// if no byte has arrived. With TLS the time begins anew when the handshake does.
     package var headSecondsMax = 10
     /// From the end of a head to the last byte of its body. Over it: 400 and close.
     package var bodySecondsMax = 30

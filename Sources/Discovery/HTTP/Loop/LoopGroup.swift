@@ -33,8 +33,8 @@ package struct LoopGroup: Sendable {
         // process does not outgrow its `MemoryBudget`. By default malloc raises this threshold over
         // time, and keeps more and more of them. Below 48 KB it costs more time than it is worth.
         mallopt(M_MMAP_THRESHOLD, 48 * 1024)
-        // With these libevent uses malloc in the place of calloc, which passes by the thread's cache
-        // in glibc 2.36 and takes a lock. evhttp would call it seven times for each request.
+        // With these functions libevent calls malloc instead of calloc. In glibc 2.36 calloc
+        // bypasses the thread's cache and takes a lock.
         unsafe event_set_mem_functions(
             { unsafe malloc($0) }, { unsafe realloc($0, $1) }, { unsafe free($0) })
         var group = LoopGroup(handles: handles, ports: configuration.listeners.map(\.port))

@@ -2,8 +2,7 @@ internal import CLibevent
 internal import COpenSSL
 internal import Glibc
 
-/// Encrypts what one socket sends and receives. The only code that knows how TLS works. Loop thread
-/// only.
+/// Encrypts what one socket sends and receives. Loop thread only.
 @safe final class TLSSession {
     enum Outcome {
         case bytes(Int)
@@ -61,7 +60,7 @@ internal import Glibc
     }
 
     /// Whether the first bytes announce a greeting of more than 16 KB. OpenSSL would set memory
-    /// aside for it. Real greetings have one or two, and their first bytes arrive together.
+    /// aside for it. Real greetings have 1 or 2 KB, and their first bytes arrive together.
     private func isGreetingTooLarge() -> Bool {
         // A record's head of 5 bytes, then the kind of message and its length.
         var start = [UInt8](repeating: 0, count: 9)

@@ -91,7 +91,7 @@ struct FormReader {
         return seen < 0x80
     }
 
-    /// How many bytes at the start are ASCII and come after `%`, `&` and `+` in it.
+    /// How many bytes at the start need no decoding: ASCII above `%`, `&` and `+`.
     @inline(__always)
     private static func plainCount(_ text: Span<UInt8>) -> Int {
         for index in 0..<text.count where Int8(bitPattern: text[index]) <= 0x2B { return index }
