@@ -18,7 +18,7 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
 
-# These tell "at once" from "late", so nothing else may use the processors meanwhile.
+# These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so many run at the same time.
 WAITING_TESTS := ^EndToEndTests\.SideBySideTests/

@@ -81,7 +81,9 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
 
     /// Defect: a request was read only after all greetings that had come before it.
     @Test func `a request does not wait behind a flood of handshakes`() throws {
-        let server = try TestServer(certificate: try Self.makeCertificate())
+        var limits = HTTPLimits()
+        limits.headSecondsMax = 120
+        let server = try TestServer(limits, certificate: try Self.makeCertificate())
         let known = try connect(server)
         #expect(known.sendAndReceive(get)?.status == 200)
         let flood = (0..<200).map { _ in server.connect() }

@@ -63,7 +63,13 @@ import Glibc
         if let tls = unsafe tls { unsafe SSL_free(tls) }
     }
 
-    private static let context = unsafe UInt(bitPattern: SSL_CTX_new(TLS_client_method()))
+    private static let context = {
+        let context = unsafe SSL_CTX_new(TLS_client_method())
+        // Some machines prefer a group that takes ten times as long.
+        var group = NID_X25519
+        unsafe SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS, 1, &group)
+        return UInt(bitPattern: context)
+    }()
 
     /// Shakes hands. False if the other side does not want to.
     func startTLS() -> Bool {

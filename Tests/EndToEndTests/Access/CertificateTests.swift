@@ -13,7 +13,7 @@ extension TestCertificate {
     fileprivate var required: String { "client_ca = \"\(chain)\"\nclients = \"require\"\n" }
 }
 
-extension EndToEndTests {
+extension EndToEndTests.UnderLoad {
     @Suite struct CertificateSpeedTests {
         @Test func `a new certificate and a new authority are taken within a second`() throws {
             let (own, authority) = (try TestCertificate("own"), try TestCertificate("clients"))
