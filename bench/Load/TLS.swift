@@ -41,7 +41,7 @@ extension Bench {
         }
         // The first ones warm up.
         let before = try residentBytes(afterAdding: 20)
-        let count = options.waiters / 2
+        let count = options.waiters
         let each = Double(try residentBytes(afterAdding: count) - before) / Double(count)
         return Row(
             what: "parked polls over TLS, \(count)", reach: "<= 14.5 KB of RSS each",

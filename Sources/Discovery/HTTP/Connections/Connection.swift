@@ -33,18 +33,18 @@ internal import Glibc
 
     let listener: Listener
     let source: SourceAddress
-    /// The client's address as a literal. Needs a system call, so it is kept.
-    private(set) lazy var remoteAddress = SocketAddress.peer(of: descriptor)
     private(set) var state = State.reading
     private(set) var replyOptions: ReplyOptions = []
+    /// How long the delegate lets the present request wait; see `EventLoop.postpone`.
+    private var pauseSeconds: UInt8 = 0
     /// Number in the ticket of the last request. Before the first one, a number of its own.
     private(set) var number: UInt32
+    /// The client's address as a literal. Needs a system call, so it is kept.
+    private(set) lazy var remoteAddress = SocketAddress.peer(of: descriptor)
 
     private var partial: PartialRequest?
     /// Bytes that came after the request that is being answered. The frame guard has not seen them.
     private var ahead: [UInt8] = []
-    /// How long the delegate lets the present request wait; see `EventLoop.postpone`.
-    private var pauseSeconds: Int?
     /// Memory that the delegate keeps for the request; see `EventLoop.setDelegateMemory`.
     var delegateCount = 0
     /// The body that is being sent, if other connections may be sent it too.
@@ -177,10 +177,10 @@ internal import Glibc
     private func parse(_ request: Span<UInt8>, _ head: MessageHead) {
         replyOptions = ReplyOptions(head)
         if !loop.parser.parse(request, head, from: self) { return refuse(.malformedTarget) }
-        if let pauseSeconds, state == .answering {
+        if pauseSeconds > 0, state == .answering {
             partial = PartialRequest(request, FrameGuard(after: head), scannedCount: request.count)
             state = .queued
-            allow(seconds: pauseSeconds)
+            allow(seconds: Int(pauseSeconds))
         }
         if state == .reading, !ahead.isEmpty { wakeSoon() }
     }
@@ -235,15 +235,15 @@ internal import Glibc
 
     // MARK: Requests
 
-    func postpone(seconds: Int) { pauseSeconds = seconds }
+    func postpone(seconds: Int) { pauseSeconds = UInt8(clamping: max(1, seconds)) }
 
     /// Takes a request that evhttp has parsed. It is valid only during this call.
     func received(_ request: OpaquePointer, _ head: UnsafeRawBufferPointer) {
         number = loop.nextNumber()
         state = .answering
         delegateCount = 0
-        let wasPostponed = pauseSeconds != nil
-        pauseSeconds = nil
+        let wasPostponed = pauseSeconds > 0
+        pauseSeconds = 0
         loop.received(
             unsafe Request(request, head, on: self, wasPostponed: wasPostponed),
             from: self)

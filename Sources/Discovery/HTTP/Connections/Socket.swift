@@ -38,9 +38,9 @@ internal import Glibc
     let loop: EventLoop
     /// Below 0: none.
     private(set) var descriptor: Int32 = -1
-    private var event: OpaquePointer?
     /// The readiness for which `ready` is called.
     private var awaited: Readiness = []
+    private var event: OpaquePointer?
     /// When `timedOut` is called.
     var timeLimit = TimeLimit.none {
         didSet { if timeLimit != oldValue { startTimer() } }
