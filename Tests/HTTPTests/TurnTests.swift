@@ -10,10 +10,14 @@ private let now = "GET /now HTTP/1.1\r\nHost: h\r\n\r\n"
     @Test func `a connection accepted and closed within one turn was counted as closed twice`()
         throws
     {
-        let server = try TestServer()
+        var limits = HTTPLimits()
+        limits.turnRequestsMax = 64
+        let server = try TestServer(limits)
         let busy = server.connect()
         let isOver = Atomic(false)
-        let batch = String(repeating: now, count: 2000)
+        // Long requests, so that few of them are left in the kernel's buffers at the end.
+        let long = now.replacing("Host: h", with: "Host: " + String(repeating: "h", count: 600))
+        let batch = String(repeating: long, count: 100)
         let writer = Thread {
             while !isOver.load(ordering: .relaxed), busy.send(Array(batch.utf8)) {}
             busy.closeSending()
