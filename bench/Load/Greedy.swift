@@ -18,7 +18,7 @@ extension Bench {
             memory_megabytes = \(Self.memoryMegabytes)
             connections_max = 4000
             [registry]
-            lease_seconds = 5
+            lease_seconds = \(options.smoke ? 90 : 5)
             """
         let node = try launcher.node(host: "bench-1", shared: true, settings: settings)
         let other = try launcher.node(
