@@ -184,11 +184,13 @@ extension SideBySideTests {
             let node = try start()
             try node.limitFiles(bytes: 64 * 1024)
             for host in 0..<1_000 { #expect(try node.register("h\(host)").code == 0) }
-            let hasFailed = try eventually(within: 10) {
-                try node.metric("discovery_store_failures_total") > 0
+            // A failure empties SQLite's log file, so the next small write may succeed. All
+            // thousand records never fit.
+            let hasFailed = try eventually(within: 30) {
+                try node.metric("discovery_store_working") == 0
             }
             #expect(hasFailed)
-            #expect(try node.metric("discovery_store_working") == 0)
+            #expect(try node.metric("discovery_store_failures_total") > 0)
             #expect(try node.hostnames().count == 1_000)
             try node.limitFiles(bytes: nil)
             try waitUntilSaved(node, within: 20)
