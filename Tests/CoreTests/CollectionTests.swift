@@ -87,39 +87,6 @@ import Testing
         #expect(wheel.popDue(at: later + Duration.second) == 5)
     }
 
-    @Test func `members of a zone are read in order whatever came and went`() {
-        let seed = Seed("CORE_SEED")
-        var random = seed.generator
-        var group = ZoneGroup(name: [])
-        var positions: [UInt32: UInt32] = [:]
-        for _ in 0..<3_000 {
-            let slot = UInt32.random(in: 0..<80, using: &random)
-            if let position = positions[slot] {
-                group.remove(at: position)
-                positions[slot] = nil
-            } else {
-                positions[slot] = group.append(slot)
-            }
-            #expect(group.count == positions.count)
-            if Int.random(in: 0..<7, using: &random) == 0 {
-                group.order { $0 < $1 }
-                #expect(group.members == positions.keys.sorted(), "\(seed)")
-                for (index, member) in group.members.enumerated() {
-                    positions[member] = UInt32(index)
-                }
-            }
-        }
-    }
-
-    @Test func `holes do not pile up in a zone that nobody reads`() {
-        var group = ZoneGroup(name: [])
-        for slot in 0..<100_000 as Range<UInt32> {
-            let position = group.append(slot)
-            group.remove(at: position)
-        }
-        #expect(group.members.count < 1_000)
-    }
-
     @Test func `a queue is first in, first out and gives memory back`() {
         var queue = Queue<Int>()
         for number in 0..<1_000 { queue.append(number) }

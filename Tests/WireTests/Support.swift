@@ -145,7 +145,11 @@ func view(
 ) throws -> AppView {
     AppView(
         app: try appKey("dev", appid), latest: latest,
-        zones: zones.map { AppView.Zone(name: bytes($0.0), rows: $0.1) },
+        zones: zones.map { name, rows in
+            var group = ZoneGroup(name: bytes(name))
+            for (slot, row) in rows.enumerated() { group.insert(row.instance, slot: UInt32(slot)) }
+            return AppView.Zone(group, statuses: .max) { rows[Int($0)].renewed }
+        },
         env: env.map { bytes($0) }, schedule: schedule, filter: nil, statuses: 1, made: 0)
 }
 

@@ -17,7 +17,7 @@ extension AppView {
     /// the same answer.
     package func decision(for zone: [UInt8]) -> [UInt8]? {
         let isNamed = schedule?.rule(for: zone) != nil
-        let isOwn = zones.contains { $0.name == zone && !$0.rows.isEmpty }
+        let isOwn = zones.contains { $0.name == zone && $0.count > 0 }
         return isNamed || isOwn ? zone : nil
     }
 

@@ -58,7 +58,7 @@ extension Node {
         // The number is limited, because a client that may register there could fill the
         // application. Then each change would cost more than the one before.
         let zones = registry.applications[Int(app)].zones
-        let slots = zones.lazy.flatMap(\.members).filter { $0 != ZoneGroup.hole }
+        let slots = zones.lazy.flatMap(\.members).map(\.slot)
         let read = readableMembers(of: registry.applications[Int(app)].instanceCount)
         cluster.membersRefused += registry.applications[Int(app)].instanceCount - read.count
         for slot in slots.dropFirst(read.lowerBound).prefix(read.count) {

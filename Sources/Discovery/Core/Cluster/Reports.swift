@@ -27,8 +27,7 @@ extension Node {
         _ app: AppKey
     ) -> (latest: Int64, instances: [Instance], schedule: ZoneSchedule?)? {
         guard let index = registry.findApplication(app.packed.span) else { return nil }
-        let slots = registry.applications[Int(index)].zones.flatMap(\.members)
-        let instances = slots.filter { $0 != ZoneGroup.hole }.map { registry.instance(at: $0) }
+        let instances = registry.applications[Int(index)].zones.flatMap(\.members).map(\.instance)
         if instances.isEmpty { return nil }
         let application = registry.applications[Int(index)]
         return (application.latest(), instances, application.schedule)

@@ -29,9 +29,29 @@ package final class AppView: Sendable {
     package let attachment: (any ViewAttachment)?
 
     package struct Zone: Sendable {
-        package let name: [UInt8]
-        /// Sorted by hostname.
-        package let rows: [RegistryView.Row]
+        private let group: ZoneGroup
+        private let statuses: UInt8
+        /// When each member of the group was last renewed, in the order of the members.
+        private var renewals: [Int64] = []
+
+        init(_ group: ZoneGroup, statuses: UInt8, renewed: (_ slot: UInt32) -> Int64) {
+            self.group = group
+            self.statuses = statuses
+            renewals.reserveCapacity(group.count)
+            for block in group.blocks { renewals += block.indices.map { renewed(block[$0].slot) } }
+        }
+
+        package var name: [UInt8] { group.name }
+        var count: Int { group.count(of: statuses) }
+
+        /// Sorted by hostname. Each use goes through the whole zone, so the node leaves that to
+        /// whoever writes the answer.
+        package var rows: [RegistryView.Row] {
+            zip(group.members, renewals).compactMap { member, renewed in
+                if member.instance.status.mask & statuses == 0 { return nil }
+                return RegistryView.Row(instance: member.instance, renewed: renewed)
+            }
+        }
     }
 
     init(
@@ -49,6 +69,6 @@ package final class AppView: Sendable {
         self.made = made
         self.byteCount = byteCount
         self.attachment = attachment
-        instanceCount = zones.reduce(0) { $0 + $1.rows.count }
+        instanceCount = zones.reduce(0) { $0 + $1.count }
     }
 }

@@ -54,35 +54,26 @@ struct Application {
         return zones[index].count > 0
     }
 
-    mutating func add(_ slot: UInt32, _ instance: Instance, zone: Span<UInt8>) -> UInt32 {
+    mutating func add(_ slot: UInt32, _ instance: Instance, zone: Span<UInt8>) {
         let index = zoneIndex(zone) ?? insertZone(zone)
         instanceCount += 1
-        zones[index].byteCount += instance.byteCount
         content ^= instance.face
-        zones[index].content ^= instance.face
-        zones[index].count(instance.status, by: 1)
-        return zones[index].append(slot)
+        zones[index].insert(instance, slot: slot)
     }
 
-    mutating func remove(at position: UInt32, _ instance: Instance, zone: Span<UInt8>) {
+    mutating func remove(_ instance: Instance, zone: Span<UInt8>) {
         guard let index = zoneIndex(zone) else {
             preconditionFailure("removed an instance from a zone its application is not in")
         }
         instanceCount -= 1
-        zones[index].byteCount -= instance.byteCount
         content ^= instance.face
-        zones[index].content ^= instance.face
-        zones[index].count(instance.status, by: -1)
-        zones[index].remove(at: position)
+        zones[index].remove(instance)
     }
 
     mutating func replace(_ old: Instance, by new: Instance, zone: Span<UInt8>) {
         guard let index = zoneIndex(zone) else { return }
-        zones[index].byteCount += new.byteCount - old.byteCount
         content ^= old.face ^ new.face
-        zones[index].content ^= old.face ^ new.face
-        zones[index].count(old.status, by: -1)
-        zones[index].count(new.status, by: 1)
+        zones[index].replace(old, by: new)
     }
 
     /// Gives the application a new timestamp, because consumers are to see a change. `version`:
@@ -108,10 +99,6 @@ struct Application {
     mutating func dropViews() { views.removeAll() }
 
     mutating func dropEmptyZones() { zones.removeAll { $0.count == 0 } }
-
-    mutating func order(zone index: Int, by precedes: (UInt32, UInt32) -> Bool) {
-        zones[index].order(by: precedes)
-    }
 
     private mutating func insertZone(_ name: Span<UInt8>) -> Int {
         let bytes = name.copied
