@@ -39,7 +39,7 @@ extension Span<UInt8> {
 }
 
 extension Array<UInt8> {
-    func holdsSame(as other: Span<UInt8>) -> Bool { span.holdsSame(as: other) }
+    package func holdsSame(as other: Span<UInt8>) -> Bool { span.holdsSame(as: other) }
 
     /// Like `lexicographicallyPrecedes`, without its generic overhead.
     package func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }

@@ -21,15 +21,16 @@ struct KnownCallers {
     ) -> Principals.Principal {
         if self.principals !== principals { (self.principals, known) = (principals, []) }
         let slot = request.ticket.slot
-        let credential = principals.hasTokens ? Token.credential(of: request) : nil
-        if let credential, known.indices.contains(slot), let last = known[slot],
-            last.principal.isInForce(at: now), Token.isSame(last.credential, credential.span)
+        if known.indices.contains(slot), let last = known[slot],
+            last.principal.isInForce(at: now), Token.isShown(last.credential, by: request)
         {
             return last.principal
         }
         let caller = Caller(request, among: principals)
         let found = principals.principal(caller, at: now)
-        if let credential, let token = caller.token, found === principals.owner(of: token) {
+        if let token = caller.token, found === principals.owner(of: token),
+            let credential = Token.credential(of: request)
+        {
             while known.count <= slot { known.append(nil) }
             known[slot] = Known(credential: credential, principal: found)
         }

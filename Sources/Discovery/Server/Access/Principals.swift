@@ -140,8 +140,9 @@ struct AppPattern: Sendable, Equatable, CustomStringConvertible {
 
     /// `key`: a packed key of an app, or of an instance.
     func matches(_ key: [UInt8]) -> Bool {
-        let name = key[PackedKey.field(1, of: key.span).range]
-        return key[PackedKey.field(0, of: key.span).range].elementsEqual(env)
-            && (isPrefix ? name.starts(with: appid) : name.elementsEqual(appid))
+        let key = key.span
+        let name = key.extracting(PackedKey.field(1, of: key).range)
+        return env.holdsSame(as: key.extracting(PackedKey.field(0, of: key).range))
+            && appid.holdsSame(as: name.extracting(first: isPrefix ? appid.count : name.count))
     }
 }

@@ -65,9 +65,7 @@ enum Requirement: Equatable {
     /// Only nodes write to `infra.discovery`, in any env, because clients and nodes call the
     /// addresses that they find there.
     private static func write(_ key: InstanceKey, _ sender: Sender) -> Requirement {
-        if !sender.isClient || key.packed[key.appid.range].elementsEqual(Node.nodesAppID) {
-            return .node
-        }
-        return .writing(key)
+        let packed = key.packed
+        return sender.isClient && !Node.isNodesApp(packed.span) ? .writing(key) : .node
     }
 }

@@ -30,6 +30,15 @@ package enum Token {
         copy(PeerGuard.header, of: request) ?? copy("Authorization", of: request)
     }
 
+    /// Whether `credential(of:)` would return these bytes. Copies nothing.
+    static func isShown(_ credential: [UInt8], by request: borrowing Request) -> Bool {
+        func matches(_ value: Span<UInt8>?) -> Bool? {
+            if let value { isSame(credential, value) } else { nil }
+        }
+        if let isMatch = request.withHeader(PeerGuard.header, matches) { return isMatch }
+        return request.withHeader("Authorization", matches) ?? false
+    }
+
     /// The token of a request.
     static func sent(with request: borrowing Request) -> [UInt8]? {
         copy(PeerGuard.header, of: request)
