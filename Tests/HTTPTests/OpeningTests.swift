@@ -153,7 +153,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
 
     @Test func `a burst costs one wake-up`() {
         let mailbox = LoopMailbox()
-        for _ in 0..<10 { mailbox.post { $0.actions.append { _ in } } }
+        for _ in 0..<10 { mailbox.post { _ in } }
         var count: UInt64 = 0
         #expect(unsafe read(mailbox.wakeDescriptor, &count, 8) == 8)
         #expect(count == 1)

@@ -10,14 +10,11 @@ package final class LoopHandle: Sendable {
     init(index: Int) { self.index = index }
 
     /// Lets the loop run the action in its next turn.
-    func perform(_ action: @escaping @Sendable (EventLoop) -> Void) {
-        mailbox.post { $0.actions.append(action) }
-    }
+    func perform(_ action: @escaping @Sendable (EventLoop) -> Void) { mailbox.post(action) }
 
     /// Hands over replies for tickets of this loop; they are written in its next turn.
     package func post(_ replies: [AddressedReply]) {
-        if replies.isEmpty { return }
-        mailbox.post { $0.replies.append(contentsOf: replies) }
+        if !replies.isEmpty { mailbox.post(replies) }
     }
 
     /// Hands over a message. The loop's delegate receives it in the next turn, after earlier

@@ -27,7 +27,13 @@ final class LoopMailbox: Sendable {
 
     deinit { close(wakeDescriptor) }
 
-    func post(_ change: (inout Contents) -> Void) {
+    func post(_ replies: [AddressedReply]) { change { $0.replies += replies } }
+
+    func post(_ action: @escaping @Sendable (EventLoop) -> Void) {
+        change { $0.actions.append(action) }
+    }
+
+    private func change(_ change: (inout Contents) -> Void) {
         let mustWake = contents.withLock { contents in
             let wasEmpty = contents.isEmpty
             change(&contents)
