@@ -57,12 +57,9 @@ extension Node {
         var members: [Member] = []
         // The number is limited, because a client that may register there could fill the
         // application. Then each change would cost more than the one before.
-        let zones = registry.applications[Int(app)].zones
-        let slots = zones.lazy.flatMap(\.members).map(\.slot)
         let read = readableMembers(of: registry.applications[Int(app)].instanceCount)
         cluster.membersRefused += registry.applications[Int(app)].instanceCount - read.count
-        for slot in slots.dropFirst(read.lowerBound).prefix(read.count) {
-            let instance = registry.instance(at: slot)
+        for instance in registry.applications[Int(app)].instances(at: read) {
             // Skips this node's own instance, which other nodes may remember from an earlier start.
             guard instance.key != selfKey, let address = Node.address(of: instance) else {
                 continue

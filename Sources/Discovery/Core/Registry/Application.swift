@@ -54,6 +54,18 @@ struct Application {
         return zones[index].count > 0
     }
 
+    /// The instances at these positions, if they are counted through all zones.
+    func instances(at positions: Range<Int>) -> [Instance] {
+        var instances: [Instance] = []
+        var start = 0
+        for block in zones.lazy.flatMap(\.blocks) {
+            let wanted = positions.clamped(to: start..<start + block.count)
+            instances += wanted.map { block[$0 - start].instance }
+            start += block.count
+        }
+        return instances
+    }
+
     mutating func add(_ slot: UInt32, _ instance: Instance, zone: Span<UInt8>) {
         let index = zoneIndex(zone) ?? insertZone(zone)
         instanceCount += 1
