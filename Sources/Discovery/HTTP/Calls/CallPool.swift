@@ -99,8 +99,7 @@
 
 extension EventLoop {
     /// Sends a request to another host. The delegate is told the reply or the failure exactly once,
-    /// later, and before `turnEnded` of that turn. Loop thread only; every
-    /// method of the delegate may call it.
+    /// never during this call. Loop thread only; every method of the delegate may call it.
     ///
     /// If a connection that was kept open turns out to be closed by the other side, the call is
     /// sent once more, so it may arrive twice. When the loop stops, calls under way fail as

@@ -138,8 +138,8 @@ internal import Glibc
 
     private func startTimer() {
         guard let event = unsafe event else { return }
-        // When a timer expires, libevent 2.1.12 stops watching the descriptor too. It does not
-        // resume if the time was 0, or is changed before the callback (event.c, timeout_process).
+        // libevent 2.1.12 removes the whole event when its timer expires (event.c,
+        // timeout_process), and does not always add it again. Then nobody watches the descriptor.
         if unsafe event_pending(event, Int16(EV_READ | EV_WRITE), nil) == 0 {
             unsafe register(event)
         }

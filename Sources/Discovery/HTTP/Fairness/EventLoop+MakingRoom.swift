@@ -22,7 +22,7 @@ extension EventLoop {
     /// The pause between searches. Each takes about a millisecond where there are many connections.
     private static let lookPauseNanoseconds: UInt64 = 10_000_000
 
-    /// The delegate gives one source the same share of its waiting work.
+    /// The share of one source. The delegate applies it to work that waits, too.
     package var sourcePercentMax: Int { limits.sourcePercentMax }
 
     // MARK: Connections
