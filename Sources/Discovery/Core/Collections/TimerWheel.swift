@@ -109,15 +109,14 @@ struct TimerWheel {
         if count == 0 { return nil }
         let start = Int(current & mask)
         // The word of `start` is looked at twice: its high bits first, its low bits last.
-        for step in 0...occupied.count {
-            let word = (start >> 6 + step) % occupied.count
-            var bits = occupied[word]
-            if step == 0 { bits &= UInt64.max << UInt64(start & 63) }
-            if bits != 0 {
-                let bucket = Int64(word << 6 + bits.trailingZeroBitCount)
-                return current + ((bucket - Int64(start)) & mask)
-            }
+        var word = start >> 6
+        var bits = occupied[word] & (UInt64.max << UInt64(start & 63))
+        let lastWord = occupied.count - 1
+        while bits == 0 {
+            word = (word + 1) & lastWord
+            bits = occupied[word]
         }
-        return nil
+        let bucket = Int64(word << 6 + bits.trailingZeroBitCount)
+        return current + ((bucket - Int64(start)) & mask)
     }
 }

@@ -16,9 +16,15 @@ package struct ByteRange: Equatable, Sendable {
 
 extension Span<UInt8> {
     func holdsSame(as other: Span<UInt8>) -> Bool {
-        if count != other.count { return false }
-        for index in 0..<count where self[index] != other[index] { return false }
-        return true
+        count == other.count && sharedCount(with: other) == count
+    }
+
+    /// How many bytes at the start are the same in both.
+    private func sharedCount(with other: Span<UInt8>) -> Int {
+        let end = Swift.min(count, other.count)
+        var index = 0
+        while index < end, self[index] == other[index] { index += 1 }
+        return index
     }
 
     package var copied: [UInt8] {
@@ -30,11 +36,8 @@ extension Span<UInt8> {
 
     /// Whether these bytes sort before the others. Of `ab` and `abc`, `ab` is first.
     package func precedes(_ other: Span<UInt8>) -> Bool {
-        let shared = Swift.min(count, other.count)
-        for index in 0..<shared where self[index] != other[index] {
-            return self[index] < other[index]
-        }
-        return count < other.count
+        let shared = sharedCount(with: other)
+        return shared < other.count && (shared == count || self[shared] < other[shared])
     }
 }
 
