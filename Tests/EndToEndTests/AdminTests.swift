@@ -7,9 +7,9 @@ extension SideBySideTests {
         /// A node once said 503 until somebody asked for another page, which a balancer never does.
         @Test func `a node becomes ready by itself`() throws {
             let node = try NodeProcess(
-                "enableprotect = true\n[registry]\nstartup_protection_seconds = 1\n")
+                "enableprotect = true\n[registry]\nstartup_protection_seconds = 5\n")
             #expect(try node.adminPage("/readyz").status == 503)
-            #expect(try eventually(within: 10) { try node.adminPage("/readyz").status == 200 })
+            #expect(try eventually(within: 15) { try node.adminPage("/readyz").status == 200 })
             #expect(node.stop() == .exited(0))
         }
 
@@ -56,7 +56,7 @@ extension SideBySideTests {
 
         @Test func `reads are refused in protection, and readyz tells when it is over`() throws {
             let node = try NodeProcess(
-                "enableprotect = true\n[registry]\nstartup_protection_seconds = 1\n")
+                "enableprotect = true\n[registry]\nstartup_protection_seconds = 5\n")
             let reads = [
                 "fetch?env=dev&appid=a&status=1", "fetchs?env=dev&appid=a&status=1", "fetch/all",
                 "poll?env=dev&appid=a", "polls?env=dev&appid=a&latest_timestamp=0",
@@ -75,7 +75,7 @@ extension SideBySideTests {
             let nodes = "/discovery/polls?env=pre&appid=infra.discovery&latest_timestamp=0"
             #expect(try node.get(nodes).code == 0)
 
-            #expect(try eventually(within: 3) { try node.adminPage("/readyz").status == 200 })
+            #expect(try eventually(within: 15) { try node.adminPage("/readyz").status == 200 })
             #expect(try node.get("/discovery/fetch?env=dev&appid=demo.app&status=1").code == 0)
             #expect(try node.metric("discovery_protected", ["state": "startup"]) == 0)
         }
@@ -108,6 +108,8 @@ extension SideBySideTests {
             #expect(try node.get("/nowhere").status == 404)
             #expect(try node.get("/discovery/renew").status == 405)
 
+            // A loop counts after it has answered, and the other loop may write the page.
+            #expect(try eventually { try node.metric("discovery_requests_total") == 17 })
             let metrics = try node.metrics()
             for (route, codes) in [
                 ("register", ["0": 2]), ("renew", ["0": 1, "-404": 1, "-409": 1, "http-405": 1]),

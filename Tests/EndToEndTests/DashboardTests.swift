@@ -94,7 +94,7 @@ extension SideBySideTests {
         }
 
         @Test func `one of twenty thousand instances is found`() throws {
-            let node = try NodeProcess()
+            let node = try NodeProcess("[registry]\nlease_seconds = 3600\n")
             let client = try node.connect()
             for first in stride(from: 0, to: 20_000, by: 20) {
                 let requests = (first..<first + 20).map { number in
@@ -105,16 +105,19 @@ extension SideBySideTests {
             }
             // Defect: the node copies so many instances in several turns, and then forgot that
             // Prometheus had asked.
-            let targets = try node.get("/prometheus/targets?env=dev&appid=demo.app")
+            try client.send(HTTPRequest.get("/prometheus/targets?env=dev&appid=demo.app"))
+            let targets = try client.reply(within: 60)
             #expect(try targets.json.list.count == 20_000)
             let browser = try Browser()
             try browser.open(address(node, "apps/demo.app"))
             #expect(
-                try eventually { try browser.text.contains("19,800 more. Search to see them.") })
+                try eventually(within: 60) {
+                    try browser.text.contains("19,800 more. Search to see them.")
+                })
             try browser.open(address(node, "apps/demo.app?q=h5000"))
             let rows =
                 "[...document.querySelectorAll('tbody th')].map((row) => row.innerText).join()"
-            #expect(try eventually { try browser.value(rows) == "h5000" })
+            #expect(try eventually(within: 60) { try browser.value(rows) == "h5000" })
             #expect(try browser.takeLog() == [])
         }
 

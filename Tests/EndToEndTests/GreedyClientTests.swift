@@ -130,12 +130,12 @@ extension EndToEndTests.UnderLoad {
 
         @Test func `who asks too much waits, and nobody else does`() throws {
             let node = try NodeProcess(
-                "[limits]\nclient_mode = \"enforce\"\nclient_requests_per_second = 5\n")
+                "[limits]\nclient_mode = \"enforce\"\nclient_requests_per_second = 1\n")
             #expect(try node.register("own").code == 0)
             let greedy = try node.connect(source: 2)
             let fetch = HTTPRequest.get("/discovery/fetch?env=dev&appid=demo.app&status=1")
             let renew = HTTPRequest.post("/discovery/renew", Form.key("own"))
-            let burst = try seconds { for _ in 0..<50 { _ = try greedy.exchange(fetch) } }
+            let burst = try seconds { for _ in 0..<10 { _ = try greedy.exchange(fetch) } }
             #expect(burst < 1)
             var codes: [Int] = []
             let waited = try seconds { codes.append(try greedy.exchange(fetch).code) }

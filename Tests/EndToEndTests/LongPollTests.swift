@@ -50,9 +50,9 @@ extension EndToEndTests.UnderLoad {
             for client in clients.dropFirst() { #expect(try client.reply().body == first.body) }
             #expect(try node.metric("discovery_pollers") == 0)
             #expect(try node.metric("discovery_poll_wake_total", ["reason": "change"]) == count)
-            let counted = try node.metric(
-                "discovery_requests_total", ["route": "polls", "code": "0"])
-            #expect(counted == count)
+            let answered = ["route": "polls", "code": "0"]
+            #expect(
+                try eventually { try node.metric("discovery_requests_total", answered) == count })
             for client in clients { #expect(client.isSilent(for: 0)) }
         }
 

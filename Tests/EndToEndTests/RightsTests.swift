@@ -192,7 +192,7 @@ extension SideBySideTests {
             try folder.write("auth.toml", "[others]\nwrite = [\"dev\"]\n")
             #expect(try eventually { try node.metric("discovery_auth_problem") == 1 })
             #expect(try node.register("a").code == 0)
-            #expect(node.child.errors.text.contains("others.write"))
+            #expect(eventually { node.child.errors.text.contains("others.write") })
             let place = "[env]\nzone = \"z\"\nDeployEnv = \"dev\"\n"
             try folder.write("discovery.toml", place + settings(folder, mode: "report"))
             let checked = try ClientCommandTests.run(

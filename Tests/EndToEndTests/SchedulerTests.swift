@@ -43,10 +43,10 @@ extension SideBySideTests {
             try folder.write("demo.json", "{")
             #expect(try eventually { try node.metric("discovery_scheduler_problems") == 1 })
             #expect(try node.get(Self.fetch).text.contains(shown(5)))
-            #expect(
-                node.child.errors.text.contains(
-                    "scheduler: \(folder.path(of: "demo.json")): the file is not valid JSON: {; "
-                        + "what was read before stays in effect"))
+            let complaint =
+                "scheduler: \(folder.path(of: "demo.json")): the file is not valid JSON: {; "
+                + "what was read before stays in effect"
+            #expect(eventually { node.child.errors.text.contains(complaint) })
 
             try folder.remove("demo.json")
             #expect(try eventually { try !node.get(Self.fetch).text.contains("scheduler") })

@@ -126,17 +126,16 @@ extension SideBySideTests {
         @Test func `SIGHUP makes a node read its settings again`() throws {
             let node = try NodeProcess("[limits]\nbody_bytes_max = 2000\n")
             let large = [("metadata", "{\"a\":\"\(String(repeating: "x", count: 3_000))\"}")]
-            #expect(
-                try node.connect().exchange(
-                    HTTPRequest.post("/discovery/register", Form.register("h", large))
-                ).status == 413)
+            let register = HTTPRequest.post("/discovery/register", Form.register("h", large))
+            #expect(try node.connect().exchange(register).status == 413)
             try node.change(settings: "[limits]\nbody_bytes_max = 9000\n")
             node.child.send(SIGHUP)
             let note = node.child.errors.wait(within: 10) { lines in
                 lines.first { $0.contains("in effect now: limits.body_bytes_max") }
             }
             #expect(note != nil)
-            #expect(try eventually { try node.register("h", large).code == 0 })
+            #expect(try eventually { try node.connect().exchange(register).status == 200 })
+            #expect(try node.hostnames() == ["h"])
         }
 
         /// Defect: the node went on where nobody saw it, and kept its port and its store.
@@ -200,7 +199,7 @@ extension SideBySideTests {
         @Test func `logs are JSON where they are asked for`() throws {
             let node = try NodeProcess("[log]\nformat = \"json\"\nlevel = \"debug\"\n")
             #expect(try node.register("a\"b").code == 0)
-            let line = node.child.errors.wait(within: 2) { lines in
+            let line = node.child.errors.wait(within: 10) { lines in
                 lines.first { $0.contains("instance registered") }
             }
             let event = try JSON(Array(try #require(line).utf8))

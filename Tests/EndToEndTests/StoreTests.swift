@@ -84,6 +84,9 @@ extension SideBySideTests {
                 #expect(try group[index % 3].register(host).code == 0)
             }
             #expect(try group[0].register("dead").code == 0)
+            for node in group.nodes {
+                #expect(try eventually { try node.hostnames().contains("dead") })
+            }
             #expect(try group[1].post("/discovery/cancel", Form.key("dead")).code == 0)
             for node in group.nodes {
                 #expect(try eventually { try node.hostnames() == living })

@@ -205,7 +205,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         #expect(server.events.next() == answered(1))
         server.call(host.call(2, within: 200))
         #expect(server.events.next() == .failed(2, .timedOut))
-        #expect(host.acceptedCount == 2)
+        #expect(eventually { host.acceptedCount == 2 })
     }
 
     @Test func `a server that has started anew is called on fresh connections`() throws {

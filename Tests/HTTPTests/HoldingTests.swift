@@ -81,7 +81,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
         #expect(watched != nil)
         #expect(sockets[2].receiveReply()?.body.utf8.count == 8 << 20)
         #expect(server.statistics { $0.connectionsOpen == 2 }.connectionsOpen == 2)
-        #expect(watched == nil)
+        #expect(eventually { watched == nil })
     }
 
     @Test func `half a request behind a held one has its time after the reply`() throws {

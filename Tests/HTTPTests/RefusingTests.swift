@@ -106,7 +106,7 @@ private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
         #expect(reply.body.hasSuffix(": \(row.sentence)"))
         #expect(answer.hasSuffix(reply.body), "nothing follows")
         #expect(reply.header("Allow") == (row.status == 405 ? "GET, HEAD, POST" : nil))
-        let seen = server.statistics { $0.connectionsOpen == 0 }
+        let seen = server.statistics { $0.connectionsClosed == 1 }
         #expect(Violation.allCases.map { seen.rejections($0) }.reduce(0, +) == 1)
     }
 

@@ -43,8 +43,15 @@ final class ScriptedHost: Sendable {
 
     var acceptedCount: Int { acceptor.acceptedCount }
 
-    /// Until no connection is open.
-    func waitUntilLeft() { acceptor.waitUntilLeft() }
+    /// Until no connection is open, or waits to be accepted.
+    func waitUntilLeft() {
+        // Connections are accepted in order, so the host ends this one after it has all others.
+        let last = TestSocket(port: port)
+        last.closeSending()
+        _ = last.receiveAll()
+        last.close()
+        acceptor.waitUntilLeft()
+    }
 
     /// Ends all connections and refuses new ones.
     func stop() {

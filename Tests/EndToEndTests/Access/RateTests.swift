@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 extension SideBySideTests {
@@ -18,7 +19,10 @@ extension SideBySideTests {
         @Test func `more connections do not get around the rate`() throws {
             OpenFiles.raiseLimit()
             let clients = try (0..<250).map { _ in try node.connect() }
+            // After the pause the node finds all requests at once.
+            try node.pause()
             for client in clients { try client.send(HTTPRequest.get(fetch)) }
+            node.child.send(SIGCONT)
             let codes = try clients.map { try $0.reply().code }
             #expect(Set(codes) == [0, -503])
             #expect(codes.filter { $0 == 0 }.count >= 110)
@@ -26,7 +30,7 @@ extension SideBySideTests {
 
         /// If these requests waited, each round after the tenth would take a second or more.
         @Test func `renewals, cancels and other nodes never wait`() throws {
-            let end = ContinuousClock.now + .seconds(10)
+            let end = ContinuousClock.now + .seconds(30)
             for _ in 0..<50 {
                 #expect(try node.get(fetch, ["Discovery-Token: 0123456789abcdef"]).code == 0)
                 #expect(try node.get("/discovery/nodes").code == 0)

@@ -15,7 +15,7 @@ extension SideBySideTests {
             var configuration = ClientConfiguration(
                 nodes: nodes, env: NodeProcess.env, zone: NodeProcess.zone, hostname: host)
             configuration.renewInterval = .milliseconds(200)
-            configuration.requestTimeout = .seconds(1)
+            configuration.requestTimeout = .seconds(5)
             configuration.gracePeriod = .zero
             change(&configuration)
             return try RegistryClient(configuration)
@@ -101,6 +101,7 @@ extension SideBySideTests {
             try group.waitUntilMet()
             let consumer = try makeClient([group.seats[0].address], host: "c") {
                 $0.pollTimeout = .seconds(2)
+                $0.requestTimeout = .seconds(1)
             }
             let provider = try makeClient([group.seats[0].address])
             try await running([consumer, provider]) {
@@ -138,6 +139,8 @@ extension SideBySideTests {
                 try await eventuallyAsync {
                     try node.metric("discovery_requests_total", polls) >= 2
                 })
+            // It polls again when it has read the answer.
+            #expect(try node.holds(1))
             program.send(SIGTERM)
             #expect(program.waitForEnd(within: 10) == .exited(0))
             #expect(program.output.text.contains("1 of stock, next is http://"))

@@ -103,7 +103,10 @@ extension SideBySideTests {
             let text = try other.get(NodeProcess.fetch("infra.discovery")).text
             #expect(text.contains("http://\(seats[0].address)"))
             #expect(!text.contains("0.0.0.0"))
-            #expect(try other.statuses() == [seats[0].address: 0, seats[1].address: 0])
+            #expect(
+                try eventually {
+                    try other.statuses() == [seats[0].address: 0, seats[1].address: 0]
+                })
         }
     }
 }

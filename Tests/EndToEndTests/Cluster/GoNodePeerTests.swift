@@ -30,6 +30,11 @@ extension SideBySideTests {
                 #expect(
                     try eventually { try node.metric("discovery_peer_up", ["kind": "go"]) == 2 })
             }
+
+            /// Until nothing waits to be sent. A renewal is not sent while its register waits.
+            func waitUntilTold() throws {
+                #expect(try eventually { try node.metric("discovery_peer_queue") == 0 })
+            }
         }
 
         private static let values = [
@@ -50,6 +55,7 @@ extension SideBySideTests {
             let node = mixed.node
             #expect(try node.register("a", Self.values).code == 0)
             let first = try version(node, "a")
+            try mixed.waitUntilTold()
             #expect(try node.renew("a").code == 0)
             let peers = [(mixed.near, "true"), (mixed.far, "false")]
             for (peer, _) in peers { #expect(eventually { peer.writes().count == 2 }) }
@@ -100,6 +106,7 @@ extension SideBySideTests {
             mixed.near.answer { request in
                 request.route == "renew" ? #"{"code":-404,"message":"-404","ttl":1}"# : nil
             }
+            try mixed.waitUntilTold()
             #expect(try mixed.node.renew("a").code == 0)
             #expect(eventually { mixed.near.writes().count == 3 })
             #expect(mixed.near.writes().map(\.route) == ["register", "renew", "register"])
@@ -117,6 +124,7 @@ extension SideBySideTests {
                 return
                     #"{"code":-409,"message":"-409","ttl":1,"data":\#(Self.instance("a", newer))}"#
             }
+            try mixed.waitUntilTold()
             #expect(try mixed.node.renew("a").code == 0)
             let answer = try poll.reply(within: 5)
             #expect(answer.text.contains("http://10.0.0.9:80"))

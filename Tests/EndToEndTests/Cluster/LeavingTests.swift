@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
-    /// Nodes that end in order.
-    @Suite(.serialized) struct LeavingTests {
+extension EndToEndTests.Clusters {
+    /// Nodes that end in order. They have only a second or two for it.
+    @Suite struct LeavingTests {
         @Test func `a node takes its leave before it ends, and what it accepted stays`() throws {
             let group = try NodeGroup(["sh001", "sh001", "sh002"])
             try group.waitUntilMet()

@@ -154,6 +154,7 @@ extension SideBySideTests {
             let node = try group[0]
             #expect(try node.register("h1").code == 0)
             #expect(try node.register("h2", [("status", "2")]).code == 0)
+            #expect(try eventually { try node.metric("discovery_peer_queue") == 0 })
             let poller = try node.hold(latest: try node.latest())
             #expect(try node.holds(1))
             let port = try ReservedPort()

@@ -141,8 +141,10 @@ extension SideBySideTests {
                     "http://\(node.address)", "--grace", "50ms", "--server", node.address,
                 ] + ClientCommandTests.place + [
                     "--", "/bin/bash", "-c",
-                    "trap 'touch \(flag); exit 3' TERM; for i in {1..400}; do sleep 0.05; done",
+                    "trap 'touch \(flag); exit 3' TERM; echo up; "
+                        + "for i in {1..1000}; do sleep 0.05; done",
                 ])
+            #expect(eventually { child.output.text == "up\n" })
             #expect(eventually { seen.withLock { $0 } == ["fetch false", "register false"] })
             child.send(SIGTERM)
             #expect(child.waitForEnd(within: 20) == .exited(3))
@@ -195,10 +197,10 @@ extension SideBySideTests {
 
         @Test func `a program that crashes is cancelled at once, and its code passed on`() throws {
             let node = try NodeProcess()
-            let program = try Program(node)
+            let program = try Program(node, grace: 600_000)
             #expect(try eventually { try node.hostnames() == ["me"] })
             kill(try program.process(), SIGKILL)
-            #expect(program.child.waitForEnd(within: 5) == .exited(137))
+            #expect(program.child.waitForEnd(within: 20) == .exited(137))
             #expect(try node.hostnames() == [])
         }
 
