@@ -129,7 +129,7 @@ let package = Package(
 
         // What several test targets need.
         .target(
-            name: "TestSupport", dependencies: ["DiscoveryCore"], path: "Tests/Support",
+            name: "TestSupport", dependencies: ["DiscoveryCore", "COpenSSL"], path: "Tests/Support",
             swiftSettings: strict),
         .testTarget(
             name: "CoreTests", dependencies: ["DiscoveryCore", "TestSupport"],
@@ -143,7 +143,7 @@ let package = Package(
             swiftSettings: strict),
         .testTarget(
             name: "HTTPTests",
-            dependencies: ["DiscoveryHTTP", "DiscoveryCore", "COpenSSL", "TestSupport"],
+            dependencies: ["DiscoveryHTTP", "DiscoveryCore", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "ClusterTests", dependencies: ["Simulator", "DiscoveryCore"],
@@ -159,7 +159,7 @@ let package = Package(
         .testTarget(
             name: "EndToEndTests",
             dependencies: [
-                "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport", "COpenSSL",
+                "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
                 "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),

@@ -25,7 +25,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
     }
 
     @Test func `nobody accepts`() throws {
-        let (listener, port) = ScriptedHost.listen(backlog: 0)
+        let (listener, port) = try LoopbackSocket.listen(backlog: 0)
         defer { close(listener) }
         // Room for one; the handshakes of others are left unanswered.
         let first = TestSocket(port: port)
@@ -298,6 +298,6 @@ extension TestSocket {
         var address = sockaddr()
         address.sa_family = sa_family_t(AF_UNSPEC)
         // Disconnects, and with SO_LINGER set to 0 that is a reset.
-        unsafe connect(descriptor, &address, socklen_t(MemoryLayout<sockaddr>.size))
+        unsafe Glibc.connect(descriptor, &address, socklen_t(MemoryLayout<sockaddr>.size))
     }
 }

@@ -1,6 +1,7 @@
 import DiscoveryHTTP
 import Glibc
 import Synchronization
+import TestSupport
 
 /// A host to call: every connection is served by a script, in a thread of its own.
 final class ScriptedHost: Sendable {
@@ -10,7 +11,13 @@ final class ScriptedHost: Sendable {
 
     /// `script` gets the connections with their position; they are closed behind it.
     init(_ script: @escaping @Sendable (TestSocket, _ index: Int) -> Void) {
-        let (listener, port) = Self.listen(backlog: 128)
+        let listener: Int32
+        let port: UInt16
+        do {
+            (listener, port) = try LoopbackSocket.listen(blocks: true)
+        } catch {
+            preconditionFailure("\(error)")
+        }
         let acceptor = Acceptor(listener, script)
         self.port = port
         self.acceptor = acceptor
@@ -22,23 +29,6 @@ final class ScriptedHost: Sendable {
         ScriptedHost { socket, _ in
             while socket.receiveRequest() != nil { socket.send(text) }
         }
-    }
-
-    static func listen(backlog: Int32) -> (descriptor: Int32, port: UInt16) {
-        let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        var size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let status = unsafe withUnsafeMutableBytes(of: &address) { bytes -> Int32 in
-            guard let start = unsafe bytes.assumingMemoryBound(to: sockaddr.self).baseAddress else {
-                return -1
-            }
-            if unsafe bind(listener, start, size) != 0 { return -1 }
-            return unsafe getsockname(listener, start, &size)
-        }
-        precondition(status == 0 && Glibc.listen(listener, backlog) == 0, "no listener: \(errno)")
-        return (listener, address.sin_port.bigEndian)
     }
 
     var acceptedCount: Int { acceptor.acceptedCount }

@@ -1,6 +1,7 @@
 import DiscoveryHTTP
 import Glibc
 import Synchronization
+import TestSupport
 import Testing
 
 /// A group of loops with a scripted client, stopped when it goes.

@@ -1,12 +1,11 @@
 import Foundation
 import TestSupport
 
+@testable import DiscoveryHTTP
+
 /// One connection to a node, blocking. Every wait has a limit, so that a failing test ends.
 final class HTTPClient {
-    private let descriptor: Int32
-    private var received: [UInt8] = []
-    private var isOpen = true
-    private var tls: TLSStream?
+    private let socket = TestSocket()
 
     static let waitSeconds = 10.0
 
@@ -17,59 +16,23 @@ final class HTTPClient {
 
     /// `source`: an IPv4 address of this machine.
     init(port: UInt16, from source: String) throws {
-        descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
-        guard descriptor >= 0 else { throw Failure("no socket: errno \(errno)") }
-        var on: Int32 = 1
-        unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, 4)
-        // A node that does not read must not hold a test up.
-        var limit = timeval(tv_sec: 10, tv_usec: 0)
-        let size = socklen_t(MemoryLayout<timeval>.size)
-        unsafe setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
-        unsafe setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, size)
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        if source != "127.0.0.1" {
-            address.sin_addr.s_addr = unsafe inet_addr(source)
-            _ = unsafe withUnsafeBytes(of: &address) { bytes in
-                unsafe bind(
-                    descriptor, bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,
-                    socklen_t(bytes.count))
-            }
-        }
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        let status = unsafe withUnsafeBytes(of: &address) { bytes in
-            unsafe Glibc.connect(
-                descriptor, bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,
-                socklen_t(bytes.count))
-        }
-        guard status == 0 else {
-            let code = errno
-            close()
-            throw Failure("no connection to port \(port): errno \(code)")
-        }
+        let code = socket.connect(port: port, from: source)
+        guard code == 0 else { throw Failure("no connection to port \(port): errno \(code)") }
     }
-
-    deinit { close() }
 
     func startTLS(trusting authority: String, showing own: TestCertificate?) throws {
-        tls = try TLSStream(descriptor, trusting: authority, showing: own)
+        let trust = try TrustedAuthorities(file: authority, own: own.map { ($0.chain, $0.key) })
+        defer { withExtendedLifetime(trust) {} }
+        guard unsafe socket.startTLS(context: trust.context) else {
+            throw Failure("the handshake has failed")
+        }
     }
 
-    func close() {
-        if isOpen { Glibc.close(descriptor) }
-        isOpen = false
-    }
+    func close() { socket.close() }
 
-    /// Closes with a reset instead of an orderly end.
-    func reset() {
-        var option = linger(l_onoff: 1, l_linger: 0)
-        let size = socklen_t(MemoryLayout<linger>.size)
-        unsafe setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, size)
-        close()
-    }
+    func reset() { socket.reset() }
 
-    func endSending() { shutdown(descriptor, Int32(SHUT_WR)) }
+    func endSending() { socket.closeSending() }
 
     func send(_ text: String) throws { try send(Array(text.utf8)) }
 
@@ -78,19 +41,7 @@ final class HTTPClient {
     }
 
     /// False when the node closed before it got everything.
-    func sendAll(_ bytes: [UInt8]) -> Bool {
-        if let tls { return tls.send(bytes) }
-        var sent = 0
-        while sent < bytes.count {
-            let count = unsafe bytes[sent...].withUnsafeBytes {
-                unsafe Glibc.send(
-                    descriptor, $0.baseAddress, $0.count, Int32(truncatingIfNeeded: MSG_NOSIGNAL))
-            }
-            if count <= 0 { return false }
-            sent += count
-        }
-        return true
-    }
+    func sendAll(_ bytes: [UInt8]) -> Bool { socket.send(bytes) }
 
     func exchange(_ request: String, toHead: Bool = false) throws -> HTTPReply {
         try send(request)
@@ -101,46 +52,39 @@ final class HTTPClient {
     func reply(within seconds: Double = waitSeconds, toHead: Bool = false) throws -> HTTPReply {
         let end = DispatchTime.now() + seconds
         while true {
-            if let (reply, count) = try HTTPReply.parse(received, toHead: toHead) {
-                received.removeFirst(count)
+            if let (reply, count) = try HTTPReply.parse(socket.pending, toHead: toHead) {
+                socket.pending.removeFirst(count)
                 return reply
             }
             guard try receive(until: end) else {
-                throw Failure("closed instead of a reply, after \(received.count) bytes")
+                throw Failure("closed instead of a reply, after \(socket.pending.count) bytes")
             }
         }
     }
 
     /// Whether nothing comes for so long.
     func isSilent(for seconds: Double) -> Bool {
-        received.isEmpty && !isReadable(milliseconds: Int32(seconds * 1000))
+        socket.pending.isEmpty && !socket.isReadable(within: Int32(seconds * 1000))
     }
 
     /// Everything up to the end of the stream. A reset counts as an end.
     func remainder(within seconds: Double = waitSeconds) throws -> String {
         let end = DispatchTime.now() + seconds
         while try receive(until: end) {}
-        defer { received = [] }
-        return String(decoding: received, as: UTF8.self)
+        defer { socket.pending = [] }
+        return String(decoding: socket.pending, as: UTF8.self)
     }
 
     /// False at the end of the stream.
     private func receive(until end: DispatchTime) throws -> Bool {
         let now = DispatchTime.now().uptimeNanoseconds
         let left = end.uptimeNanoseconds > now ? end.uptimeNanoseconds - now : 0
-        guard isReadable(milliseconds: Int32(clamping: left / 1_000_000)) else {
-            throw Failure("nothing came in time, after \(received.count) bytes")
+        guard socket.isReadable(within: Int32(clamping: left / 1_000_000)) else {
+            throw Failure("nothing came in time, after \(socket.pending.count) bytes")
         }
-        var piece = [UInt8](repeating: 0, count: 65_536)
-        let count = unsafe tls?.receive(into: &piece) ?? recv(descriptor, &piece, piece.count, 0)
-        if count <= 0 { return false }
-        received += piece[..<count]
+        guard let piece = socket.receiveSome() else { return false }
+        socket.pending += piece
         return true
-    }
-
-    private func isReadable(milliseconds: Int32) -> Bool {
-        var entry = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        return unsafe poll(&entry, 1, milliseconds) > 0
     }
 }
 

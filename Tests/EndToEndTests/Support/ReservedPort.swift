@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// A port of 127.0.0.1 that a node can be told before it runs, and again after it was killed: bound
 /// here, so that nobody is given it, but not listened to, so that a node may.

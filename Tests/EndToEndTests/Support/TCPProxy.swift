@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A way to a node that can be disturbed while it is used.
 final class TCPProxy {

@@ -1,0 +1,78 @@
+import Glibc
+
+/// Sockets on loopback as bare descriptors, for the tests' own servers and for `TestSocket`.
+package enum LoopbackSocket {
+    /// Binds to a port that is free, and returns it.
+    package static func bind(_ descriptor: Int32, host: String = "127.0.0.1") throws -> UInt16 {
+        var address = Self.address(host, port: 0)
+        var size = socklen_t(MemoryLayout<sockaddr_in>.size)
+        let status = unsafe withUnsafeMutableBytes(of: &address) { bytes in
+            guard let pointer = unsafe bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,
+                unsafe Glibc.bind(descriptor, pointer, size) == 0
+            else { return Int32(-1) }
+            return unsafe getsockname(descriptor, pointer, &size)
+        }
+        guard status == 0 else { throw Failure("no free port: errno \(errno)") }
+        return UInt16(bigEndian: address.sin_port)
+    }
+
+    package static func listen(backlog: Int32 = 128, blocks: Bool = false) throws
+        -> (descriptor: Int32, port: UInt16)
+    {
+        let descriptor = make(blocks: blocks)
+        let port = try bind(descriptor)
+        guard Glibc.listen(descriptor, backlog) == 0 else { throw Failure("no listener: \(errno)") }
+        return (descriptor, port)
+    }
+
+    /// A socket that never blocks and is connected, or about to be.
+    package static func connect(port: UInt16) -> Int32 {
+        let descriptor = make(blocks: false)
+        _ = connect(descriptor, to: address(port: port))
+        return descriptor
+    }
+
+    /// Negative if nobody waits.
+    package static func accept(_ listener: Int32) -> Int32 {
+        let descriptor = Glibc.accept(listener, nil, nil)
+        if descriptor >= 0 { prepare(descriptor) }
+        return descriptor
+    }
+
+    /// Closes with a reset instead of an orderly end.
+    package static func reset(_ descriptor: Int32) {
+        var option = linger(l_onoff: 1, l_linger: 0)
+        let size = socklen_t(MemoryLayout<linger>.size)
+        unsafe setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, size)
+        close(descriptor)
+    }
+
+    /// Returns the error, or 0.
+    static func connect(_ descriptor: Int32, to address: some Any) -> Int32 {
+        unsafe withUnsafeBytes(of: address) { bytes in
+            let start = unsafe bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self)
+            return unsafe Glibc.connect(descriptor, start, socklen_t(bytes.count)) == 0 ? 0 : errno
+        }
+    }
+
+    static func make(family: Int32 = AF_INET, blocks: Bool) -> Int32 {
+        let descriptor = socket(family, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
+        prepare(descriptor, blocks: blocks)
+        return descriptor
+    }
+
+    private static func prepare(_ descriptor: Int32, blocks: Bool = false) {
+        if !blocks { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
+        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+        var on: Int32 = 1
+        unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, 4)
+    }
+
+    static func address(_ host: String = "127.0.0.1", port: UInt16) -> sockaddr_in {
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_port = port.bigEndian
+        address.sin_addr.s_addr = unsafe inet_addr(host)
+        return address
+    }
+}
