@@ -16,6 +16,8 @@ FROM ?= 1
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
+# SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
+BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
 
 # These tell "at once" from "late", so they run apart from the others.
@@ -63,7 +65,7 @@ cluster: build
 
 # Build the examples, and run all tests of this package.
 test: deps
-	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(BUILD_TESTS)
 	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'
 	$(RUN_TESTS) --filter '$(WAITING_TESTS)'
 	$(RUN_TESTS) --filter '$(TIMED_TESTS)'
@@ -81,13 +83,13 @@ test-example: deps
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
-	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(BUILD_TESTS)
 	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' \
 	    --skip '^ClusterTests\.'
 
 # Run one suite or test, such as NAME=CoreTests.PollTests.
 test-only: deps
-	$(SWIFT) build $(TEST_FLAGS) --build-tests
+	$(BUILD_TESTS)
 	$(RUN_TESTS) --filter '$(or $(NAME),$(error say which tests: NAME=CoreTests.PollTests))'
 
 # Check the format of the sources.
