@@ -171,12 +171,14 @@ extension EndToEndTests.UnderLoad {
             let renewal = HTTPRequest.post(
                 "/discovery/renew", Form.key("h0", [("appid", "fat.app")]))
             let clients = try (0..<500).map { _ in try node.connect(source: 2) }
+            let alone = try seconds { _ = try clients[0].exchange(renewal) }
             for client in clients { try client.send(renewal) }
             var code = 0
             let took = try seconds {
                 code = try node.post("/discovery/renew", Form.key("own")).code
             }
-            #expect(code == 0 && took < 0.5, "\(took) s")
+            // Behind all of them, the renewal would take 500 times as long as one.
+            #expect(code == 0 && took < max(0.5, 50 * alone), "\(took) s, one alone \(alone) s")
             for client in clients { #expect(try client.reply().code == 0) }
         }
     }

@@ -275,8 +275,10 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
     }
 }
 
+/// Leaves out pipes. A loop has none, but a sanitizer opens some when it first looks up a symbol.
 private func descriptorCount() -> Int {
-    (0..<1024).count { fcntl($0, F_GETFD) >= 0 }
+    var file = stat()
+    return (0..<1024).count { unsafe fstat($0, &file) == 0 && file.st_mode & S_IFMT != S_IFIFO }
 }
 
 /// A host may take a connection, and end it, that its caller has given up.
