@@ -90,4 +90,30 @@ struct PollLimitTests {
         test.wait(0)
         #expect(test.node.waiterCount == 0)
     }
+
+    private let manyApps: [(String, Int64)] = (0..<200).map { ("app.\($0)", 0) }
+
+    @Test func `polls for hundreds of apps do not wake or end all in one step`() {
+        let test = TestNode()
+        for _ in 0..<10 { _ = test.poll(manyApps) }
+        _ = test.register("h1", app: "app.0")
+        #expect(test.node.waiterCount == 7)
+        test.wait(0)
+        for _ in 0..<10 { _ = test.poll(Array(manyApps.dropFirst())) }
+        test.now.monotonic += 31 * Duration.second
+        test.tick()
+        #expect(test.node.waiterCount == 7)
+        test.wait(0)
+        #expect(test.node.waiterCount == 0)
+    }
+
+    @Test func `polls for hundreds of apps that hang up together are forgotten in slices`() {
+        let test = TestNode()
+        var batch = Batch()
+        batch.inputs = (0..<30).map { _ in .clientLeft(test.poll(manyApps)) }
+        test.step(batch)
+        #expect(test.node.waiterCount == 9)
+        test.wait(0)
+        #expect(test.node.waiterCount == 0 && test.node.applicationCount == 0)
+    }
 }
