@@ -1,7 +1,9 @@
-import DiscoveryHTTP
+import Glibc
 import Synchronization
 import TestSupport
 import Testing
+
+@testable import DiscoveryHTTP
 
 private let now = "GET /now HTTP/1.1\r\nHost: h\r\n\r\n"
 
@@ -56,5 +58,22 @@ private let now = "GET /now HTTP/1.1\r\nHost: h\r\n\r\n"
             #expect(socket.receiveReply()?.body == "get /next| - ")
             #expect(socket.receiveReply()?.body == "get /now| - ")
         }
+    }
+
+    @Test(arguments: [",", "%2c", "&"])
+    func `short queries with hundreds of items do not all come into one turn`(_ mark: String) throws
+    {
+        let server = try TestServer()
+        let sockets = (0..<30).map { _ in server.connect() }
+        let before = server.statistics { $0.connectionsOpen == 30 }.turns
+        let query = String(repeating: "a" + mark, count: 600)
+        let request = Array("GET /now?\(query) HTTP/1.1\r\nHost: h\r\n\r\n".utf8)
+        let descriptors = sockets.map(\.descriptor)
+        // The loop's own thread sends them, so its next turn finds all of them.
+        server.group.handles[0].perform { _ in
+            for descriptor in descriptors { _ = unsafe write(descriptor, request, request.count) }
+        }
+        for socket in sockets { #expect(socket.receiveReply()?.status == 200) }
+        #expect(server.statistics { $0.turns >= before + 30 }.turns >= before + 30)
     }
 }

@@ -137,7 +137,7 @@ internal import Glibc
         } else {
             replyOptions = ReplyOptions(partial.frames.head)
             timeLimit = .none
-            loop.largeRequests.add(self, from: source, byteCount: partial.bytes.count)
+            loop.largeRequests.add(self, from: source, byteCount: partial.weight)
         }
     }
 
@@ -159,11 +159,12 @@ internal import Glibc
 
     /// Whether the request is parsed at once. Any other waits in `EventLoop.largeRequests` first.
     private func isSmall(_ byteCount: Int, _ frames: FrameGuard) -> Bool {
-        byteCount <= loop.limits.smallBytesMax && frames.bodyLineCount <= FrameGuard.fewBodyLines
+        frames.head.weight(ofRequest: byteCount) <= loop.limits.smallBytesMax
+            && frames.bodyLineCount <= FrameGuard.fewBodyLines
     }
 
-    /// Parses the request that has waited for its end, or in line. Returns how many bytes it has: 0
-    /// if its client has gone.
+    /// Parses the request that has waited for its end, or in line. Returns its weight: 0 if its
+    /// client has gone.
     @discardableResult
     func parseQueued() -> Int {
         guard state == .queued, let request = partial else { return 0 }
@@ -171,7 +172,7 @@ internal import Glibc
         state = .reading
         parse(request.bytes.span, request.frames.head)
         countOwn()
-        return request.bytes.count
+        return request.weight
     }
 
     private func parse(_ request: Span<UInt8>, _ head: MessageHead) {

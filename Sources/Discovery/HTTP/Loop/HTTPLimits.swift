@@ -27,6 +27,7 @@ package struct HTTPLimits: Sendable, Equatable {
     /// Requests taken in one turn; the others that are ready wait for the next one.
     package var turnRequestsMax = 512
     /// A request with more bytes waits in a queue. Each turn takes about `turnBytesMax` out of it.
+    /// Both count as `MessageHead.weight` does.
     package var smallBytesMax = 4 * 1024
     package var turnBytesMax = 64 * 1024
     /// Connections accepted in one turn.

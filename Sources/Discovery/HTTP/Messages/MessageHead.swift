@@ -6,6 +6,8 @@ struct MessageHead: Sendable {
     private(set) var methodCount = 0
     /// Where path and query are. Empty for a URL without a path.
     private(set) var path = 0..<0
+    /// How many `&` and commas the query has, also as `%2C`. Each may ask for one more thing.
+    private(set) var itemCount = 0
     /// Where the header is that says how the body is framed. Empty if there is none.
     private(set) var framing = 0..<0
     /// Whether the method is HEAD.
@@ -53,7 +55,16 @@ struct MessageHead: Sendable {
         guard let start = Self.startOfPath(in: target, of: bytes) else { throw .malformedTarget }
         methodCount = space + 1 - line.lowerBound
         path = start..<target.upperBound
+        for index in path where bytes[index] <= UInt8(ascii: ",") {
+            // The version follows the path, so there are two more bytes.
+            let isComma = bytes[index] == 0x2C || bytes.hasAnyCase("%2C", at: index..<index + 3)
+            if isComma || bytes[index] == UInt8(ascii: "&") { itemCount += 1 }
+        }
     }
+
+    /// The work for a request of so many bytes, in bytes. An item of the query may be two bytes
+    /// long, and take as much time as a hundred.
+    func weight(ofRequest byteCount: Int) -> Int { byteCount + 128 * itemCount }
 
     /// Reads a line like `HTTP/1.1 200 OK`. Some servers leave out the reason, and the space too.
     mutating func readStatusLine(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {

@@ -11,6 +11,7 @@ final class PartialRequest {
         self.scannedCount = scannedCount
     }
 
+    var weight: Int { frames.head.weight(ofRequest: bytes.count) }
     var isWhole: Bool { frames.part == .end }
 
     func add(_ more: Span<UInt8>) throws(Violation) {
