@@ -46,13 +46,10 @@ extension Node {
                 env: request.env, appid: request.appid, zone: zone, hostname: request.hostname)
         }
         if !request.zone.isEmpty { return key(request.zone).map { [$0] } ?? [] }
-        var keys = registry.drains.keys.map(\.instance).filter { drained in
-            registry.drains.isOn(drained)
-                && key(Array(drained.packed[drained.zone.range])) == drained
-        }
-        guard let appKey = AppKey(env: request.env, appid: request.appid),
-            let app = registry.findApplication(appKey.packed.span)
-        else { return keys }
+        guard let appKey = AppKey(env: request.env, appid: request.appid) else { return [] }
+        var keys = registry.drains.keys(in: appKey, hostname: request.hostname).map(\.instance)
+            .filter { registry.drains.isOn($0) }
+        guard let app = registry.findApplication(appKey.packed.span) else { return keys }
         for zone in registry.applications[Int(app)].zones {
             guard let key = key(zone.name), registry.find(key.packed.span) != nil,
                 !keys.contains(key)
@@ -174,8 +171,8 @@ extension Node {
             application.count(in: nil, InstanceStatus.up.mask) <= 1,
             application.count(in: nil, InstanceStatus.waiting.mask) > 0
         else { return }
-        for key in registry.drains.keys.map(\.instance) {
-            guard let slot = registry.find(key.packed.span), registry.slots[Int(slot)].app == app,
+        for key in registry.drains.keys(in: application.key).map(\.instance) {
+            guard let slot = registry.find(key.packed.span),
                 registry.instance(at: slot).isDrained,
                 registry.drains.tellGoNodes(upCount(beside: slot) > 0, of: key)
             else { continue }

@@ -26,7 +26,23 @@ struct Drains {
     var changes = ChangedKeys()
 
     /// Sorted, so that each run of a simulation has the same order.
-    var keys: [InstanceKey] { held.keys.sorted { $0.packed.precedes($1.packed) } }
+    var keys: [InstanceKey] { keys { _ in true } }
+
+    /// The keys of the drains in one application; with a `hostname`, only of that host.
+    func keys(in app: AppKey, hostname: [UInt8]? = nil) -> [InstanceKey] {
+        keys { key in
+            let packed = key.packed.span
+            if let hostname, !hostname.holdsSame(as: packed.extracting(key.hostname.range)) {
+                return false
+            }
+            return app.packed.holdsSame(as: packed.extracting(key.application.range))
+        }
+    }
+
+    private func keys(where isWanted: (InstanceKey) -> Bool) -> [InstanceKey] {
+        held.keys.filter(isWanted).sorted { $0.packed.precedes($1.packed) }
+    }
+
     var isFull: Bool { held.count >= Drains.countMax }
     /// The drains in effect.
     var activeCount: Int { held.values.count { $0.isOn } }
