@@ -87,6 +87,15 @@ import Testing
         #expect(wheel.popDue(at: later + Duration.second) == 5)
     }
 
+    @Test func `envs that clients make up do not grow the census without end`() {
+        var census = Census()
+        let keys = (0..<Census.placesMax + 5).map { key("h", env: "e\($0)") }
+        for key in keys { census.count(key, .up, by: 1, apps: 1) }
+        #expect(census.counts.count == Census.placesMax && census.unlisted == 5)
+        for key in keys { census.count(key, .up, by: -1, apps: -1) }
+        #expect(census.counts.isEmpty && census.unlisted == 0)
+    }
+
     @Test func `a queue is first in, first out and gives memory back`() {
         var queue = Queue<Int>()
         for number in 0..<1_000 { queue.append(number) }

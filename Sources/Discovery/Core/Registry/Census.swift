@@ -15,6 +15,11 @@ package struct Census: Sendable {
 
     /// Without an order; sort before showing.
     package private(set) var counts: [Place: Count] = [:]
+    /// Instances in places that came when `counts` was full. While there are any, no place is
+    /// added. So the instances of a place are either all in `counts`, or all here.
+    package private(set) var unlisted = 0
+    /// Clients choose the names, and a write copies all counts while /metrics reads them.
+    static let placesMax = 10_000
 
     /// `apps`: 1 if the instance is the first one of its application in its zone, -1 if it was the
     /// last one.
@@ -23,7 +28,11 @@ package struct Census: Sendable {
     ) {
         let place = Place(
             env: Array(key.packed[key.env.range]), zone: Array(key.packed[key.zone.range]))
-        var count = counts[place] ?? Count()
+        let hasRoom = unlisted == 0 && counts.count < Self.placesMax
+        guard var count = counts[place] ?? (hasRoom ? Count() : nil) else {
+            unlisted += difference
+            return
+        }
         switch status {
         case .up: count.up += difference
         case .waiting: count.waiting += difference

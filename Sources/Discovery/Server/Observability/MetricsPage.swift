@@ -129,7 +129,7 @@ struct MetricsPage: Sendable {
             "discovery_instances_unlisted",
             help: "Registered instances in all envs and zones but the "
                 + "\(MetricsPage.placesMax) largest.",
-            places.dropFirst(MetricsPage.placesMax).reduce(0) { $0 + $1.value.total })
+            places.dropFirst(MetricsPage.placesMax).reduce(census.unlisted) { $0 + $1.value.total })
     }
 
     private func writeStatistics(_ statistics: NodeStatistics, _ text: inout PrometheusText) {
