@@ -158,6 +158,7 @@ private final class GreedyClient {
         let names = (0..<200).map { "&appid=none.{N}.\($0)&latest_timestamp=0" }.joined()
         // Zeros in front, as the templates write numbers. A few more hosts would be refused.
         let hosts = (10..<80).map { "&hostname=large-00000\($0)" }.joined()
+        let apps = (100..<300).map { "many.0000\($0)" }.joined(separator: ",")
         let pairs = (0..<9_000).map { "\"k\($0)\":1" }.joined(separator: ",")
         // A comparison of 2,048 parts in which the sender holds nothing.
         let parts = (0..<2_048).flatMap { [UInt8($0 / 128), UInt8($0 % 128)] }
@@ -167,6 +168,7 @@ private final class GreedyClient {
             register(app: "large", host: "large-{N}", metadataBytes: 50_000),
             SDK.get("/discovery/fetch?appid=large&env=dev&status=1"),
             SDK.get("/discovery/fetchs?appid=many.{N}&appid=large&appid=zones&env=dev&status=3"),
+            SDK.get("/discovery/fetchs?appid=\(apps)&env=dev&status=1"),
             SDK.get("/discovery/fetch/all"),
             post("/discovery/register", type: "application/json", "{\(pairs)}"),
             SDK.post("/discovery/cancel", form: "appid=many.{N/2}&env=dev&hostname=h&zone=sh001"),
