@@ -46,10 +46,7 @@ struct NodeServices: Sendable {
         throws(ConfigurationProblems)
     {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
-        var auth = configuration.auth
-        // An operator must be able to turn rights off just when their file is broken.
-        if auth.mode == .off { auth.file = "" }
-        let rules = hasChanged("auth.") ? try Rights.read(auth) : nil
+        let rules = hasChanged("auth.") ? try Rights.read(configuration.auth) : nil
         let certificates = hasChanged("tls.") ? try NodeTLS.read(configuration.tls) : nil
 
         if let rules { rights.replace(by: rules) }

@@ -71,5 +71,10 @@ extension SideBySideTests {
             _ = try broken.node.reload(broken.settings.replacing("enforce", with: "off"))
             #expect(try broken.node.register("a").code == 0)
         }
+
+        @Test func `a broken file stops no start while rights are off`() throws {
+            let guarded = try GuardedNode(mode: "off", rights: "[")
+            #expect(try guarded.node.register("a").code == 0)
+        }
     }
 }

@@ -19,7 +19,7 @@ final class Rights: Sendable {
     /// The mode and the principals change together, so no request sees one without the other.
     struct Rules: Sendable {
         let mode: AuthSettings.Mode
-        /// nil if no file is named.
+        /// nil if the mode is `off`.
         let principals: Principals?
     }
 
@@ -29,10 +29,12 @@ final class Rights: Sendable {
     private let checks: Atomic<Bool>
     private let refusals = Atomic<UInt64>(0)
 
-    /// Throws if the file cannot be read or has a mistake.
+    /// Throws if the file cannot be read or has a mistake. In the mode `off` it is not read: an
+    /// operator must be able to turn rights off just when their file is broken.
     static func read(_ settings: AuthSettings) throws(ConfigurationProblems) -> FileReading<Rules> {
-        try FileReading<Rules>([settings.file]) { () throws(ConfigurationProblems) in
-            if settings.file.isEmpty { return Rules(mode: .off, principals: nil) }
+        let paths = settings.mode == .off ? [] : [settings.file]
+        return try FileReading<Rules>(paths) { () throws(ConfigurationProblems) in
+            if paths.isEmpty { return Rules(mode: .off, principals: nil) }
             let file = try ConfigurationFile(path: settings.file)
             return Rules(mode: settings.mode, principals: try Principals(file))
         }
