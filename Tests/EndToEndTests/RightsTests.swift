@@ -175,7 +175,7 @@ extension SideBySideTests {
             #expect(try eventually { try lines().count == 3 })
             let (refusal, drained) = (try lines()[1], try lines()[2])
             #expect(refusal.contains("others may not write dev/demo.app (from 127.0.0.1)"))
-            for part in ["\"message\":\"drain\"", "127.0.0.2", "new disk", "permitted"] {
+            for part in ["\"message\":\"drain\"", "127.0.0.2", "new disk"] {
                 #expect(drained.contains(part), "\(drained)")
             }
         }

@@ -41,7 +41,7 @@ extension SideBySideTests {
             let own = HTTPRequest.post(
                 "/discovery/drain", drain, ["Discovery-Token: \(GuardedNode.token)"])
             #expect(try client.exchange(own).code != -403)
-            #expect(guarded.audits("permitted"))
+            #expect(guarded.audits(#""drain""#))
             #expect(guarded.audit.ranges(of: "a drain refused: others").count == 3)
         }
 
@@ -81,6 +81,28 @@ extension SideBySideTests {
                 #expect(try !JSON(Array(line.utf8))["message"].string.isEmpty)
                 #expect(!line.contains("the-token-of"))
             }
+        }
+
+        @Test func `sets that go back and forth are not dropped as repeats`() throws {
+            for status in [2, 1, 2, 1, 2, 1, 2] {
+                let set = Form.key("a", [("status", "\(status)")])
+                _ = try node.post("/discovery/set", set, ["Discovery-Token: \(GuardedNode.token)"])
+            }
+            #expect(eventually { guarded.audit.ranges(of: #""set""#).count == 7 })
+        }
+
+        @Test func `a set hides neither its 21st host nor itself as replication`() throws {
+            let open = try NodeProcess("audit.file = \"\(guarded.folder.path(of: "audit.log"))\"")
+            let others = (2...21).map { "&hostname=host\($0)&status=2" }.joined()
+            let set = Form.key("host1", [("status", "2"), ("replication", "true")]) + others
+            _ = try open.post("/discovery/set", set)
+            #expect(guarded.audits("host1,", "host20") && guarded.audits("host21"))
+        }
+
+        @Test func `permitted drains do not flood the audit log`() throws {
+            for _ in 0..<70 { _ = try node.post("/discovery/drain", drain) }
+            #expect(node.stop() == .exited(0))
+            #expect(guarded.audits("10 more drains from 127.0.0.1 were left out"))
         }
     }
 }

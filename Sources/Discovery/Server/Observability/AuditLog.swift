@@ -12,6 +12,7 @@ final class AuditLog: Sendable {
         case refusedReads = "refused reads"
         case refusedWrites = "refused writes"
         case sets
+        case drains
     }
 
     private struct Share: Hashable {
@@ -22,7 +23,7 @@ final class AuditLog: Sendable {
 
     /// Lines about one topic and one address in a minute.
     static let linesMax = 60
-    /// Equal lines among them. A client that retries must not use up the lines of its neighbours.
+    /// Equal refusals among them. A client that retries must not use up its neighbours' lines.
     private static let repeatsMax = 3
     private static let sharesMax = 1_000
 
@@ -33,8 +34,9 @@ final class AuditLog: Sendable {
 
     /// The lines of one share in this minute.
     private struct Lines {
-        /// A hash of each line that was written.
-        var written: [Int] = []
+        var written = 0
+        /// A hash of each refusal that was written.
+        var refusals: [Int] = []
         var leftOut = 0
     }
 
@@ -56,9 +58,17 @@ final class AuditLog: Sendable {
         if isOn { queue.append(AuditFile.line(message, fields)) }
     }
 
+    /// Notes what a caller does, unless its address has had too many lines. Equal lines are all
+    /// written, because each of them may undo what happened in between.
+    func note(
+        _ message: String, _ fields: [String: String], _ topic: Topic, from source: SourceAddress
+    ) {
+        if isOn, admitsLine(about: topic, from: source) { note(message, fields) }
+    }
+
     /// Writes a refusal here and to the node's log, unless the address has had too many.
     func noteRefusal(_ sentence: String, _ topic: Topic, from source: SourceAddress) {
-        guard admitsLine(sentence, about: topic, from: source) else { return }
+        guard admitsLine(about: topic, from: source, refusal: sentence) else { return }
         logger.warning("\(sentence)")
         note(sentence)
     }
@@ -71,8 +81,10 @@ final class AuditLog: Sendable {
     }
 
     /// Counts a line. Returns false if the line has to be left out.
-    func admitsLine(_ line: some Hashable, about topic: Topic, from source: SourceAddress) -> Bool {
-        let hash = line.hashValue
+    private func admitsLine(
+        about topic: Topic, from source: SourceAddress, refusal: String? = nil
+    ) -> Bool {
+        let hash = refusal?.hashValue
         return counts.withLock { counts in
             var share = Share(topic: topic, source: source)
             if counts.count >= Self.sharesMax, counts[share] == nil {
@@ -80,9 +92,10 @@ final class AuditLog: Sendable {
             }
             var lines = counts.removeValue(forKey: share) ?? Lines()
             let fits =
-                lines.written.count < Self.linesMax
-                && lines.written.count(where: { $0 == hash }) < Self.repeatsMax
-            if fits { lines.written.append(hash) } else { lines.leftOut += 1 }
+                lines.written < Self.linesMax
+                && lines.refusals.count(where: { $0 == hash }) < Self.repeatsMax
+            if fits { lines.written += 1 } else { lines.leftOut += 1 }
+            if fits, let hash { lines.refusals.append(hash) }
             counts[share] = lines
             return fits
         }

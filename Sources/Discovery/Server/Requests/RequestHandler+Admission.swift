@@ -141,6 +141,9 @@ extension RequestHandler {
             setting.author = author
             turn.batch.inputs[last] = .set(id, setting)
             audit(setting, request)
+        case .set(_, let setting)? where !isKnownNode(request):
+            // Anybody can claim to pass on the `set` of another node.
+            audit(setting, request)
         case .drained(let id, var drain)?:
             drain.author = author
             turn.batch.inputs[last] = .drained(id, drain)
@@ -149,23 +152,27 @@ extension RequestHandler {
         }
     }
 
-    /// Names the first 20 hosts. Metadata is left out, because it may hold secrets.
+    /// A `set` with more hosts takes several lines, so the limit of lines also limits the bytes.
+    private static let hostsPerLine = 20
+
+    /// Metadata is left out, because it may hold secrets.
     private func audit(_ setting: SetRequest, _ request: borrowing Request) {
         guard context.audit.isOn, let key = setting.changes.first?.key else { return }
         func field(_ range: ByteRange) -> String { text(Array(key.packed[range.range])) }
-        func list(_ item: (SetRequest.Change) -> String) -> String {
-            setting.changes.prefix(20).map(item).joined(separator: ",")
-        }
-        let fields = [
-            "app": "\(field(key.env))/\(field(key.appid))", "zone": field(key.zone),
-            "hosts": "\(setting.changes.count)",
-            "hostname": list { text(Array($0.key.packed[$0.key.hostname.range])) },
-            "status": list { $0.status.map { "\($0.rawValue)" } ?? "unchanged" },
-            "metadata": list { $0.metadata == .unchanged ? "unchanged" : "changed" },
-            "from": request.remoteAddress, "principal": callerName(request), "outcome": "permitted",
-        ]
-        if context.audit.admitsLine(fields, about: .sets, from: request.source) {
-            context.audit.note("set", fields)
+        for first in stride(from: 0, to: setting.changes.count, by: Self.hostsPerLine) {
+            let changes = setting.changes[first...].prefix(Self.hostsPerLine)
+            func list(_ item: (SetRequest.Change) -> String) -> String {
+                changes.map(item).joined(separator: ",")
+            }
+            let fields = [
+                "app": "\(field(key.env))/\(field(key.appid))", "zone": field(key.zone),
+                "hosts": "\(setting.changes.count)",
+                "hostname": list { text(Array($0.key.packed[$0.key.hostname.range])) },
+                "status": list { $0.status.map { "\($0.rawValue)" } ?? "unchanged" },
+                "metadata": list { $0.metadata == .unchanged ? "unchanged" : "changed" },
+                "from": request.remoteAddress, "principal": callerName(request),
+            ]
+            context.audit.note("set", fields, .sets, from: request.source)
         }
     }
 
@@ -176,8 +183,7 @@ extension RequestHandler {
                 "app": "\(text(drain.env))/\(text(drain.appid))", "zone": text(drain.zone),
                 "hostname": text(drain.hostname), "reason": text(drain.reason),
                 "from": request.remoteAddress, "principal": callerName(request),
-                "outcome": "permitted",
-            ])
+            ], .drains, from: request.source)
     }
 
     /// The caller as the audit log names it.
