@@ -37,4 +37,10 @@ extension SourceAddress {
         let places = [fill(1, weight: 1_000), fill(2)]
         #expect(places.map(\.count) == [1, 25])
     }
+
+    @Test func `many addresses do not hold many times the room`() {
+        let places = (1...100).map { fill($0) }
+        #expect(places.prefix(37).joined().count == 200)
+        #expect(places.dropFirst(37).allSatisfy { $0.count == 1 })
+    }
 }

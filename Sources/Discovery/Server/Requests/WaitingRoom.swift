@@ -6,7 +6,8 @@ internal import Synchronization
 /// Limits how much work of one kind may wait in the process, and shares the room among addresses.
 ///
 /// Anybody may use the first half of the room. The second half is for addresses that stay within
-/// `limits.address_percent` of the room. An address with little waiting work always gets in.
+/// `limits.address_percent` of the room. An address with little waiting work gets in until the
+/// room holds twice its size, and one with none always does.
 final class WaitingRoom: Sendable {
     /// A place is free again when this object is freed. The work keeps its place, and the request
     /// does not, so a client gains nothing by hanging up.
@@ -51,8 +52,9 @@ final class WaitingRoom: Sendable {
             let own = use.bySource[source, default: 0]
             let isWithinShare = (own + weight) * 100 <= size * percentMax
             let totalMax = isWithinShare ? size : size / 2
-            let isModest = own == 0 || own + weight <= size / 32
-            if !isModest, use.total + weight > totalMax { return false }
+            let isModest = own + weight <= size / 32
+            let mayOverfill = own == 0 || (isModest && use.total < 2 * size)
+            if !mayOverfill, use.total + weight > totalMax { return false }
             use.add(weight, for: source)
             return true
         }
