@@ -42,20 +42,31 @@ struct NodeServices: Sendable {
 
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.
     /// Throws, and changes nothing, if a file that these settings name cannot be used.
+    /// Returns warnings about files that are wrong, but would not stop a start.
     func apply(_ configuration: Configuration, changed keys: Set<String>)
-        throws(ConfigurationProblems)
+        throws(ConfigurationProblems) -> [String]
     {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
-        let rules = hasChanged("auth.") ? try Rights.read(configuration.auth) : nil
-        let certificates = hasChanged("tls.") ? try NodeTLS.read(configuration.tls) : nil
+        // Both are read even if they are not taken now, because the next start needs them.
+        let rules = try Rights.read(configuration.auth)
+        let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
 
-        if let rules { rights.replace(by: rules) }
-        if let certificates { tls?.replace(by: certificates) }
+        if hasChanged("auth.") { rights.replace(by: rules) }
+        if hasChanged("tls."), let certificates { tls?.replace(by: certificates) }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)
             loop.post(message: PeerMail.admission(PeerGuard(configuration.admission)))
         }
         for rate in rates { rate.change(to: configuration.clients) }
         level.set(configuration.log.level)
+
+        var warnings: [String] = []
+        if certificates?.value.certificate.hasExpired == true {
+            warnings.append("[tls]: \(NodeTLS.expired)")
+        }
+        if scheduler.figures.problems > 0 {
+            warnings.append("[scheduler]: a file cannot be used; the log says why")
+        }
+        return warnings
     }
 }

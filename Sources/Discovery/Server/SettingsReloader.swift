@@ -69,10 +69,10 @@ final class SettingsReloader: Sendable {
         if changed.subtracting(taken).contains(where: { $0.hasPrefix("tls.") }) {
             taken = taken.filter { !$0.hasPrefix("tls.") }
         }
-        try services.apply(loaded.configuration, changed: taken)
+        let warnings = try services.apply(loaded.configuration, changed: taken)
         for key in taken { values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
-        return Self.sentences(taken, changed.subtracting(taken))
+        return Self.sentences(taken, changed.subtracting(taken)) + warnings
     }
 
     private static func sentences(_ taken: Set<String>, _ others: Set<String>) -> [String] {

@@ -76,5 +76,24 @@ extension SideBySideTests {
             let guarded = try GuardedNode(mode: "off", rights: "[")
             #expect(try guarded.node.register("a").code == 0)
         }
+
+        @Test func `a reload does not approve settings that will not start`() throws {
+            let certificate = try TestCertificate("node")
+            let node = try NodeProcess("nodes = []")
+            let text = try node.reload(
+                certificate.settings.replacing(certificate.chain, with: "/nope"))
+            #expect(text.hasPrefix("/nope: cannot be read"))
+        }
+
+        @Test func `a reload says that a watched file is broken`() throws {
+            let schedules = try TemporaryFolder()
+            let guarded = try GuardedNode(more: "scheduler.folder = \"\(schedules.path(of: ""))\"")
+            try schedules.write("app.json", "[")
+            #expect(
+                try eventually { try guarded.node.reload(guarded.settings).contains("[scheduler]") }
+            )
+            try guarded.folder.write("auth.toml", "[")
+            #expect(try guarded.node.reload(guarded.settings).contains("auth.toml"))
+        }
     }
 }
