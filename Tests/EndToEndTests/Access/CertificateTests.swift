@@ -148,5 +148,16 @@ extension SideBySideTests {
             #expect(cancel.waitForEnd(within: 20) == .exited(0), "\(cancel.errors.text)")
             #expect(try eventually { try first.hostnames() == [] })
         }
+
+        @Test func `a command says that its own certificate has expired`() throws {
+            let old = own.folder.path(of: "old")
+            #expect(
+                try openssl("x509", "-in", own.chain, "-key", own.key, "-days", "-1", "-out", old))
+            let command = try ChildProcess(
+                try ChildProcess.discovery(), ["nodes", "--server", "https://127.0.0.1:1"],
+                environment: ["DISCOVERY_CERT": old, "DISCOVERY_KEY": own.key])
+            #expect(command.waitForEnd(within: 20) != .exited(0))
+            #expect(eventually { command.errors.text.contains("the certificate has expired") })
+        }
     }
 }

@@ -47,15 +47,20 @@ final class RegistryConnection: Sendable {
         for nodes: [Endpoint]
     ) throws(CommandFailure) -> TrustedAuthorities? {
         if !nodes.contains(where: \.isSecure) { return nil }
+        let authorities: TrustedAuthorities
         do throws(TLSProblem) {
             var own: (chain: String, key: String)?
             if let chain = Environment["DISCOVERY_CERT"] {
                 own = (chain, Environment["DISCOVERY_KEY"] ?? chain)
             }
-            return try TrustedAuthorities(file: Environment["DISCOVERY_CA"], own: own)
+            authorities = try TrustedAuthorities(file: Environment["DISCOVERY_CA"], own: own)
         } catch {
             throw .broken("DISCOVERY_CA, DISCOVERY_CERT or DISCOVERY_KEY: \(error)")
         }
+        if authorities.hasOwnExpired {
+            throw .broken("DISCOVERY_CERT: the certificate has expired; renew it")
+        }
+        return authorities
     }
 
     deinit {

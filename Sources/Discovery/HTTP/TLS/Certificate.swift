@@ -77,6 +77,8 @@ internal import Glibc
 /// Immutable, so any thread may use it.
 @safe package final class TrustedAuthorities: Sendable {
     nonisolated(unsafe) let context: OpaquePointer
+    /// Whether the certificate that is shown to servers had expired when it was read.
+    package let hasOwnExpired: Bool
 
     /// Reads a PEM file with the certificates of the authorities; nil is for those that the system
     /// trusts. `own` is shown to servers that ask for a certificate.
@@ -84,6 +86,7 @@ internal import Glibc
         file: String?, own: (chain: String, key: String)? = nil
     ) throws(TLSProblem) {
         let context = try unsafe TLSProblem.makeContext(TLS_client_method())
+        var expires = Int.max
         do throws(TLSProblem) {
             if let file {
                 guard unsafe SSL_CTX_load_verify_file(context, file) == 1 else {
@@ -92,12 +95,13 @@ internal import Glibc
             } else if unsafe SSL_CTX_set_default_verify_paths(context) != 1 {
                 throw TLSProblem(with: "the certificates of the system")
             }
-            if let own { _ = try unsafe Certificate.load(own.chain, own.key, into: context) }
+            if let own { expires = try unsafe Certificate.load(own.chain, own.key, into: context) }
         } catch {
             unsafe SSL_CTX_free(context)
             throw error
         }
         unsafe SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nil)
+        hasOwnExpired = expires < time(nil)
         unsafe self.context = context
     }
 
