@@ -27,6 +27,17 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         return socket
     }
 
+    @Test func `new authorities do not get the idle connections of freed ones`() throws {
+        let addresses = try (0..<10).map { _ in
+            var call = OutgoingCall(
+                id: 1, host: "h", port: 1, method: .get, target: "/", timeoutMilliseconds: 1,
+                replyBytesMax: 1)
+            call.security = CallSecurity(try TrustedAuthorities(file: nil), port: 2)
+            return call.address
+        }
+        #expect(Set(addresses).count == 10)
+    }
+
     @Test func `requests one by one, pipelined, in pieces and with large bodies`() throws {
         let server = try TestServer(certificate: try Self.makeCertificate())
         let socket = try connect(server)

@@ -6,7 +6,7 @@ struct CallAddress: Hashable, Sendable {
     /// Where the host serves TLS; nil for a call without it.
     let securePort: UInt16?
     /// Which authorities the host was checked against.
-    let authorities: ObjectIdentifier?
+    let authorities: TrustedAuthorities?
 
     var dialedPort: UInt16 { securePort ?? port }
 }
@@ -77,7 +77,7 @@ package struct OutgoingCall: Sendable {
     var address: CallAddress {
         CallAddress(
             host: host, port: port, securePort: security?.port,
-            authorities: security.map { ObjectIdentifier($0.authorities) })
+            authorities: security?.authorities)
     }
 
     /// The request up to its body.

@@ -108,6 +108,15 @@ internal import Glibc
     deinit { unsafe SSL_CTX_free(context) }
 }
 
+/// Two readings of one file are not equal, because the file may have changed in between.
+extension TrustedAuthorities: Hashable {
+    package static func == (one: TrustedAuthorities, other: TrustedAuthorities) -> Bool {
+        one === other
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}
+
 extension TLSSession {
     /// Whether the other side has shown a checked certificate for this name.
     func isCertified(for name: String) -> Bool {
