@@ -16,6 +16,34 @@ struct MembersTests {
             status: .up)
     }
 
+    private func configure(_ node: TestNode, _ addresses: [String], zone: String = "sh001") {
+        var settings = node.node.settings
+        settings.zone = zone
+        settings.cluster.configured = addresses.map { .init(address: $0, zone: zone) }
+        node.send { _, _ in .reconfigured(settings) }
+    }
+
+    @Test func `a node that is no longer configured stays only if it is announced`() {
+        let node = makeNode(nodesMax: 1)
+        node.send { id, _ in .registered(id, join("p1")) }
+        configure(node, ["p1:7171", "p2:7171"])
+        #expect(node.targets == ["p1:7171", "p2:7171"])
+        configure(node, [])
+        #expect(node.targets == ["p1:7171"])
+        configure(node, ["p3:7171"], zone: "after-a-restart")
+        #expect(node.targets == ["p1:7171"])
+    }
+
+    @Test func `a start waits for the nodes that are configured now`() {
+        let node = TestNode { $0.cluster.configured = [.init(address: "wrong", zone: "sh001")] }
+        node.send { _, _ in .started }
+        configure(node, ["right"])
+        #expect(node.takeCalls().map(\.address) == ["wrong", "right"])
+        #expect(!node.takeJoined())
+        configure(node, [])
+        #expect(node.takeJoined())
+    }
+
     @Test func `who has left makes room for who comes, in the same step too`() {
         let node = makeNode(nodesMax: 1)
         node.send { id, _ in .registered(id, join("p1")) }

@@ -138,7 +138,7 @@ import Testing
         case .fetchedAll, .askedForNodes, .askedForDrains: break
         case .exchanged(_, let exchange): check(exchange)
         case .clientLeft, .ticked, .stopping, .peerReplied, .peerHungUp, .restored, .saved,
-            .started, .announced, .scheduled:
+            .started, .announced, .scheduled, .reconfigured:
             Issue.record("no request means that")
         }
     }

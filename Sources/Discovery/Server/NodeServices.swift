@@ -50,12 +50,14 @@ struct NodeServices: Sendable {
         // Both are read even if they are not taken now, because the next start needs them.
         let rules = try Rights.read(configuration.auth)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
+        // The last step that can fail, and the first that changes something.
+        if hasChanged("audit.") { try audit.move(to: configuration.auditFile) }
 
         if hasChanged("auth.") { rights.replace(by: rules) }
         if hasChanged("tls."), let certificates { tls?.replace(by: certificates) }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)
-            loop.post(message: PeerMail.admission(PeerGuard(configuration.admission)))
+            loop.post(message: configuration)
         }
         for rate in rates { rate.change(to: configuration.clients) }
         level.set(configuration.log.level)

@@ -3,14 +3,15 @@ internal import Synchronization
 
 /// Takes over changed settings while the node runs.
 final class SettingsReloader: Sendable {
-    /// The settings that take effect without a restart. Certificates, rights and scheduler files
-    /// are read again by themselves.
+    /// The settings that take effect without a restart, besides the seeds. Certificates, rights and
+    /// scheduler files are read again by themselves.
     static let changeable: Set<String> = [
-        "auth.file", "auth.mode", "cluster.allow", "cluster.token", "httpClient.dial",
-        "httpClient.keepAlive", "limits.address_percent",
+        "audit.file", "auth.file", "auth.mode", "cluster.allow", "cluster.compare_seconds",
+        "cluster.outbox_max", "cluster.token", "dashboard.actions", "httpClient.dial",
+        "httpClient.keepAlive", "httpServer.timeout", "limits.address_percent",
         "limits.body_bytes_max", "limits.client_mode", "limits.client_requests_per_second",
-        "limits.connections_max", "limits.head_bytes_max",
-        "limits.head_seconds", "limits.idle_seconds", "log.level",
+        "limits.connections_max", "limits.head_bytes_max", "limits.head_seconds",
+        "limits.idle_seconds", "log.level", "polls.apps_per_poll_max", "polls.hold_seconds",
         "tls.ca", "tls.certificate", "tls.client_ca", "tls.clients", "tls.key",
     ]
 
@@ -65,6 +66,10 @@ final class SettingsReloader: Sendable {
         let new = Self.values(of: loaded)
         let changed = Set(values.keys).union(new.keys).filter { new[$0] != values[$0] }
         var taken = changed.intersection(Self.changeable)
+        // `nodes` are the nodes of this zone. If the zone has to wait, the seeds do too.
+        if !changed.contains("env.zone") {
+            taken.formUnion(changed.filter { $0 == "nodes" || $0.hasPrefix("zones.") })
+        }
         // The keys of [tls] were checked together. If one of them has to wait, all do.
         if changed.subtracting(taken).contains(where: { $0.hasPrefix("tls.") }) {
             taken = taken.filter { !$0.hasPrefix("tls.") }
@@ -89,6 +94,9 @@ final class SettingsReloader: Sendable {
         var values = Dictionary(loaded.effective.map { ($0.key, $0.value) }) { $1 }
         // `effective` does not show the secret.
         values["cluster.token"] = loaded.configuration.admission.token
+        // Its default follows the number of seeds, which is not a change that the operator made.
+        let connections = "limits.connections_max"
+        if !loaded.givenKeys.contains(connections) { values[connections] = nil }
         return values
     }
 }

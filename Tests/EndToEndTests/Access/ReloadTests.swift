@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 extension SideBySideTests {
-    /// Settings for rights and TLS that change while a node runs.
+    /// Settings that change while a node runs.
     @Suite(.serialized) struct ReloadTests {
         /// Defect: the node went on to refuse clients, but let everybody write as a node.
         @Test func `rights and the token of the cluster go and come together`() throws {
@@ -11,7 +11,7 @@ extension SideBySideTests {
             for (settings, code) in [("", 0), (guarded.settings, -403)] {
                 #expect(
                     try node.reload(settings).hasPrefix(
-                        "in effect now: auth.file, auth.mode, cluster.token\n"))
+                        "in effect now: audit.file, auth.file, auth.mode, cluster.token\n"))
                 #expect(try node.register("a").code == code)
                 #expect(
                     try eventually {
@@ -94,6 +94,74 @@ extension SideBySideTests {
             )
             try guarded.folder.write("auth.toml", "[")
             #expect(try guarded.node.reload(guarded.settings).contains("auth.toml"))
+        }
+
+        @Test func `seeds come and go, and no key is named that was not touched`() throws {
+            let node = try NodeProcess("nodes = []", files: 1_000)
+            let seeds = "nodes = [\"127.0.0.1:1\"]\nzones.sh002 = [\"127.0.0.1:2\"]"
+            for (settings, count) in [(seeds, 2), ("", 0)] {
+                #expect(try node.reload(settings) == "in effect now: nodes, zones.\"sh002\"\n")
+                #expect(
+                    try eventually {
+                        try node.metrics().samples.count { $0.name == "discovery_peer_up" } == count
+                    })
+            }
+        }
+
+        @Test func `the audit log moves, but not to a file that cannot be written`() throws {
+            let guarded = try GuardedNode()
+            for (file, isTaken) in [("missing/new.log", false), ("new.log", true)] {
+                let settings = guarded.settings.replacing("audit.log", with: file)
+                #expect(try guarded.node.reload(settings).hasPrefix("in effect now") == isTaken)
+            }
+            #expect(guarded.audits("audit.file has changed"))
+            #expect(eventually { guarded.folder.text("new.log").contains("now: audit.file") })
+        }
+
+        @Test func `the actions of the dashboard need no restart`() throws {
+            let node = try NodeProcess("nodes = []")
+            for isOn in [true, false] {
+                let text = try node.reload("dashboard.actions = \(isOn)")
+                #expect(text == "in effect now: dashboard.actions\n")
+                #expect(
+                    try eventually {
+                        try node.adminPage("/ui/apps").text.contains("\"hasActions\":\(isOn)")
+                    })
+            }
+        }
+
+        @Test func `polls are held longer without a restart`() throws {
+            let node = try NodeProcess("polls.hold_seconds = 1")
+            #expect(try node.register("a").code == 0)
+            let text = try node.reload("polls.hold_seconds = 2")
+            #expect(text == "in effect now: polls.hold_seconds\n")
+            let poll = "/discovery/polls?env=dev&appid=missing&hostname=h&latest_timestamp=0"
+            #expect(try eventually { try seconds { _ = try node.get(poll) } > 1.8 })
+        }
+
+        /// The steps are those of docs/OPERATIONS.md.
+        @Test func `a running cluster gets a new token without a refusal`() throws {
+            let (old, new) = ("cluster.token = \"old\"\n", "cluster.token = \"new\"\n")
+            let allow = "cluster.allow = [\"127.0.0.1\"]\n"
+            let nodes = try ["one", "two"].map {
+                try NodeProcess(old, identity: ["--zone", "sh001", "--env", "dev", "--host", $0])
+            }
+            let seeds = "nodes = \(nodes.map { "127.0.0.1:\($0.port)" })\n"
+            var count = 0
+            for settings in [old + allow, new + allow, new] {
+                for node in nodes {
+                    #expect(try node.reload(seeds + settings).hasPrefix("in effect now"))
+                    for writer in nodes {
+                        count += 1
+                        #expect(try writer.register("host\(count)").code == 0)
+                    }
+                    #expect(
+                        try eventually(within: 30) {
+                            try nodes.allSatisfy { try $0.hostnames().count == count }
+                        })
+                }
+            }
+            for node in nodes { #expect(!node.child.errors.text.contains("another node refused")) }
         }
     }
 }

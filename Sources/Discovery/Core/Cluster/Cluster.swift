@@ -1,7 +1,7 @@
 /// What a node knows of its cluster.
 struct Cluster {
     let id: NodeID
-    let settings: ClusterSettings
+    var settings: ClusterSettings
     var random: SplitMix64
     /// All known peers, in ascending order of `number`.
     var peers: [Peer] = []
@@ -38,11 +38,11 @@ struct Cluster {
     }
 
     /// Adds a peer unless the address is known. Returns the peer's index, or nil if there are too
-    /// many peers.
+    /// many peers. A configured node always finds room.
     @discardableResult
     mutating func add(_ address: String, zone: String, isConfigured: Bool, at now: Int64) -> Int? {
         if let known = peers.firstIndex(where: { $0.address == address }) { return known }
-        guard peers.count < settings.nodesMax else { return nil }
+        guard isConfigured || peers.count < settings.nodesMax else { return nil }
         lastNumber += 1
         peers.append(
             Peer(

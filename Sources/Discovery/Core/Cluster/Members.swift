@@ -46,6 +46,27 @@ extension Node {
         chooseTargets(at: now.monotonic)
     }
 
+    /// Makes the peers agree with the settings. A node that is no longer configured stays a member
+    /// as long as it is announced.
+    mutating func updateConfiguredNodes(at now: Moment) {
+        let former = cluster.peers.filter(\.isConfigured).map(\.number)
+        for node in cluster.settings.configured {
+            cluster.add(node.address, zone: node.zone, isConfigured: true, at: now.monotonic)
+        }
+        for (index, peer) in cluster.peers.enumerated() {
+            let node = cluster.settings.configured.first { $0.address == peer.address }
+            cluster.peers[index].isConfigured = node != nil
+            if let node {
+                if peer.announced == nil { cluster.peers[index].zone = node.zone }
+                if !former.contains(peer.number) { cluster.joining?.waiting.append(peer.number) }
+            } else if peer.isConfigured {
+                cluster.joining?.waiting.removeAll { $0 == peer.number }
+            }
+        }
+        updateMembers(at: now)
+        resumeLearning(at: now.monotonic)
+    }
+
     private struct Member {
         let address: String
         let zone: String

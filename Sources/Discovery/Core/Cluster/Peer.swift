@@ -43,7 +43,7 @@ struct Peer {
     let address: String
     var zone: String
     /// Whether the peer is in the configuration. Such a peer is never removed.
-    let isConfigured: Bool
+    var isConfigured: Bool
     /// The version of the peer's instance in `infra.discovery`; nil while there is none.
     var announced: Int64?
 

@@ -68,6 +68,9 @@ package enum Input: Sendable {
     case peerHungUp(String)
     /// The operator has changed these schedules. Before `started`: all schedules at the start.
     case scheduled([Scheduled])
+    /// The settings were read again. The node takes those that can change while it runs.
+    /// Indirect, so that the other inputs stay small.
+    indirect case reconfigured(NodeSettings)
     /// What the node's store holds; nil if that is nothing, or cannot be read. Before `started`.
     case restored(Transaction?)
     /// The store has written the last `Effect.save`. `isEmpty`: it had to begin with a new file.

@@ -47,7 +47,7 @@ enum Requirement: Equatable {
                     drain.appid.elementsEqual(Node.nodesAppID)
                         ? nil : AppKey(env: drain.env, appid: drain.appid))
             case .askedForNodes, .clientLeft, .ticked, .scheduled, .restored, .saved,
-                .peerReplied, .peerHungUp, .started, .announced, .stopping:
+                .peerReplied, .peerHungUp, .started, .announced, .reconfigured, .stopping:
                 .nothing
             }
     }

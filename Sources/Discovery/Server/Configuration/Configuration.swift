@@ -5,7 +5,7 @@ internal import DiscoveryWire
 
 /// All settings of a node: who it is, where it listens, how much it may hold.
 ///
-/// A value: read once at the start, then shared by every thread. `Configuration.load` is the only
+/// A value: read at the start and at each reload, then shared by every thread. `load` is the only
 /// way to get one from outside, so every value in it has passed its rule.
 struct Configuration: Sendable, Equatable {
     var identity: NodeIdentity
@@ -108,6 +108,8 @@ extension Configuration {
         var ignoredKeys: [String]
         /// Every key that may stand in a file, spelled as documented.
         var knownKeys: [String]
+        /// The keys that are not left to their defaults, in lower case.
+        var givenKeys: Set<String>
         /// Whether neither a file nor a zone, an env or `--node` is given. Such a node is for
         /// trying things out, and stays on its own.
         var isTrial: Bool
@@ -140,7 +142,8 @@ extension Configuration {
         }
         return Loaded(
             configuration: configuration, effective: reader.effective,
-            ignoredKeys: reader.ignoredKeys, knownKeys: reader.knownKeys, isTrial: isTrial)
+            ignoredKeys: reader.ignoredKeys, knownKeys: reader.knownKeys,
+            givenKeys: reader.givenKeys, isTrial: isTrial)
     }
 
     private init(reading reader: inout SettingReader, machine: Machine) {

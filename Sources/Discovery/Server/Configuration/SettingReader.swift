@@ -51,6 +51,9 @@ struct SettingReader {
     init(origin: String) {
         self.origin = origin
     }
+
+    /// The keys that are set somewhere, in lower case.
+    var givenKeys: Set<String> { Set(order) }
 }
 
 // MARK: Layers

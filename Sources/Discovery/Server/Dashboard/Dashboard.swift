@@ -29,7 +29,7 @@ final class Dashboard: Sendable {
     private let overdueAfter: Int64
     private let lease: Int64
     /// Whether operators may drain instances here.
-    private let hasActions: Bool
+    private let allowsActions: Atomic<Bool>
     /// Drawn at each start, so that a counter from before a restart is not taken for the present
     /// one.
     private let start = UInt32.random(in: .min ... .max)
@@ -50,8 +50,12 @@ final class Dashboard: Sendable {
         self.identity = identity
         self.overdueAfter = overdueAfter
         self.lease = lease
-        self.hasActions = hasActions
+        allowsActions = Atomic(hasActions)
     }
+
+    private var hasActions: Bool { allowsActions.load(ordering: .relaxed) }
+
+    func allowActions(_ isAllowed: Bool) { allowsActions.store(isAllowed, ordering: .relaxed) }
 
     /// What the page asks the node to do, if that is allowed. It is answered like the same request
     /// to the public port.

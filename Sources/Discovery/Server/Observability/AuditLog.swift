@@ -49,7 +49,21 @@ final class AuditLog: Sendable {
         repeatEvery(milliseconds: 60_000, "audit") { [weak self] in self?.endMinute() }
     }
 
-    var isOn: Bool { !file.path.isEmpty }
+    var isOn: Bool { file.path.withLock { !$0.isEmpty } }
+
+    /// Writes to another file from now on, or to none. Waits for a second at most until the former
+    /// file has its last lines. Throws, and changes nothing, if the new one cannot be written.
+    func move(to path: String) throws(ConfigurationProblems) {
+        if !path.isEmpty, let problem = AuditFile.append([], to: path) {
+            let error = ConfigurationError.invalid(
+                origin: path, key: "audit.file", found: "unusable (\(problem))",
+                allowed: "a file that the node can write")
+            throw ConfigurationProblems(all: [error])
+        }
+        note("audit.file has changed", ["file": path])
+        queue.flush(milliseconds: 1_000)
+        file.path.withLock { $0 = path }
+    }
 
     /// Lines that the disk did not take, or not in time.
     var lostTotal: UInt64 { queue.droppedTotal + file.lostTotal.load(ordering: .relaxed) }
@@ -122,14 +136,15 @@ final class AuditLog: Sendable {
 
 /// The file of the audit log.
 private final class AuditFile: Sendable {
-    let path: String
+    /// Empty: none.
+    let path: Mutex<String>
     private let logger: Logger
     /// Lines that could not be written: since the start, and since the file last said so.
     let lostTotal = Atomic<UInt64>(0)
     private let gap = Atomic<UInt64>(0)
 
     init(path: String, logger: Logger) {
-        self.path = path
+        self.path = Mutex(path)
         self.logger = logger
     }
 
@@ -141,6 +156,8 @@ private final class AuditFile: Sendable {
 
     /// Only one thread at a time calls this.
     func write(_ lines: [UInt8]) {
+        let path = path.withLock { $0 }
+        if path.isEmpty { return }
         let missing = gap.exchange(0, ordering: .relaxed)
         let notice = missing == 0 ? [] : Self.line("\(missing) lines could not be written")
         guard let problem = Self.append(notice + lines, to: path) else { return }
@@ -151,7 +168,7 @@ private final class AuditFile: Sendable {
     }
 
     /// Opens the file each time, so that it can be rotated at any moment. Returns what went wrong.
-    private static func append(_ lines: [UInt8], to path: String) -> String? {
+    static func append(_ lines: [UInt8], to path: String) -> String? {
         let file = unsafe Glibc.open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o640)
         if file < 0 { return TextFileError.lastOfSystem.description }
         defer { close(file) }

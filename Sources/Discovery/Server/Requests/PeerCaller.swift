@@ -7,8 +7,6 @@ internal import Dispatch
 /// A message to the loop that calls the other nodes. Any thread may send it.
 enum PeerMail: Sendable {
     case calls([PeerCall])
-    /// The operator has changed who counts as a node.
-    case admission(PeerGuard)
     /// The answer to fetch/all, read on another queue.
     case read(request: UInt64, PeerAnswer)
     /// The node was run outside of the loops. This loop runs it again to learn when it is due next.

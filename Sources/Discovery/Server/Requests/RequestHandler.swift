@@ -113,18 +113,30 @@ final class RequestHandler: LoopDelegate {
 
     func receivedMessage(_ message: any Sendable) {
         if let answer = message as? LargeAnswer { return write(answer) }
+        if let configuration = message as? Configuration { return take(configuration) }
         if let overload = message as? Overload {
             return refuse(overload.ticket, Rejection(overload.sentence, refusal: .overloaded))
         }
         switch message as? PeerMail {
         case .calls(let calls): for call in calls { caller?.start(call) }
         case .read(let request, let answer): caller?.answered(request, answer)
-        case .admission(let peers):
-            self.peers = peers
-            caller?.setToken(peers.ownToken)
         case .due: deadline = .min
         case nil: preconditionFailure("a message of an unknown type")
         }
+    }
+
+    /// Takes the settings that can change while the node runs.
+    private func take(_ configuration: Configuration) {
+        peers = PeerGuard(configuration.admission)
+        var wire = context.wire
+        wire.pollHold = configuration.wire.pollHold
+        wire.limits.appsMax = configuration.wire.limits.appsMax
+        reader = RequestReader(settings: wire)
+        // The first loop also changes what all loops share.
+        guard let caller else { return }
+        caller.setToken(peers.ownToken)
+        context.admin.dashboard.allowActions(configuration.hasDashboardActions)
+        turn.batch.inputs.append(.reconfigured(configuration.node))
     }
 
     func turnEnded(_ loop: EventLoop) {
