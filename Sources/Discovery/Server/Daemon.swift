@@ -86,11 +86,8 @@ struct Daemon {
             node: node, encoder: encoder, onJoined: onJoined, onSave: services.store.write)
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
-            identity: configuration.identity, queue: queue, counts: counts, rates: services.rates,
-            loops: loops, memory: services.memory, scheduler: services.scheduler,
-            store: services.store, rights: services.rights,
-            tls: services.tls, reloader: reloader, log: log, audit: services.audit,
-            libevent: LoopLog.version)
+            identity: configuration.identity, queue: queue, counts: counts, services: services,
+            reloader: reloader, log: log, libevent: LoopLog.version)
         return HandlerContext(
             queue: queue, loops: loops,
             admin: AdminPages(

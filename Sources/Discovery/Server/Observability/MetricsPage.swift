@@ -6,16 +6,9 @@ struct MetricsPage: Sendable {
     let identity: NodeIdentity
     let queue: NodeQueue
     let counts: [RequestCounts]
-    let rates: [ClientRates]
-    let loops: [LoopHandle]
-    let memory: MemoryBudget
-    let scheduler: SchedulerWatch
-    let store: StoreWriter
-    let rights: Rights
-    let tls: WatchedFiles<NodeTLS>?
+    let services: NodeServices
     let reloader: SettingsReloader
     let log: LogQueue
-    let audit: AuditLog
     let libevent: String
 
     var text: String {
@@ -25,13 +18,13 @@ struct MetricsPage: Sendable {
         let report = queue.report(at: Clocks.now)
         writeNode(report, &text)
         writePeers(report.peers, refused: report.membersRefused, &text)
-        writeScheduler(scheduler.figures, &text)
+        writeScheduler(services.scheduler.figures, &text)
         writeStore(report, &text)
-        writeRights(rights.figures(at: Int(Clocks.wall / 1_000_000_000)), &text)
+        writeRights(services.rights.figures(at: Int(Clocks.wall / 1_000_000_000)), &text)
         writeCertificate(&text)
         writeReload(&text)
         writeClients(&text)
-        writeLoops(loops.map { $0.statistics() }, &text)
+        writeLoops(services.loops.map { $0.statistics() }, &text)
         writeLog(&text)
         writeMemory(&text)
         writeProcess(ProcessFigures.read(), &text)
@@ -229,7 +222,7 @@ struct MetricsPage: Sendable {
     private func writeStore(_ report: NodeReport, _ text: inout PrometheusText) {
         text.gauge(
             "discovery_store_working", help: "1 while the store can be written.",
-            store.isWorking ? 1 : 0)
+            services.store.isWorking ? 1 : 0)
         text.gauge(
             "discovery_store_unsaved", help: "Records that the store has not written yet.",
             report.unsaved)
@@ -240,7 +233,7 @@ struct MetricsPage: Sendable {
         text.counter(
             "discovery_store_failures_total",
             help: "Times that the store could not be read or written. The log says why.",
-            store.failuresTotal)
+            services.store.failuresTotal)
     }
 
     private func writeRights(_ figures: Rights.Figures, _ text: inout PrometheusText) {
@@ -262,7 +255,7 @@ struct MetricsPage: Sendable {
     }
 
     private func writeCertificate(_ text: inout PrometheusText) {
-        guard let tls else { return }
+        guard let tls = services.tls else { return }
         text.gauge(
             "discovery_certificate_expires_seconds",
             help: "When the certificate for TLS ends, in seconds since 1970.",
@@ -277,11 +270,11 @@ struct MetricsPage: Sendable {
         text.gauge(
             "discovery_memory_bytes",
             help: "Memory that instances, answers and unfinished requests take.",
-            memory.bytes)
+            services.memory.bytes)
         text.gauge(
             "discovery_memory_max_bytes",
             help: "The limit of discovery_memory_bytes: three quarters of limits.memory_megabytes.",
-            memory.bytesMax)
+            services.memory.bytesMax)
     }
 
     private func writeLog(_ text: inout PrometheusText) {
@@ -291,7 +284,7 @@ struct MetricsPage: Sendable {
             log.droppedTotal)
         text.counter(
             "discovery_audit_lines_lost_total",
-            help: "Lines that could not be written to audit.file.", audit.lostTotal)
+            help: "Lines that could not be written to audit.file.", services.audit.lostTotal)
     }
 
     private func writeClients(_ text: inout PrometheusText) {
@@ -299,7 +292,7 @@ struct MetricsPage: Sendable {
             "discovery_client_requests_late_total",
             help: "Requests over limits.client_requests_per_second. They wait for a second if "
                 + "limits.client_mode = enforce.",
-            rates.reduce(0) { $0 + $1.lateTotal })
+            services.rates.reduce(0) { $0 + $1.lateTotal })
     }
 
     private func writeReload(_ text: inout PrometheusText) {

@@ -47,7 +47,7 @@ struct AdminPages: Sendable {
                 return reload(request.ticket, loop.handle)
             }
             // No page has a button for this, so a browser that sends it was led astray.
-            metrics.audit.noteWebPage(request)
+            metrics.services.audit.noteWebPage(request)
         }
         guard request.method == .get || request.method == .head else {
             reply(request, "Method Not Allowed\n", AdminPages.wrongMethod, loop)
@@ -59,7 +59,7 @@ struct AdminPages: Sendable {
         let page = Page(rawValue: path)
         let isForMonitoring = page == .metrics || page == .live || page == .ready
         if isOnLoopback, !isForMonitoring, WebPages.hasForeignHost(request) {
-            metrics.audit.noteWebPage(request)
+            metrics.services.audit.noteWebPage(request)
             return WebPages.refuseHost(of: request, on: loop)
         }
         if dashboard.answer(path, query, request.ticket, loop) { return }
@@ -84,7 +84,7 @@ struct AdminPages: Sendable {
     }
 
     private var busiest: String {
-        let lines = ClientRates.busiest(metrics.rates, at: Clocks.now.monotonic).map {
+        let lines = ClientRates.busiest(metrics.services.rates, at: Clocks.now.monotonic).map {
             "\($0.source)\t\($0.requests)\t\($0.late)\n"
         }
         return "address\trequests in a minute\ttoo fast\n" + lines.joined()
