@@ -116,7 +116,9 @@ import Testing
             let missing = [try appKey("dev", "\u{1}"), try appKey("dev", "x")]
             let answer = body(.polledMany([two, one], missing: missing))
             let polled = try JSONDecoder().decode(Polled.self, from: answer)
-            #expect(polled.data["one\""]?.instances["z1<"] == samples[0...1].map(read))
+            let isInOrder = try samples[0].instance().key.isHostPreceding(samples[1].instance().key)
+            let sorted = isInOrder ? [samples[0], samples[1]] : [samples[1], samples[0]]
+            #expect(polled.data["one\""]?.instances["z1<"] == sorted.map(read))
             #expect(polled.data["one\""]?.instances["z2\u{2028}"] == [read(samples[2])])
             #expect(polled.data["one\""]?.instances["empty"] == [])
             #expect(polled.data["two"]?.instances["z"] == [read(samples[3])])
