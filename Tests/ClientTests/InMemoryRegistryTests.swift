@@ -90,9 +90,19 @@ private struct StreamedLog: LogHandler {
         let registry = InMemoryRegistry()
         let client = try registry.makeClient()
         try await running(client) {
+            try await registry.register("stock", at: "http://10.0.0.1:80")
+            _ = try await client.picker(for: "stock", within: .seconds(60))
             await #expect(throws: Picker.NoInstance(appID: "nobody")) {
                 try await client.picker(for: "nobody", within: .milliseconds(50))
             }
         }
+    }
+
+    @Test func `waiting before the client runs does not blame the app`() async throws {
+        let client = try InMemoryRegistry().makeClient()
+        let error = await #expect(throws: DiscoveryError.self) {
+            try await client.picker(for: "stock", within: .milliseconds(1))
+        }
+        #expect(error?.description.contains("does not run") == true)
     }
 }

@@ -217,7 +217,10 @@ public actor RegistryClient: Service {
             }
             group.addTask {
                 try await Task.sleep(for: time)
-                throw Picker.NoInstance(appID: appID)
+                if await self.isRunning { throw Picker.NoInstance(appID: appID) }
+                throw DiscoveryError.misconfigured(
+                    "the registry client does not run, so it cannot wait for \(appID): "
+                        + "start it first, or call picker(for:) without within:")
             }
             defer { group.cancelAll() }
             try await group.next()
