@@ -17,14 +17,15 @@ struct Shop {
         ]
         let registry = try RegistryClient(configuration, logger: logger)
         let shop = makeApplication(stock: await registry.picker(for: "stock"), port: 8080)
-        // Services end in reverse order: callers leave before the port closes.
+        // Services end in reverse order: callers leave before the port closes. With
+        // Hummingbird's `addServices`, the port would close first.
         let group = ServiceGroup(
             services: [shop, registry],
             gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
         try await group.run()
     }
 
-    /// By default a call to an instance that is gone is tried again until its time is over.
+    /// By default AsyncHTTPClient keeps dialling an instance that is gone, until the time is over.
     private static let client: HTTPClient = {
         var configuration = HTTPClient.Configuration()
         configuration.connectionPool.retryConnectionEstablishment = false
@@ -47,6 +48,8 @@ struct Shop {
                 }
             } catch let nobody as Picker.NoInstance {
                 throw HTTPError(.serviceUnavailable, message: "\(nobody)")
+            } catch {
+                throw HTTPError(.badGateway, message: "stock has failed: \(error)")
             }
         }
         return Application(
