@@ -142,10 +142,33 @@ import Testing
     /// Defect: the entries of one step could not be told apart, so none was ever removed. Each
     /// later cancel looked through all of them.
     @Test func `cancels of one instance in one step leave one entry`() {
-        var tombstones = Tombstones(lifetime: Duration.hour, countMax: 10)
+        var tombstones = Tombstones(settings: NodeSettings(), hashSeed: 1)
         for version in 1...10_000 { tombstones.bury(key("h1"), version: Int64(version), at: 0) }
         #expect(tombstones.count == 1)
-        #expect(tombstones.keys.count <= 21)
+        #expect(tombstones.keys.count == 1)
+    }
+
+    @Test func `tombstones that come and go leave nothing to clean up, and the oldest goes first`()
+    {
+        let seed = Seed("CORE_SEED")
+        var random = seed.generator
+        var settings = NodeSettings()
+        settings.tombstonesMax = 5
+        var tombstones = Tombstones(settings: settings, hashSeed: 1)
+        var expected: [InstanceKey] = []
+        for time in 1...2_000 as ClosedRange<Int64> {
+            let key = key("h\(Int.random(in: 0..<12, using: &random))")
+            expected.removeAll { $0 == key }
+            if Bool.random(using: &random) {
+                tombstones.forget(key)
+            } else {
+                tombstones.bury(key, version: time, at: time)
+                expected = (expected + [key]).suffix(5)
+            }
+            #expect(Set(tombstones.keys) == Set(expected), "\(seed)")
+        }
+        tombstones.expire(at: Duration.day)
+        #expect(tombstones.count == 0 && tombstones.nextDue == nil, "\(seed)")
     }
 }
 

@@ -5,31 +5,32 @@
 /// table is full, the fullest shelf drops its oldest tombstone. So an application whose instances
 /// come and go by the thousand displaces its own.
 struct Tombstones {
-    /// An entry of a shelf.
-    private struct Burial {
-        let key: InstanceKey
+    private struct Tombstone {
+        /// Nil while the slot is vacant.
+        var key: InstanceKey?
+        var version: Int64
         let deadline: Int64
-        /// That of the tombstone. Two burials of one step have the same deadline.
-        let number: UInt64
+        /// The neighbours on the shelf.
+        var previous: UInt32?
+        var next: UInt32?
     }
 
-    private struct Tombstone {
-        var version: Int64
-        var deadline: Int64
-        var number: UInt64
+    /// A list of slots, in the order in which they were buried.
+    private struct Shelf {
+        var first: UInt32?
+        var last: UInt32?
+        var count = 0
     }
 
     /// How long a tombstone is kept, nanoseconds.
     private let lifetime: Int64
     private let countMax: Int
-    private var tombstones: [InstanceKey: Tombstone] = [:]
-    private var lastNumber: UInt64 = 0
-    /// The entries of each shelf, in the order in which they were buried. An entry is skipped if
-    /// its key has another tombstone since, or none.
-    private var shelves = Array(repeating: Queue<Burial>(), count: 64)
-    /// Entries on all shelves.
-    private var burialCount = 0
-    /// When the first entry expires, monotonic, or a little before.
+    private let hash: ByteHash
+    private var slots: [Tombstone] = []
+    private var vacantSlots: [UInt32] = []
+    private var table = KeyTable()
+    private var shelves = Array(repeating: Shelf(), count: 64)
+    /// When the first tombstone expires, monotonic, or a little before.
     private(set) var nextDue: Int64?
     /// How many tombstones were dropped because there were too many.
     private(set) var dropped = 0
@@ -38,28 +39,25 @@ struct Tombstones {
     /// The keys whose tombstone was added, changed or dropped, for the store.
     var changes = ChangedKeys()
 
-    init(lifetime: Int64, countMax: Int) {
-        self.lifetime = lifetime
-        self.countMax = countMax
+    init(settings: NodeSettings, hashSeed: UInt64) {
+        lifetime = settings.tombstoneLifetime
+        countMax = settings.tombstonesMax
+        hash = ByteHash(seed: hashSeed)
     }
 
-    var count: Int { tombstones.count }
-    /// The keys of all tombstones, in the order in which they were buried. Some may be there twice.
-    var keys: [InstanceKey] { shelves.flatMap { $0.all.map(\.key) } }
+    var count: Int { table.count }
+    var keys: [InstanceKey] { slots.compactMap(\.key) }
 
     /// The version that was cancelled or evicted; nil if there is no tombstone. An expired
     /// tombstone may still be in the table, so the deadline is checked.
     func version(of key: InstanceKey, at now: Int64) -> Int64? {
-        guard !tombstones.isEmpty, let tombstone = tombstones[key], tombstone.deadline > now else {
-            return nil
-        }
-        return tombstone.version
+        guard let slot = find(key), self[slot].deadline > now else { return nil }
+        return self[slot].version
     }
 
     /// How long ago the instance was cancelled or evicted, nanoseconds.
     func age(of key: InstanceKey, at now: Int64) -> Int64 {
-        guard let tombstone = tombstones[key] else { return 0 }
-        return max(0, lifetime - (tombstone.deadline - now))
+        find(key).map { max(0, lifetime - (self[$0].deadline - now)) } ?? 0
     }
 
     /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
@@ -68,22 +66,14 @@ struct Tombstones {
         if age >= lifetime { return }
         let deadline = now.addingSaturated(lifetime - age)
         if let known = self.version(of: key, at: now), known >= version { return }
-        lastNumber += 1
-        tombstones[key] = Tombstone(version: version, deadline: deadline, number: lastNumber)
+        forget(key)
+        append(key, version: version, deadline: deadline)
         changes.append(key)
-        shelves[Tombstones.shelf(of: key)].append(
-            Burial(key: key, deadline: deadline, number: lastNumber))
-        burialCount += 1
         nextDue = min(nextDue ?? deadline, deadline)
-        // An instance that comes and goes leaves an entry each time.
-        if burialCount > 2 * countMax { dropRenewed() }
-        while tombstones.count > countMax {
-            let fullest = shelves.indices.max { shelves[$0].count < shelves[$1].count } ?? 0
-            let buried = shelves[fullest].first.map { $0.deadline - lifetime }
-            if dropOldest(from: fullest) {
-                dropped += 1
-                droppedUntil = max(droppedUntil, buried ?? droppedUntil)
-            }
+        if count > countMax, let oldest = shelves.max(by: { $0.count < $1.count })?.first {
+            dropped += 1
+            droppedUntil = max(droppedUntil, self[oldest].deadline - lifetime)
+            changes.append(remove(oldest))
         }
     }
 
@@ -91,25 +81,12 @@ struct Tombstones {
     /// last heard of, monotonic.
     func mayHaveDropped(heard: Int64) -> Bool { heard < droppedUntil }
 
-    private static func shelf(of key: InstanceKey) -> Int {
-        let application = key.packed.span.extracting(key.application.range)
-        return Int(ByteHash.common(application) % 64)
-    }
-
-    private mutating func dropRenewed() {
-        let tombstones = tombstones
-        for shelf in shelves.indices {
-            shelves[shelf].removeAll { tombstones[$0.key]?.number != $0.number }
-        }
-        burialCount = shelves.reduce(0) { $0 + $1.count }
-    }
-
     /// Corrects all versions above `limit`. A wrong clock had made them, and no later write could
     /// beat them.
     mutating func renumber(after limit: Int64, _ corrected: (Int64) -> Int64) {
-        for key in keys {
-            guard let version = tombstones[key]?.version, version > limit else { continue }
-            tombstones[key]?.version = corrected(version)
+        for slot in slots.indices {
+            guard let key = slots[slot].key, slots[slot].version > limit else { continue }
+            slots[slot].version = corrected(slots[slot].version)
             changes.append(key)
         }
     }
@@ -117,35 +94,62 @@ struct Tombstones {
     /// Another node still holds a newer version of the instance, but has not heard from its client
     /// either. The tombstone takes over that version, so that it is kept out too.
     mutating func raise(_ key: InstanceKey, to version: Int64) {
-        guard let known = tombstones[key]?.version, known < version else { return }
-        tombstones[key]?.version = version
+        guard let slot = find(key), self[slot].version < version else { return }
+        self[slot].version = version
         changes.append(key)
     }
 
     mutating func forget(_ key: InstanceKey) {
-        if !tombstones.isEmpty { tombstones[key] = nil }
+        if let slot = find(key) { _ = remove(slot) }
     }
 
     mutating func expire(at now: Int64) {
         guard let due = nextDue, due <= now else { return }
-        nextDue = nil
         for shelf in shelves.indices {
-            while let first = shelves[shelf].first, first.deadline <= now {
-                _ = dropOldest(from: shelf)
+            while let oldest = shelves[shelf].first, self[oldest].deadline <= now {
+                changes.append(remove(oldest))
             }
-            if let first = shelves[shelf].first?.deadline { nextDue = min(nextDue ?? first, first) }
         }
+        nextDue = shelves.compactMap(\.first).map { self[$0].deadline }.min()
     }
 
-    /// Removes the oldest entry of a shelf. Returns whether a tombstone was removed with it.
-    private mutating func dropOldest(from shelf: Int) -> Bool {
-        guard let burial = shelves[shelf].popFirst() else {
-            preconditionFailure("a tombstone without its entry")
-        }
-        burialCount -= 1
-        guard tombstones[burial.key]?.number == burial.number else { return false }
-        tombstones[burial.key] = nil
-        changes.append(burial.key)
-        return true
+    // MARK: Slots and shelves
+
+    private subscript(slot: UInt32) -> Tombstone {
+        get { slots[Int(slot)] }
+        set { slots[Int(slot)] = newValue }
+    }
+
+    private func find(_ key: InstanceKey) -> UInt32? {
+        count == 0 ? nil : table.find(hash(key.packed.span)) { self[$0].key == key }
+    }
+
+    private func shelf(of key: InstanceKey) -> Int {
+        let application = key.packed.span.extracting(key.application.range)
+        return Int(ByteHash.common(application)) % shelves.count
+    }
+
+    private mutating func append(_ key: InstanceKey, version: Int64, deadline: Int64) {
+        let shelf = shelf(of: key)
+        let last = shelves[shelf].last
+        let tombstone = Tombstone(key: key, version: version, deadline: deadline, previous: last)
+        let slot = vacantSlots.popLast() ?? UInt32(slots.count)
+        if slot == slots.count { slots.append(tombstone) } else { self[slot] = tombstone }
+        table.insert(slot, hash(key.packed.span))
+        if let last { self[last].next = slot } else { shelves[shelf].first = slot }
+        shelves[shelf].last = slot
+        shelves[shelf].count += 1
+    }
+
+    /// Returns the key that the slot had.
+    private mutating func remove(_ slot: UInt32) -> InstanceKey {
+        guard let key = self[slot].key.take() else { preconditionFailure("the slot is vacant") }
+        let (shelf, previous, next) = (shelf(of: key), self[slot].previous, self[slot].next)
+        if let previous { self[previous].next = next } else { shelves[shelf].first = next }
+        if let next { self[next].previous = previous } else { shelves[shelf].last = previous }
+        shelves[shelf].count -= 1
+        table.remove(slot, hash(key.packed.span))
+        vacantSlots.append(slot)
+        return key
     }
 }
