@@ -88,12 +88,23 @@ import Testing
     }
 
     @Test func `envs that clients make up do not grow the census without end`() {
-        var census = Census()
-        let keys = (0..<Census.placesMax + 5).map { key("h", env: "e\($0)") }
-        for key in keys { census.count(key, .up, by: 1, apps: 1) }
-        #expect(census.counts.count == Census.placesMax && census.unlisted == 5)
-        for key in keys { census.count(key, .up, by: -1, apps: -1) }
-        #expect(census.counts.isEmpty && census.unlisted == 0)
+        var registry = Registry(hashSeed: 1, parts: 1)
+        func insert(_ env: String) -> UInt32 {
+            let instance = Instance(
+                key: key("h", env: env), content: content(), status: .up, registered: 1, upSince: 1,
+                version: 1)
+            let packed = appKey("a.b", env: env).packed
+            let app = registry.ensureApplication(packed.span)
+            return registry.insert(instance, app: app, renewed: 1)
+        }
+        let slots = (0...Census.placesMax).map { insert("e\($0)") }
+        #expect(registry.census.counts.count == Census.placesMax && registry.census.unlisted == 1)
+        registry.remove(slots[0])
+        _ = insert("later")
+        #expect(registry.census.unlisted == 1)
+        registry.remove(slots[Census.placesMax])
+        #expect(registry.census.counts.count == Census.placesMax && registry.census.unlisted == 0)
+        registry.checkInvariants()
     }
 
     @Test func `a queue is first in, first out and gives memory back`() {

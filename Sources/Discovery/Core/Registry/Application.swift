@@ -66,26 +66,37 @@ struct Application {
         return instances
     }
 
-    mutating func add(_ slot: UInt32, _ instance: Instance, zone: Span<UInt8>) {
+    mutating func add(
+        _ slot: UInt32, _ instance: Instance, zone: Span<UInt8>, in census: inout Census
+    ) {
         let index = zoneIndex(zone) ?? insertZone(zone)
         instanceCount += 1
         content ^= instance.face
         zones[index].insert(instance, slot: slot)
+        let isFirst = zones[index].count == 1
+        if isFirst { zones[index].isListed = census.hasRoom(for: instance.key) }
+        census.count(instance, of: zones[index], by: 1, apps: isFirst ? 1 : 0)
     }
 
-    mutating func remove(_ instance: Instance, zone: Span<UInt8>) {
+    mutating func remove(_ instance: Instance, zone: Span<UInt8>, in census: inout Census) {
         guard let index = zoneIndex(zone) else {
             preconditionFailure("removed an instance from a zone its application is not in")
         }
         instanceCount -= 1
         content ^= instance.face
         zones[index].remove(instance)
+        census.count(instance, of: zones[index], by: -1, apps: zones[index].count == 0 ? -1 : 0)
     }
 
-    mutating func replace(_ old: Instance, by new: Instance, zone: Span<UInt8>) {
+    mutating func replace(
+        _ old: Instance, by new: Instance, zone: Span<UInt8>, in census: inout Census
+    ) {
         guard let index = zoneIndex(zone) else { return }
         content ^= old.face ^ new.face
         zones[index].replace(old, by: new)
+        if old.status == new.status { return }
+        census.count(old, of: zones[index], by: -1)
+        census.count(new, of: zones[index], by: 1)
     }
 
     /// Gives the application a new timestamp, because consumers are to see a change. `version`:

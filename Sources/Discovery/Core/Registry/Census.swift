@@ -4,6 +4,11 @@ package struct Census: Sendable {
     package struct Place: Hashable, Sendable {
         package let env: [UInt8]
         package let zone: [UInt8]
+
+        init(of key: InstanceKey) {
+            env = Array(key.packed[key.env.range])
+            zone = Array(key.packed[key.zone.range])
+        }
     }
 
     package struct Count: Equatable, Sendable {
@@ -15,25 +20,27 @@ package struct Census: Sendable {
 
     /// Without an order; sort before showing.
     package private(set) var counts: [Place: Count] = [:]
-    /// Instances in places that came when `counts` was full. While there are any, no place is
-    /// added. So the instances of a place are either all in `counts`, or all here.
+    /// Instances of applications that came to a new place while `counts` was full.
     package private(set) var unlisted = 0
     /// Clients choose the names, and a write copies all counts while /metrics reads them.
     static let placesMax = 10_000
 
+    func hasRoom(for key: InstanceKey) -> Bool {
+        counts.count < Self.placesMax || counts[Place(of: key)] != nil
+    }
+
     /// `apps`: 1 if the instance is the first one of its application in its zone, -1 if it was the
     /// last one.
     mutating func count(
-        _ key: InstanceKey, _ status: InstanceStatus, by difference: Int, apps: Int = 0
+        _ instance: Instance, of group: ZoneGroup, by difference: Int, apps: Int = 0
     ) {
-        let place = Place(
-            env: Array(key.packed[key.env.range]), zone: Array(key.packed[key.zone.range]))
-        let hasRoom = unlisted == 0 && counts.count < Self.placesMax
-        guard var count = counts[place] ?? (hasRoom ? Count() : nil) else {
+        guard group.isListed else {
             unlisted += difference
             return
         }
-        switch status {
+        let place = Place(of: instance.key)
+        var count = counts[place] ?? Count()
+        switch instance.status {
         case .up: count.up += difference
         case .waiting: count.waiting += difference
         }
