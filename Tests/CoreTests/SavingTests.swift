@@ -61,6 +61,18 @@ import Testing
         }
     }
 
+    @Test func `restored cancels end by their age, not in the order of the store`() {
+        let first = StoredNode()
+        for host in 0..<10 {
+            _ = first.node.register("h\(host)")
+            _ = first.node.cancel("h\(host)")
+            first.wait(2 * Duration.second)
+        }
+        let second = StoredNode(after: first, away: 2 * Duration.hour - 30 * Duration.second)
+        second.wait(19 * Duration.second)
+        #expect(second.node.node.tombstoneCount == 5)
+    }
+
     @Test func `a restarted node has its instances at once, and its cancels`() {
         let first = StoredNode()
         _ = first.node.register("h1", metadata: [("weight", "3")])

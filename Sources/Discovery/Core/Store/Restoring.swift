@@ -22,6 +22,8 @@ extension Node {
         let drains = stored.rows.filter(\.key.isDrain)
         let instances = stored.rows.filter { !$0.key.isDrain && $0.record?.state != nil }
         let removed = stored.rows.filter { !$0.key.isDrain && $0.record?.state == nil }
+            // Tombstones end in the order in which they are buried.
+            .sorted { $0.heard ?? .min < $1.heard ?? .min }
         for row in drains + instances + removed {
             guard let record = record(of: row, away: away, at: now) else { continue }
             if record.state != nil, away > Node.awayMax { continue }
