@@ -99,6 +99,16 @@ extension SideBySideTests {
             #expect(guarded.audits("host1,", "host20") && guarded.audits("host21"))
         }
 
+        @Test func `two huge sets do not hide the next one`() throws {
+            let open = try NodeProcess("audit.file = \"\(guarded.folder.path(of: "audit.log"))\"")
+            let others = (2...700).map { "&hostname=host\($0)&status=2" }.joined()
+            let huge = Form.key("host1", [("status", "2")]) + others
+            for set in [huge, huge, Form.key("victim", [("status", "2")])] {
+                _ = try open.post("/discovery/set", set)
+            }
+            #expect(guarded.audits("host700") && guarded.audits("victim"))
+        }
+
         @Test func `permitted drains do not flood the audit log`() throws {
             for _ in 0..<70 { _ = try node.post("/discovery/drain", drain) }
             #expect(node.stop() == .exited(0))

@@ -12,6 +12,7 @@ final class AuditLog: Sendable {
         case refusedReads = "refused reads"
         case refusedWrites = "refused writes"
         case sets
+        case moreHosts = "lines with further hosts of sets"
         case drains
     }
 

@@ -172,7 +172,7 @@ extension RequestHandler {
                 "metadata": list { $0.metadata == .unchanged ? "unchanged" : "changed" },
                 "from": request.remoteAddress, "principal": callerName(request),
             ]
-            context.audit.note("set", fields, .sets, from: request.source)
+            context.audit.note("set", fields, first == 0 ? .sets : .moreHosts, from: request.source)
         }
     }
 
