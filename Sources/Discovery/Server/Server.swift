@@ -28,7 +28,9 @@ package enum Server {
     /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
         let loaded = try load(file, ConfigurationFlags())
-        _ = try Rights.read(loaded.configuration.auth)
+        // Also while rights are off: an operator checks the file before turning them on.
+        let rights = loaded.configuration.auth.file
+        if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
         _ = try NodeTLS.read(loaded.configuration.tls)
         let scheduler = loaded.configuration.scheduler
         if !scheduler.folder.isEmpty {
