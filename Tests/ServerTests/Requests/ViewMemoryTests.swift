@@ -47,7 +47,7 @@ import Testing
 
     @Test func `the rows of a view count as memory while the view lives`() throws {
         var views = try makeViews(1)
-        #expect(memory.bytes == 100 * MemoryLayout<RegistryView.Row>.stride)
+        #expect(memory.bytes == 100 * AppView.rowBytes)
         views.removeAll()
         #expect(memory.bytes == 0)
     }

@@ -28,6 +28,9 @@ package final class AppView: Sendable {
     package let byteCount: Int
     package let attachment: (any ViewAttachment)?
 
+    /// The memory for each instance, once the registry has changed and shares no block any more.
+    package static let rowBytes = MemoryLayout<(ZoneGroup.Member, renewed: Int64)>.stride
+
     package struct Zone: Sendable {
         private let group: ZoneGroup
         private let statuses: UInt8

@@ -140,7 +140,7 @@ final class ViewBodies: ViewAttachment {
     /// The rows of the view are charged to `memory` until the view is freed.
     init(rowCount: Int = 0, in memory: MemoryBudget? = nil) {
         self.memory = memory
-        rowBytes = rowCount * MemoryLayout<RegistryView.Row>.stride
+        rowBytes = rowCount * AppView.rowBytes
         memory?.charge(rowBytes)
     }
 
