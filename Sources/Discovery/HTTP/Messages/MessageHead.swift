@@ -6,7 +6,7 @@ struct MessageHead: Sendable {
     private(set) var methodCount = 0
     /// Where path and query are. Empty for a URL without a path.
     private(set) var path = 0..<0
-    /// How many `&` and commas the query has, also as `%2C`. Each may ask for one more thing.
+    /// How many `&` and commas the target has, also as `%2C`. Each may ask for one more thing.
     private(set) var itemCount = 0
     /// Where the header is that says how the body is framed. Empty if there is none.
     private(set) var framing = 0..<0
@@ -62,8 +62,8 @@ struct MessageHead: Sendable {
         }
     }
 
-    /// The work for a request of so many bytes, in bytes. An item of the query may be two bytes
-    /// long, and take as much time as a hundred.
+    /// The size of a request, with 128 bytes added for each item. An item may be two bytes long,
+    /// but answering it takes as long as reading a hundred.
     func weight(ofRequest byteCount: Int) -> Int { byteCount + 128 * itemCount }
 
     /// Reads a line like `HTTP/1.1 200 OK`. Some servers leave out the reason, and the space too.
