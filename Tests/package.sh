@@ -3,6 +3,9 @@
 # container image. Needs root, debootstrap, mmdebstrap and lintian.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+for tool in debootstrap mmdebstrap lintian; do
+    command -v $tool >/dev/null || { echo "$tool is missing: apt install $tool" >&2; exit 1; }
+done
 export DEBFULLNAME='The Discovery authors' DEBEMAIL=discovery@packages.debian.org
 package=$(config/debian/package.sh | tail -1)
 lintian --fail-on error,warning --allow-root "$package"
