@@ -17,9 +17,9 @@ extension RequestHandler {
     func admit(
         _ request: borrowing Request, since byteCount: Int
     ) throws(Rejection) {
-        guard let input = turn.batch.inputs.last else { return }
+        guard let last = turn.batch.inputs.indices.last else { return }
         do throws(Rejection) {
-            switch Requirement(of: input, in: turn.batch) {
+            switch Requirement(of: turn.batch.inputs[last], in: turn.batch) {
             case .nothing: return
             case .node:
                 if isNode(request) { return }

@@ -190,11 +190,13 @@ final class RequestHandler: LoopDelegate {
                 }
             }
         }
+        // A client's renewal needs no right and never waits.
+        if route == .renew, reader.isFromClient { return }
         let needsRight =
             route.isPost ? !peers.isOpen || context.rights.isOn : context.rights.hidesApps
         let isDrain = route == .drain || route == .undrain
         if needsRight || isDrain { try admit(request, since: byteCount) }
-        if route != .renew, let room = context.backlogs.room(for: turn.batch.inputs.last) {
+        if let room = context.backlogs.room(for: turn.batch.inputs.last) {
             do throws(Rejection) {
                 turn.batch.places[id] = try room.enter(
                     from: request.source, percentMax: loop.sourcePercentMax)

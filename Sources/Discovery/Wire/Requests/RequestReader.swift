@@ -44,6 +44,9 @@ package struct RequestReader {
         }
     }
 
+    /// Whether the write that was read last says that no node has passed it on.
+    package var isFromClient: Bool { fields.sender.isClient }
+
     private mutating func readBody(
         _ body: Span<UInt8>, _ contentType: Span<UInt8>?
     ) throws(Rejection) {
