@@ -181,7 +181,10 @@ internal import Glibc
         if pauseSeconds > 0, state == .answering {
             partial = PartialRequest(request, FrameGuard(after: head), scannedCount: request.count)
             state = .queued
-            allow(seconds: Int(pauseSeconds))
+            // Up to a quarter of a second more. Requests that were postponed together would come
+            // back together, and others would wait for all of them.
+            let milliseconds = UInt64(pauseSeconds) * 1_000 + UInt64(number % 32) * 8
+            timeLimit = .until(loop.monotonicNanoseconds + milliseconds * 1_000_000)
         }
         if state == .reading, !ahead.isEmpty { wakeSoon() }
     }

@@ -54,8 +54,8 @@ extension EventLoop {
         connection(of: ticket)?.delegateCount = byteCount
     }
 
-    /// Gives the request to the delegate again after this time, with another ticket. Call this only
-    /// in `LoopDelegate.received`, and then do nothing else with the request.
+    /// Gives the request to the delegate again soon after this time, with another ticket. Call this
+    /// only in `LoopDelegate.received`, and then do nothing else with the request.
     package func postpone(_ ticket: Ticket, seconds: Int) {
         connection(of: ticket)?.postpone(seconds: seconds)
     }
