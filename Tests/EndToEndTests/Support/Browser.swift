@@ -14,8 +14,11 @@ final class Browser {
 
     init() throws {
         folder = try TemporaryFolder()
+        // chromedriver needs one port for both IPv6 and IPv4, where other tests use many.
+        let reserved = try ReservedPort()
+        defer { withExtendedLifetime(reserved) {} }
         driver = try ChildProcess(
-            Browser.program, ["--port=0"],
+            Browser.program, ["--port=\(reserved.number)"],
             environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "TMPDIR": folder.path])
         let port = driver.output.wait(within: 20) { lines -> UInt16? in
             for line in lines where line.contains("started successfully on port ") {
@@ -23,7 +26,7 @@ final class Browser {
             }
             return nil
         }
-        guard let port else { throw Failure("chromedriver does not start") }
+        guard let port else { throw Failure("chromedriver does not start: \(driver.output.text)") }
         client = try HTTPClient(port: port)
         let options: [String: Any] = [
             "binary": "/usr/bin/chromium",
