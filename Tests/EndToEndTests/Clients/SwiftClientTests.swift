@@ -139,7 +139,7 @@ extension SideBySideTests {
                 try await eventuallyAsync {
                     try node.metric("discovery_requests_total", polls) >= 2
                 })
-            // It polls again when it has read the answer.
+            // The program polls again when it has read the answer.
             #expect(try node.holds(1))
             program.send(SIGTERM)
             #expect(program.waitForEnd(within: 10) == .exited(0))
