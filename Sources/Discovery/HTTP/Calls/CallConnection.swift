@@ -144,8 +144,8 @@ internal import Glibc
         guard let tls, let call else { return dialNext(after: "out of memory") }
         switch tls.shakeHands() {
         case .bytes: send(call, until: callEnd)
-        case .blocked: break
-        case .ended: dialNext(after: tls.failure)
+        case .nothing: break
+        case .end: dialNext(after: tls.failure)
         }
     }
 
@@ -202,7 +202,7 @@ internal import Glibc
             // Bytes after the reply would be taken for the next one. And a server that answers
             // before it has the whole request will not read the rest.
             if reader.isComplete {
-                finish(keepsOpen: surplus == 0 && unsentCount == 0 && reader.keepsOpen)
+                finish(keepsOpen: surplus == 0 && unsent == nil && reader.keepsOpen)
             }
         } catch {
             fail(

@@ -47,13 +47,6 @@ internal import Glibc
     private var ahead: [UInt8] = []
     /// Memory that the delegate keeps for the request; see `EventLoop.setDelegateMemory`.
     var delegateCount = 0
-    /// The body that is being sent, if other connections may be sent it too.
-    private var sharedReply: SharedBody? {
-        didSet {
-            oldValue?.countReader(-1)
-            sharedReply?.countReader(1)
-        }
-    }
     /// Bytes that this connection alone keeps in memory.
     private var ownCount = 0
     /// How much of the reply was unsent when its deadline began.
@@ -222,7 +215,7 @@ internal import Glibc
 
     /// Roughly the memory that closing this connection would free.
     var keptCount: Int {
-        ownCount + (sharedReply?.countPerReader ?? 0) + (state == .parked ? delegateCount : 0)
+        ownCount + (unsent?.sharedCount ?? 0) + (state == .parked ? delegateCount : 0)
     }
 
     /// Updates `ownCount`. Called where the memory may have grown, and at the end, but not for a
@@ -231,7 +224,7 @@ internal import Glibc
         let count =
             state == .closed
             ? 0
-            : (partial?.bytes.capacity ?? 0) + ahead.capacity + unsentOwnCount
+            : (partial?.bytes.capacity ?? 0) + ahead.capacity + (unsent?.ownCount ?? 0)
                 + (tls?.byteCount ?? 0)
         loop.ownCount += count - ownCount
         ownCount = count
@@ -264,27 +257,21 @@ internal import Glibc
     // MARK: Replying
 
     func reply(_ head: ReplyHead, _ body: Span<UInt8>) {
-        let bytes = beginReply(head, byteCount: body.count, copying: body)
-        continueReply(after: send(bytes.span))
+        beginReply(head)
+        continueReply(after: loop.replyWriter.send(head, body, to: self))
     }
 
     func reply(_ head: ReplyHead, _ body: SharedBody) {
-        let bytes = beginReply(head, byteCount: body.count, copying: Span())
-        if replyOptions.contains(.onlyHead) { return continueReply(after: send(bytes.span)) }
-        continueReply(after: send(bytes.span, body))
-        if state == .writing { sharedReply = body }
+        beginReply(head)
+        continueReply(after: loop.replyWriter.send(head, body, to: self))
     }
 
-    /// Returns the bytes of the head, and `body` behind them.
-    private func beginReply(_ head: ReplyHead, byteCount: Int, copying body: Span<UInt8>) -> [UInt8]
-    {
+    private func beginReply(_ head: ReplyHead) {
         if state == .parked { loop.statistics.parked -= 1 }
         state = .writing
         if head.closes || tls?.needsNewCheck(by: listener.certificate) == true {
             replyOptions.insert(.close)
         }
-        let second = loop.wallNanoseconds / 1_000_000_000
-        return loop.replyWriter.write(head, byteCount: byteCount, body, replyOptions, at: second)
     }
 
     private func continueReply(after sent: Sent) {
@@ -293,7 +280,7 @@ internal import Glibc
         case .part:
             loop.statistics.slowReplies &+= 1
             wake(when: .writable)
-            unsentSeen = unsentCount
+            unsentSeen = unsent?.count ?? 0
             countOwn()
             allow(seconds: loop.limits.writeSecondsMax)
         case .failed: close()
@@ -303,6 +290,7 @@ internal import Glibc
     /// Whether the client has taken more of the reply since the last call. While memory is tight,
     /// it must have taken at least `replyBytesMin`.
     private func isReadingOn() -> Bool {
+        let unsentCount = unsent?.count ?? 0
         defer { unsentSeen = unsentCount }
         let bytesMin = loop.memory.isTight ? loop.limits.replyBytesMin : 1
         return unsentCount + bytesMin <= unsentSeen
@@ -310,9 +298,7 @@ internal import Glibc
 
     private func writeUnsent() {
         switch sendUnsent() {
-        case .all:
-            wake(when: .readable)
-            replySent()
+        case .all: replySent()
         case .part: break
         case .failed: close()
         }
@@ -321,9 +307,7 @@ internal import Glibc
     private func replySent() {
         if replyOptions.contains(.close) { return close() }
         state = .reading
-        if sharedReply != nil { sharedReply = nil }
         if ownCount > 0 { countOwn() }
-        // Reading may have been turned off, see `keepAhead`.
         wake(when: .readable)
         timeLimit = .idle
         if !ahead.isEmpty { wakeSoon() }
@@ -380,7 +364,6 @@ internal import Glibc
         // `turnRequests`, `largeRequests` or `Shares.closeCandidates` may refer to this connection
         // for a while, so its memory is freed here.
         (partial, ahead) = (nil, [])
-        if sharedReply != nil { sharedReply = nil }
         countOwn()
     }
 }

@@ -34,7 +34,7 @@ extension EventLoop {
         askingConnection(ticket)?.reply(head, bytes)
     }
 
-    /// Answers with `body` by reference: it is not copied, however many clients receive it.
+    /// Answers with `body` by reference: clients that read slowly keep no copies of it.
     package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
         askingConnection(ticket)?.reply(head, body)
     }

@@ -46,7 +46,7 @@ internal import Glibc
         didSet { if timeLimit != oldValue { startTimer() } }
     }
     /// What `send` has accepted and the socket has not taken yet; nil if there is nothing.
-    private var unsent: UnsentOutput?
+    private(set) var unsent: UnsentOutput?
 
     /// Bytes written at once. More would keep other connections waiting.
     private static let writeBytesMax = 256 * 1024
@@ -177,13 +177,7 @@ internal import Glibc
 
     /// Reads once.
     func receive() -> Received {
-        if let tls {
-            return switch unsafe loop.inbox.withUnsafeMutableBytes({ unsafe tls.read(into: $0) }) {
-            case .bytes(let count): .bytes(count)
-            case .blocked: .nothing
-            case .ended(let isOrderly): .end(isOrderly: isOrderly)
-            }
-        }
+        if let tls { return tls.read(into: &loop.inbox) }
         let count = unsafe loop.inbox.withUnsafeMutableBytes {
             unsafe recv(descriptor, $0.baseAddress, $0.count, 0)
         }
@@ -192,72 +186,41 @@ internal import Glibc
         return errno == EAGAIN || errno == EINTR ? .nothing : .end(isOrderly: false)
     }
 
-    /// Sends the bytes with one system call. What the socket does not take is kept.
-    func send(_ bytes: Span<UInt8>) -> Sent {
-        let count = sendNow {
-            unsafe bytes.withUnsafeBytes {
-                unsafe Glibc.send(descriptor, $0.baseAddress, min($0.count, Self.writeBytesMax), 0)
-            }
-        }
-        return count == bytes.count ? .all : keep(bytes, nil, from: count)
-    }
-
-    /// Does the same with a head and a shared body. The body is kept by reference.
-    func send(_ head: Span<UInt8>, _ body: SharedBody) -> Sent {
-        let count = sendNow {
-            unsafe head.withUnsafeBytes { head in
-                unsafe withUnsafeTemporaryAllocation(of: iovec.self, capacity: Self.partsMax) {
-                    let parts = unsafe $0
-                    unsafe parts[0] = iovec(
-                        iov_base: .init(mutating: head.baseAddress), iov_len: head.count)
-                    var message = unsafe msghdr()
-                    unsafe message.msg_iov = parts.baseAddress
-                    unsafe message.msg_iovlen =
-                        1 + body.list(in: parts.extracting(1...), bytesMax: Self.writeBytesMax)
-                    return unsafe sendmsg(descriptor, &message, 0)
-                }
-            }
-        }
-        return count == head.count + body.count ? .all : keep(head, body, from: count)
-    }
-
-    /// Pieces that one system call sends. An answer has two for each small application, so this is
-    /// enough for ten and some more.
-    private static let partsMax = 32
-
-    /// Makes the system call if the bytes may go straight to the socket. Returns how many the
-    /// socket has taken; below 0 after an error.
-    private func sendNow(_ call: () -> Int) -> Int {
-        // The bytes go through `unsent` if earlier ones wait there, or if they must be encrypted.
-        if unsent != nil || tls != nil { return 0 }
-        let count = call()
-        return count < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : count
-    }
-
-    /// Keeps what the socket has not taken: all but the first `count` bytes.
-    private func keep(_ bytes: Span<UInt8>, _ body: SharedBody?, from count: Int) -> Sent {
-        if count < 0 { return .failed }
+    /// Sends `bytes`, mostly with one system call, and keeps what the socket does not take. If
+    /// there is a `body`, then `bytes` ends with its first `copiedCount` bytes, and its rest follows.
+    func send(_ bytes: Span<UInt8>, _ body: SharedBody? = nil, copiedCount: Int = 0) -> Sent {
+        guard let count = unsent == nil ? write(bytes) : 0 else { return .failed }
+        if count == bytes.count, copiedCount == body?.count ?? 0 { return .all }
         if unsent == nil { unsent = UnsentOutput() }
-        guard unsent?.append(bytes, from: count) == true else { return .failed }
-        if let body, unsent?.append(body, from: max(0, count - bytes.count)) != true {
-            return .failed
-        }
-        return tls == nil ? .part : sendUnsent()
+        unsent?.append(bytes.extracting(droppingLast: copiedCount), body)
+        unsent?.removeFirst(count)
+        return sendUnsent()
     }
 
     /// Sends more of what was kept.
     func sendUnsent() -> Sent {
-        guard unsent?.send(to: descriptor, by: tls, bytesMax: Self.writeBytesMax) != false else {
-            return .failed
+        guard let output = unsent else { return .all }
+        let end = max(0, output.count - Self.writeBytesMax)
+        while output.count > end {
+            let bytes = output.next
+            guard let count = write(bytes.span) else { return .failed }
+            if count == 0 { break }
+            output.removeFirst(count)
         }
-        if unsentCount > 0 { return .part }
+        if output.count > 0 { return .part }
         unsent = nil
         return .all
     }
 
-    var unsentCount: Int { unsent?.count ?? 0 }
-    /// The memory that the unsent bytes take, without shared bodies.
-    var unsentOwnCount: Int { unsent?.ownCount ?? 0 }
+    /// Writes once. Returns how many bytes the socket has taken; nil after an error.
+    private func write(_ bytes: Span<UInt8>) -> Int? {
+        if let tls { return tls.write(bytes) }
+        let count = unsafe bytes.withUnsafeBytes {
+            unsafe Glibc.send(descriptor, $0.baseAddress, min($0.count, Self.writeBytesMax), 0)
+        }
+        if count >= 0 { return count }
+        return errno == EAGAIN || errno == EINTR ? 0 : nil
+    }
 }
 
 private func socketReady(_: Int32, _ what: Int16, _ context: UnsafeMutableRawPointer?) {

@@ -1,59 +1,50 @@
-internal import CLibevent
-internal import Glibc
+internal import Synchronization
 
 /// Bytes that a socket has not taken yet. Owned by its `Socket`; loop thread only.
-@safe struct UnsentOutput: ~Copyable {
-    private let buffer: OpaquePointer
-    /// The memory that the output takes, without shared bodies that it refers to.
+final class UnsentOutput {
+    private var pieces: ArraySlice<SharedBody.Piece> = []
+    /// How many bytes of the first piece are sent.
+    private var offset = 0
+    private var body: SharedBody?
+    private(set) var count = 0
+    /// The memory that the output takes without the shared body.
     private(set) var ownCount = 0
 
-    /// nil if memory has run out.
-    init?() {
-        guard let buffer = unsafe evbuffer_new() else { return nil }
-        unsafe self.buffer = buffer
+    /// Smaller pieces are put together, so that they cost neither a system call nor a TLS record
+    /// each.
+    private static let sendBytesMin = 2 * TLSSession.recordBytesMax
+
+    deinit { body?.readers.subtract(1, ordering: .relaxed) }
+
+    /// This socket's share of the body. Every reader keeps the whole body alive until its last byte.
+    var sharedCount: Int { body.map { $0.count / $0.readers.load(ordering: .relaxed) } ?? 0 }
+
+    /// Appends a copy of `bytes`, and then `body` by reference. Nothing may follow a body.
+    func append(_ bytes: Span<UInt8>, _ body: SharedBody?) {
+        assert(self.body == nil, "a reply has begun before the last one was sent")
+        pieces += [SharedBody.Piece(bytes, in: nil)] + (body?.pieces ?? [])
+        count += bytes.count + (body?.count ?? 0)
+        ownCount += bytes.count + pieces.count * MemoryLayout<SharedBody.Piece>.size
+        self.body = body
+        body?.readers.add(1, ordering: .relaxed)
     }
 
-    deinit { unsafe evbuffer_free(buffer) }
-
-    var count: Int { unsafe evbuffer_get_length(buffer) }
-
-    /// Appends all but the first `start` bytes. False if memory has run out.
-    mutating func append(_ bytes: Span<UInt8>, from start: Int) -> Bool {
-        if start >= bytes.count { return true }
-        ownCount += bytes.count - start
-        return unsafe bytes.extracting(start...).withUnsafeBytes {
-            unsafe evbuffer_add(buffer, $0.baseAddress, $0.count) == 0
+    /// The bytes to send next: all that are left, or at least `sendBytesMin`.
+    var next: ArraySlice<UInt8> {
+        var bytes = pieces.first?.bytes[offset...] ?? []
+        for piece in pieces.dropFirst() {
+            if bytes.count >= Self.sendBytesMin { break }
+            bytes.reserveCapacity(Self.sendBytesMin)
+            bytes += piece.bytes.prefix(Self.sendBytesMin - bytes.count)
         }
+        return bytes
     }
 
-    /// Does the same with a shared body, by reference.
-    mutating func append(_ body: SharedBody, from start: Int) -> Bool {
-        guard let count = unsafe body.append(to: buffer, from: start) else { return false }
-        ownCount += count
-        return true
-    }
-
-    /// Sends as much as the socket takes, but at most about `bytesMax`. False after an error.
-    func send(to descriptor: Int32, by tls: TLSSession?, bytesMax: Int) -> Bool {
-        if let tls { return encrypt(by: tls, bytesMax: bytesMax) }
-        return unsafe evbuffer_write_atmost(buffer, descriptor, bytesMax) >= 0
-            || errno == EAGAIN || errno == EINTR
-    }
-
-    private func encrypt(by tls: TLSSession, bytesMax: Int) -> Bool {
-        var sentCount = 0
-        while sentCount < bytesMax {
-            let size = min(count, TLSSession.recordBytesMax)
-            if size == 0 { break }
-            let start = unsafe evbuffer_pullup(buffer, size)
-            switch unsafe tls.write(UnsafeRawBufferPointer(start: start, count: size)) {
-            case .bytes(let count):
-                unsafe evbuffer_drain(buffer, count)
-                sentCount += count
-            case .blocked: return true
-            case .ended: return false
-            }
+    func removeFirst(_ sentCount: Int) {
+        count -= sentCount
+        offset += sentCount
+        while let first = pieces.first, first.bytes.count <= offset {
+            offset -= pieces.removeFirst().bytes.count
         }
-        return true
     }
 }

@@ -141,6 +141,7 @@ internal import Glibc
         tellDeparted()
         delegate?.turnEnded(self)
         parkTurnRequests()
+        replyWriter.turnEnded()
         chargeMemory()
         freeMemory()
         chargeMemory()

@@ -65,3 +65,28 @@ extension Array<UInt8> {
         unsafe bytes.withUnsafeBytes { unsafe append(contentsOf: $0) }
     }
 }
+
+extension OutputSpan<UInt8> {
+    @inline(__always)
+    mutating func write(_ bytes: Span<UInt8>) {
+        precondition(bytes.count <= freeCapacity, "too little room was reserved")
+        unsafe withUnsafeMutableBufferPointer { room, count in
+            unsafe bytes.withUnsafeBufferPointer {
+                guard let source = $0.baseAddress, let start = room.baseAddress else { return }
+                unsafe (start + count).initialize(from: source, count: $0.count)
+            }
+            count &+= bytes.count
+        }
+    }
+
+    @inline(__always)
+    mutating func write(_ text: StaticString) {
+        let bytes = unsafe UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
+        unsafe write(bytes.span)
+    }
+
+    mutating func write(decimal number: Int) {
+        if number >= 10 { write(decimal: number / 10) }
+        append(UInt8(ascii: "0") + UInt8(number % 10))
+    }
+}

@@ -1,17 +1,8 @@
-internal import CLibevent
 internal import COpenSSL
 internal import Glibc
 
 /// Encrypts what one socket sends and receives. Loop thread only.
 @safe final class TLSSession {
-    enum Outcome {
-        case bytes(Int)
-        /// Nothing can be done until the socket is ready again.
-        case blocked
-        /// The other side has ended the session, or has broken it.
-        case ended(isOrderly: Bool)
-    }
-
     /// OpenSSL sends at most this much in one piece.
     static let recordBytesMax = 16 * 1024
 
@@ -43,10 +34,10 @@ internal import Glibc
 
     /// Goes on with the client's handshake, whenever there is something to read. Returns
     /// `.bytes(0)` when it is done.
-    func shakeHands() -> Outcome {
+    func shakeHands() -> Socket.Received {
         ERR_clear_error()
         let status = unsafe SSL_do_handshake(session)
-        return status == 1 ? .bytes(0) : outcome(status, blockedBy: SSL_ERROR_WANT_READ)
+        return status == 1 ? .bytes(0) : outcome(status)
     }
 
     /// Why the handshake has failed.
@@ -70,33 +61,36 @@ internal import Glibc
 
     /// Reads at most one record. OpenSSL keeps nothing back if there is room for a whole one, so
     /// the socket stays readable as long as there is more.
-    func read(into buffer: UnsafeMutableRawBufferPointer) -> Outcome {
+    func read(into buffer: inout [UInt8]) -> Socket.Received {
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
         if isNew, unsafe SSL_is_server(session) != 0, isGreetingTooLarge() {
-            return .ended(isOrderly: false)
+            return .end(isOrderly: false)
         }
         ERR_clear_error()
-        let count = unsafe SSL_read(session, buffer.baseAddress, Int32(clamping: buffer.count))
-        return outcome(count, blockedBy: SSL_ERROR_WANT_READ)
+        let count = unsafe SSL_read(session, &buffer, Int32(clamping: buffer.count))
+        return outcome(count)
     }
 
-    /// Sends up to a record. If the socket is blocked, the next call must begin with the same
-    /// bytes.
-    func write(_ bytes: UnsafeRawBufferPointer) -> Outcome {
+    /// Sends up to a record. Returns how many bytes that was; nil after an error. After 0, the next
+    /// call must begin with the same bytes.
+    func write(_ bytes: Span<UInt8>) -> Int? {
         ERR_clear_error()
-        let count = unsafe SSL_write(session, bytes.baseAddress, Int32(clamping: bytes.count))
-        return outcome(count, blockedBy: SSL_ERROR_WANT_WRITE)
+        let count = unsafe bytes.withUnsafeBytes {
+            unsafe SSL_write(session, $0.baseAddress, Int32(min($0.count, Self.recordBytesMax)))
+        }
+        if count > 0 { return Int(count) }
+        return unsafe SSL_get_error(session, count) == SSL_ERROR_WANT_WRITE ? 0 : nil
     }
 
     /// A read may wait for bytes, and a write for room. If a read needs room, or a write needs
     /// bytes, the session ends, because the loop does not watch for that. It happens only if a
     /// client changes its keys, and then neither reads nor sends.
-    private func outcome(_ count: Int32, blockedBy wait: Int32) -> Outcome {
+    private func outcome(_ count: Int32) -> Socket.Received {
         if count > 0 { return .bytes(Int(count)) }
         return switch unsafe SSL_get_error(session, count) {
-        case wait: .blocked
-        case SSL_ERROR_ZERO_RETURN: .ended(isOrderly: true)
-        default: .ended(isOrderly: false)
+        case SSL_ERROR_WANT_READ: .nothing
+        case SSL_ERROR_ZERO_RETURN: .end(isOrderly: true)
+        default: .end(isOrderly: false)
         }
     }
 
