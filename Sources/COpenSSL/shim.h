@@ -28,8 +28,8 @@ static inline int discovery_ssl_configure(SSL_CTX *context) {
 
 // Makes the handshake fail unless the other side has a certificate for this name or IP address.
 // Returns 0 if memory has run out.
-static inline int discovery_ssl_expect_host(SSL *session, const char *host, int is_address) {
-    if (is_address) return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host);
+static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
+    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host)) return 1;
     return SSL_set_tlsext_host_name(session, host) && SSL_set1_host(session, host);
 }
 

@@ -34,7 +34,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         let server = try TestServer(limits)
         let start = milliseconds()
         server.call(
-            OutgoingCall(
+            TestCall(
                 id: 1, host: "127.0.0.1", port: port, method: .get, target: "/",
                 timeoutMilliseconds: 10_000, replyBytesMax: 10))
         #expect(
@@ -175,7 +175,6 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             #expect(server.events.next() == answered(id))
         }
         #expect(host.acceptedCount == 2)
-        #expect(server.statistics { $0.callRetries == 1 }.callRetries == 1)
     }
 
     @Test func `a call is tried twice at most`() throws {
@@ -220,7 +219,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             }
         }
         for round: UInt64 in 0..<3 {
-            server.group.handles[0].post(message: (0..<4).map { host.call(round * 4 + $0) })
+            server.call((0..<4).map { host.call(round * 4 + $0) })
             #expect(server.events.next() == .message("called"))
             for _ in 0..<4 {
                 guard case .answered(_, 200, _, "ok") = server.events.next() else {
@@ -229,13 +228,13 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
                 }
             }
         }
-        #expect(server.statistics { $0.callRetries > 0 }.callsFailed == 0)
+        #expect(host.acceptedCount == 8)
     }
 
     @Test func `what is under way when the loop stops fails`() throws {
         let host = ScriptedHost { socket, _ in while socket.receiveSome() != nil {} }
         let server = try TestServer()
-        server.group.handles[0].post(message: (0..<5).map { host.call($0) })
+        server.call((0..<5).map { host.call($0) })
         #expect(server.events.next() == .message("called"))
         let silent = host.call(9, host: "localhost")
         server.call(silent)
@@ -260,7 +259,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             var warm: Int?
             for round: UInt64 in 0..<4 {
                 let server = try TestServer()
-                server.group.handles[0].post(message: (0..<20).map { silent.call($0) })
+                server.call((0..<20).map { silent.call($0) })
                 #expect(server.events.next() == .message("called"))
                 server.call(host.call(100 + round))
                 #expect(server.events.next() == answered(100 + round))

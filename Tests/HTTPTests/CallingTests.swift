@@ -19,7 +19,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
         }
         let server = try TestServer()
         server.call(
-            OutgoingCall(
+            TestCall(
                 id: 7, host: "127.0.0.1", port: host.port, method: .post, target: "/a%20b?x=1",
                 headers: [("Content-Type", "text/plain"), ("X-Mark", "m")],
                 body: Array("body".utf8), timeoutMilliseconds: 10_000, replyBytesMax: 2))
@@ -52,12 +52,12 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
     @Test func `200 calls at once of a loop to itself are answered right`() throws {
         let server = try TestServer()
         let calls = (0..<200).map { id in
-            OutgoingCall(
+            TestCall(
                 id: UInt64(id), host: "127.0.0.1", port: server.port, method: .post,
                 target: "/echo?\(id)", headers: [("X-Mark", "\(id * 2)")],
                 body: Array("\(id * 3)".utf8), timeoutMilliseconds: 10_000, replyBytesMax: 1000)
         }
-        server.group.handles[0].post(message: calls)
+        server.call(calls)
         #expect(server.events.next() == .message("called"))
         var missing = Set(0..<UInt64(200))
         while !missing.isEmpty, let event = server.events.next() {
@@ -75,7 +75,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
         let server = try TestServer()
         let host = ScriptedHost.answering(ok)
         var call = host.call(1, "/megabyte", replyBytesMax: 1 << 20)
-        call.port = server.port
+        call.request.address = CallAddress(host: "127.0.0.1", port: server.port)
         server.call(call)
         guard case .answered(1, 200, _, let body) = server.events.next() else {
             Issue.record("no reply")
@@ -106,7 +106,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
     @Test func `an IPv6 literal is called`() throws {
         let server = try TestServer(listeners: [ListenerConfiguration(host: "::1", port: 0)])
         server.call(
-            OutgoingCall(
+            TestCall(
                 id: 1, host: "::1", port: server.port, method: .get, target: "/x",
                 timeoutMilliseconds: 10_000, replyBytesMax: 1000))
         #expect(server.events.next() == .answered(1, 200, "yes", "get /x| - "))
@@ -127,7 +127,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
             #expect(server.events.next() == answered(id))
         }
         #expect(host.acceptedCount == 5)
-        #expect(server.statistics { $0.callConnections == 0 }.callRetries == 0)
+        #expect(server.statistics { $0.callConnections == 0 }.callConnections == 0)
     }
 
     @Test func `a host that closes an idle connection is told of`() throws {
@@ -185,12 +185,29 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
         }
         let server = try TestServer()
         var call = host.call(1)
-        call.method = .post
-        call.body = [UInt8](repeating: 0x61, count: 32 << 20)
+        call.request.method = .post
+        call.request.body = [UInt8](repeating: 0x61, count: 32 << 20)
         server.call(call)
         #expect(server.events.next() == .answered(1, 413, "-", "no"))
         #expect(server.statistics { $0.callConnections == 0 }.callConnections == 0)
         isOver.store(true, ordering: .relaxed)
+    }
+
+    @Test func `a cancelled call has no outcome, and closes only its own connection`() throws {
+        let host = ScriptedHost.answering(ok)
+        let server = try TestServer()
+        let (request, events) = (host.call(0).request, server.events)
+        server.group.handles[0].perform { loop in
+            loop.call(request) { events.add(Event(1, $0)) }.cancel()
+            var finished: PendingCall?
+            finished = loop.call(request) { _ in
+                // This call gets the connection of the finished one.
+                loop.call(request) { events.add(Event(2, $0)) }
+                finished.take()?.cancel()
+            }
+        }
+        #expect(events.next() == answered(2))
+        #expect(server.statistics { $0.callConnections == 1 }.callConnections == 1)
     }
 
     @Test func `a connection without calls is closed after a while`() throws {
@@ -207,15 +224,19 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
     @Test func `a call that would break the request apart traps`() async {
         await #expect(processExitsWith: .failure) {
             let server = try TestServer()
-            server.call(ScriptedHost.answering(ok).call(1, "/a b"))
+            let host = ScriptedHost.answering(ok)
+            server.call(host.call(1, "/a b"))
             _ = server.events.next()
+            host.stop()
         }
         await #expect(processExitsWith: .failure) {
             let server = try TestServer()
-            var call = ScriptedHost.answering(ok).call(1)
-            call.headers = [("X", "a\r\nY: b")]
+            let host = ScriptedHost.answering(ok)
+            var call = host.call(1)
+            call.request.headers = [("X", "a\r\nY: b")]
             server.call(call)
             _ = server.events.next()
+            host.stop()
         }
     }
 }

@@ -38,7 +38,7 @@ import Testing
 
     /// What was taken of a refused reply before it was, depends on the pieces.
     private func outcome(_ bytes: [UInt8], splitAt splits: [Int]) -> Outcome {
-        var reader = ReplyReader(headBytesMax: 500, bodyBytesMax: 20)
+        var reader = CallReply(headBytesMax: 500, bodyBytesMax: 20)
         var taken = 0
         var start = 0
         do throws(Violation) {

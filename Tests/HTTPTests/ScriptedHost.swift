@@ -57,8 +57,8 @@ final class ScriptedHost: Sendable {
     func call(
         _ id: UInt64, _ target: String = "/", host: String = "127.0.0.1",
         within milliseconds: Int = 10_000, replyBytesMax: Int = 1 << 20
-    ) -> OutgoingCall {
-        OutgoingCall(
+    ) -> TestCall {
+        TestCall(
             id: id, host: host, port: port, method: .get, target: target,
             timeoutMilliseconds: milliseconds, replyBytesMax: replyBytesMax)
     }

@@ -29,11 +29,11 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
 
     @Test func `new authorities do not get the idle connections of freed ones`() throws {
         let addresses = try (0..<10).map { _ in
-            var call = OutgoingCall(
+            var call = TestCall(
                 id: 1, host: "h", port: 1, method: .get, target: "/", timeoutMilliseconds: 1,
                 replyBytesMax: 1)
-            call.security = CallSecurity(try TrustedAuthorities(file: nil), port: 2)
-            return call.address
+            call.useTLS(try TrustedAuthorities(file: nil), port: 2)
+            return call.request.address
         }
         #expect(Set(addresses).count == 10)
     }
@@ -167,10 +167,10 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         try SelfSigned.make(chain: chain, key: key, name: "node")
         let server = try TestServer(certificate: try Certificate(chain: chain, key: key))
         func answer(_ host: String, _ authorities: TrustedAuthorities) -> Event? {
-            var call = OutgoingCall(
+            var call = TestCall(
                 id: 1, host: host, port: 1, method: .get, target: "/x",
                 timeoutMilliseconds: 10_000, replyBytesMax: 1000)
-            call.security = CallSecurity(authorities, port: server.port)
+            call.useTLS(authorities, port: server.port)
             server.call(call)
             return server.events.next()
         }
@@ -189,7 +189,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(server.statistics { $0.callConnections == 1 }.connectionsAccepted == 3)
         let plain = try TestServer()
         var call = ScriptedHost.answering("SSH-2.0").call(1)
-        call.security = CallSecurity(trusted, port: plain.port)
+        call.useTLS(trusted, port: plain.port)
         server.call(call)
         #expect(reason(server.events.next()).contains("does not speak TLS"))
     }
@@ -204,12 +204,12 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             let server = try TestServer(
                 certificate: try Certificate(
                     chain: path("node.crt"), key: path("node.key"), clients: clients))
-            var call = OutgoingCall(
+            var call = TestCall(
                 id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/certified",
                 timeoutMilliseconds: 10_000, replyBytesMax: 1000)
             let trusted = try TrustedAuthorities(
                 file: path("node.crt"), own: own.map { (chain: $0, key: $1) })
-            call.security = CallSecurity(trusted, port: server.port)
+            call.useTLS(trusted, port: server.port)
             server.call(call)
             return server.events.next()
         }
@@ -237,12 +237,12 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
                 clients: .require(authority: path(name)))
         }
         let server = try TestServer(certificate: try certificate(trusting: "client.crt"))
-        var call = OutgoingCall(
+        var call = TestCall(
             id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/certified",
             timeoutMilliseconds: 10_000, replyBytesMax: 1000)
         let trusted = try TrustedAuthorities(
             file: path("node.crt"), own: (path("client.crt"), path("client.key")))
-        call.security = CallSecurity(trusted, port: server.port)
+        call.useTLS(trusted, port: server.port)
         func isServed() -> Bool {
             server.call(call)
             return server.events.next() == .answered(1, 200, "yes", "client")

@@ -79,7 +79,14 @@ final class TestServer: Sendable {
     }
 
     /// Has the first loop make the calls, within one turn.
-    func call(_ calls: OutgoingCall...) { group.handles[0].post(message: calls) }
+    func call(_ calls: TestCall...) { call(calls) }
+
+    func call(_ calls: [TestCall]) {
+        group.handles[0].perform { [events] loop in
+            for call in calls { loop.call(call.request) { events.add(Event(call.id, $0)) } }
+            if calls.count > 1 { events.add(.message("called")) }
+        }
+    }
 
     func post(_ ticket: Ticket, _ text: String) {
         let reply = AddressedReply(
@@ -102,6 +109,39 @@ enum Event: Sendable, Equatable {
     case answered(UInt64, Int, String, String)
     case failed(UInt64, CallFailure)
     case hungUp(port: UInt16)
+
+    init(_ id: UInt64, _ outcome: CallOutcome) {
+        switch outcome {
+        case .success(let reply):
+            let body = String(decoding: reply.body, as: UTF8.self)
+            self = .answered(id, reply.status, reply.header("X-Test") ?? "-", body)
+        case .failure(let failure): self = .failed(id, failure)
+        }
+    }
+}
+
+/// A call, and the id that its outcome has in the `EventLog`.
+struct TestCall {
+    let id: UInt64
+    var request: OutgoingCall
+
+    init(
+        id: UInt64, host: String, port: UInt16, method: Method, target: String,
+        headers: [(name: String, value: String)] = [], body: [UInt8] = [],
+        timeoutMilliseconds: Int, replyBytesMax: Int
+    ) {
+        self.id = id
+        request = OutgoingCall(
+            method, target, at: CallAddress(host: host, port: port),
+            timeoutMilliseconds: timeoutMilliseconds, replyBytesMax: replyBytesMax)
+        (request.headers, request.body) = (headers, body)
+    }
+
+    mutating func useTLS(_ authorities: TrustedAuthorities, port: UInt16) {
+        request.address = CallAddress(
+            host: request.address.host, port: request.address.port, authorities: authorities,
+            dialedPort: port)
+    }
 }
 
 /// What the loops' clients have seen, for the thread of the test to wait on.
@@ -214,24 +254,9 @@ final class ScriptedDelegate: LoopDelegate {
 
     func willWriteReply(_ reply: borrowing AddressedReply) {}
 
-    func answered(_ reply: borrowing CallReply) {
-        let mark = reply.withHeader("X-Test") { value in if let value { text8(value) } else { "-" }
-        }
-        let body = reply.withBody { text8($0) }
-        let call = (id: reply.id, status: reply.status)
-        events.add(.answered(call.id, call.status, mark, body))
-    }
-
-    func callFailed(_ id: UInt64, _ failure: CallFailure) { events.add(.failed(id, failure)) }
-
-    func hostHungUp(_ host: String, port: UInt16) { events.add(.hungUp(port: port)) }
+    func hostHungUp(_ address: CallAddress) { events.add(.hungUp(port: address.port)) }
 
     func receivedMessage(_ message: any Sendable) {
-        if let calls = message as? [OutgoingCall] {
-            for call in calls { loop.call(call) }
-            if calls.count > 1 { events.add(.message("called")) }
-            return
-        }
         events.add(.message(message as? String ?? "not a text"))
     }
 

@@ -19,7 +19,9 @@ struct Upstream: Sendable {
 /// program.
 final class Forwarder: LoopDelegate {
     private struct Forwarded {
+        let ticket: Ticket
         var call: OutgoingCall
+        var pending: PendingCall?
         /// nil: the node will answer that there is no such path.
         let route: Route?
         /// When the present node was asked.
@@ -37,8 +39,8 @@ final class Forwarder: LoopDelegate {
     private let isOnLoopback: Bool
     /// Position of the node that answered last.
     private var present = 0
-    /// The requests under way, by the tickets that their calls have as ids.
-    private var forwarded: [UInt64: Forwarded] = [:]
+    /// The requests under way.
+    private var forwarded: [Ticket: Forwarded] = [:]
 
     /// Longer than a node holds a poll, and shorter than any client waits for one.
     private static let longMilliseconds = 39_000
@@ -72,13 +74,12 @@ final class Forwarder: LoopDelegate {
             default: Self.shortMilliseconds
             }
         var call = OutgoingCall(
-            id: request.ticket.rawValue, host: "", port: 0,
-            method: request.method == .post ? .post : .get,
-            target: request.withTarget { path, query in
+            request.method == .post ? .post : .get,
+            request.withTarget { path, query in
                 Self.text(path) + (query.isEmpty ? "" : "?\(Self.text(query))")
             },
-            body: request.withBody { $0.copied }, timeoutMilliseconds: time,
-            replyBytesMax: Self.replyBytesMax)
+            at: presentAddress, timeoutMilliseconds: time, replyBytesMax: Self.replyBytesMax)
+        call.body = request.withBody { $0.copied }
         for name in Self.passed {
             let value = request.withHeader(name) { Self.text($0) }
             if !value.isEmpty { call.headers.append((name: "\(name)", value: value)) }
@@ -89,7 +90,8 @@ final class Forwarder: LoopDelegate {
         }
         send(
             Forwarded(
-                call: call, route: route, host: request.withHeader("Host") { Self.text($0) }))
+                ticket: request.ticket, call: call, route: route,
+                host: request.withHeader("Host") { Self.text($0) }))
     }
 
     private func send(_ request: Forwarded) {
@@ -97,12 +99,19 @@ final class Forwarder: LoopDelegate {
         request.node = present
         request.attempts += 1
         request.began = Clocks.monotonic
-        let node = upstream.nodes[present]
-        (request.call.host, request.call.port) = (node.host, node.port)
-        request.call.security =
-            node.isSecure ? upstream.authorities.map { CallSecurity($0, port: node.port) } : nil
-        forwarded[request.call.id] = request
-        loop.call(request.call)
+        request.call.address = presentAddress
+        request.pending = loop.call(request.call) { [self, ticket = request.ticket] outcome in
+            guard let request = forwarded.removeValue(forKey: ticket) else { return }
+            switch outcome {
+            case .success(let reply): answered(request, reply)
+            case .failure(let failure): failed(request, failure)
+            }
+        }
+        forwarded[request.ticket] = request
+    }
+
+    private var presentAddress: CallAddress {
+        CallAddress(upstream.nodes[present], upstream.authorities)
     }
 
     /// Asks another node from now on, unless somebody has noticed before that this one is no good.
@@ -110,11 +119,12 @@ final class Forwarder: LoopDelegate {
         if node == present { present = (present + 1) % upstream.nodes.count }
     }
 
-    func answered(_ reply: borrowing CallReply) {
-        guard let request = forwarded.removeValue(forKey: reply.id) else { return }
-        let type = reply.withHeader("Content-Type") { Self.text($0) }
+    private func answered(_ request: Forwarded, _ reply: CallReply) {
+        func header(_ name: StaticString) -> String {
+            reply.header(name).map { Self.text($0.utf8.span) } ?? ""
+        }
+        let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
         // The node is protected, or over a limit.
-        let code = reply.withHeader("Kratos-Status-Code") { Self.text($0) }
         if reply.status >= 500 || code == "-500" || code == "-503" { leave(request.node) }
         let isBodiless = reply.status == 204 || reply.status == 304
         let status = isBodiless || reply.status > 599 ? 502 : reply.status
@@ -122,13 +132,12 @@ final class Forwarder: LoopDelegate {
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
             headers: code.isEmpty ? [] : [(name: "Kratos-Status-Code", value: code)])
         loop.reply(
-            Ticket(rawValue: reply.id), head,
+            request.ticket, head,
             SharedBody(Self.replacingNodes(in: reply.body, of: request)))
     }
 
     /// Another node is asked. The client is refused when all have failed.
-    func callFailed(_ id: UInt64, _ failure: CallFailure) {
-        guard let request = forwarded.removeValue(forKey: id) else { return }
+    private func failed(_ request: Forwarded, _ failure: CallFailure) {
         leave(request.node)
         if request.attempts < upstream.nodes.count, failure != .stopped { return send(request) }
         let text = "no node of the registry answers: \(failure)"
@@ -138,12 +147,12 @@ final class Forwarder: LoopDelegate {
         ])
         let head = ReplyHead(
             status: 200, reason: "OK", contentType: "application/json; charset=utf-8")
-        loop.reply(Ticket(rawValue: id), head, SharedBody(Array(answer.json.utf8)))
+        loop.reply(request.ticket, head, SharedBody(Array(answer.json.utf8)))
     }
 
     func clientLeft(_ ticket: Ticket) {
-        guard let request = forwarded.removeValue(forKey: ticket.rawValue) else { return }
-        loop.cancel(request.call)
+        guard let request = forwarded.removeValue(forKey: ticket) else { return }
+        request.pending?.cancel()
         // A client that has waited for long has given the node up. `discovery run` waits for 3 s.
         let isPoll = request.route == .poll || request.route == .polls
         let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
@@ -202,7 +211,7 @@ final class Forwarder: LoopDelegate {
     }
 
     func willWriteReply(_ reply: borrowing AddressedReply) {}
-    func hostHungUp(_ host: String, port: UInt16) {}
+    func hostHungUp(_ address: CallAddress) {}
     func receivedMessage(_ message: any Sendable) {}
     func turnEnded(_ loop: EventLoop) {}
 }

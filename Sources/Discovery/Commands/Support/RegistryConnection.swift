@@ -36,7 +36,7 @@ final class RegistryConnection: Sendable {
         do throws(LoopError) {
             group = try LoopGroup.start(
                 LoopGroup.makeHandles(count: 1), LoopConfiguration(listeners: [])
-            ) { loop in CallingLoop(loop) }
+            ) { _ in nil }
         } catch {
             throw .broken("\(error)")
         }
@@ -101,12 +101,9 @@ final class RegistryConnection: Sendable {
             let node = nodes[index]
             let form = FormText.join(fields(node))
             var call = OutgoingCall(
-                id: 0, host: node.host, port: node.port, method: method, target: route.path,
+                method, route.path, at: CallAddress(node, authorities),
                 timeoutMilliseconds: seconds * 1000, replyBytesMax: RegistryConnection.replyBytesMax
             )
-            if node.isSecure, let authorities {
-                call.security = CallSecurity(authorities, port: node.port)
-            }
             switch method {
             case .post:
                 call.headers = [("Content-Type", "application/x-www-form-urlencoded")]
@@ -141,7 +138,7 @@ final class RegistryConnection: Sendable {
         _ path: String, at address: Endpoint, method: Method = .get
     ) throws(CommandFailure) -> String {
         let call = OutgoingCall(
-            id: 0, host: address.host, port: address.port, method: method, target: path,
+            method, path, at: CallAddress(address, nil),
             timeoutMilliseconds: 3_000, replyBytesMax: 1 << 26)
         switch carryOut(call) {
         case .failure(let failure): throw .unreachable("\(address): \(failure)")
@@ -156,14 +153,21 @@ final class RegistryConnection: Sendable {
         }
     }
 
-    private func carryOut(_ call: OutgoingCall) -> Result<PendingCall.Reply, CallFailure> {
-        let pending = PendingCall(call)
-        group.handles[0].post(message: pending)
-        return pending.wait()
+    private func carryOut(_ call: OutgoingCall) -> CallOutcome {
+        let outcome = Mutex(CallOutcome.failure(.stopped))
+        let done = DispatchSemaphore(value: 0)
+        group.handles[0].perform { loop in
+            loop.call(call) { result in
+                outcome.withLock { $0 = result }
+                done.signal()
+            }
+        }
+        done.wait()
+        return outcome.withLock { $0 }
     }
 
     private func read(
-        _ result: Result<PendingCall.Reply, CallFailure>, of node: Endpoint
+        _ result: CallOutcome, of node: Endpoint
     ) throws(CommandFailure) -> Answer {
         switch result {
         case .failure(let failure): throw .unreachable("\(failure)")
@@ -177,7 +181,8 @@ final class RegistryConnection: Sendable {
                 throw .unreachable("answered with HTTP status \(reply.status)")
             }
             do throws(Rejection) {
-                let tree = try JSONTree.read(reply.body.span, "the answer")
+                let body = reply.body
+                let tree = try JSONTree.read(body.span, "the answer")
                 guard case .integer(let code) = tree["code"], let code = Int(exactly: code) else {
                     throw Rejection("the answer is not from a registry; check the address")
                 }
@@ -197,53 +202,11 @@ extension JSONTree {
     }
 }
 
-/// A call on its way through the loop's thread.
-private final class PendingCall: Sendable {
-    struct Reply: Sendable {
-        let status: Int
-        let body: [UInt8]
+extension CallAddress {
+    /// The authorities are used only if the endpoint asks for TLS.
+    init(_ endpoint: Endpoint, _ authorities: TrustedAuthorities?) {
+        self.init(
+            host: endpoint.host, port: endpoint.port,
+            authorities: endpoint.isSecure ? authorities : nil)
     }
-
-    let call: OutgoingCall
-    private let result = Mutex<Result<Reply, CallFailure>?>(nil)
-    private let done = DispatchSemaphore(value: 0)
-
-    init(_ call: OutgoingCall) { self.call = call }
-
-    func wait() -> Result<Reply, CallFailure> {
-        done.wait()
-        return result.withLock { $0 } ?? .failure(.stopped)
-    }
-
-    func end(_ result: Result<Reply, CallFailure>) {
-        self.result.withLock { $0 = result }
-        done.signal()
-    }
-}
-
-/// The loop of a program that only calls: one call at a time.
-private final class CallingLoop: LoopDelegate {
-    private let loop: EventLoop
-    private var pending: PendingCall?
-
-    init(_ loop: EventLoop) { self.loop = loop }
-
-    func receivedMessage(_ message: any Sendable) {
-        guard let pending = message as? PendingCall else { return }
-        self.pending = pending
-        loop.call(pending.call)
-    }
-
-    func answered(_ reply: borrowing CallReply) {
-        pending?.end(.success(PendingCall.Reply(status: reply.status, body: reply.body)))
-    }
-
-    func callFailed(_ id: UInt64, _ failure: CallFailure) { pending?.end(.failure(failure)) }
-
-    // This program takes no requests.
-    func received(_ request: borrowing Request) {}
-    func clientLeft(_ ticket: Ticket) {}
-    func willWriteReply(_ reply: borrowing AddressedReply) {}
-    func hostHungUp(_ host: String, port: UInt16) {}
-    func turnEnded(_ loop: EventLoop) {}
 }

@@ -9,14 +9,16 @@ enum NameLookup {
     /// A cluster has fewer names than that. More threads mean that no name server answers.
     private static let threadsMax = 64
 
-    /// The loop's `CallPool` is told the outcome. Returns false if there is no thread for it.
+    /// Tells the loop's connections to that host the outcome. False if there is no thread for it.
     static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
         if threadCount.load(ordering: .relaxed) >= threadsMax { return false }
         do {
             let thread = try startThread(named: "name-lookup") {
                 let outcome = lookUp(address)
                 threadCount.subtract(1, ordering: .relaxed)
-                handle.perform { $0.calls?.resolved(address, to: outcome) }
+                handle.perform { loop in
+                    for connection in loop.callPool[address] ?? [] { connection.resolved(outcome) }
+                }
             }
             threadCount.add(1, ordering: .relaxed)
             pthread_detach(thread)

@@ -26,6 +26,8 @@ extension EventLoop {
         turnRequests.removeAll(keepingCapacity: true)
     }
 
+    func tellLeft(_ ticket: Ticket) { later { self.delegate?.clientLeft(ticket) } }
+
     // MARK: Replies
 
     /// Answers with a copy of `bytes`. A stale ticket, or one of another loop, is counted and

@@ -5,8 +5,10 @@ extension EventLoop {
     func shutDown() {
         for listener in listeners { listener.release() }
         listeners = []
-        calls?.end()
-        tellCallOutcomes()
+        for connection in callPool.values.joined() { connection.fail(.stopped) }
+        runDeferred()
+        // The completions may have made new calls.
+        for connection in callPool.values.joined() { connection.close() }
         for case let connection? in connections
         where connection.isAsked || connection.state == .queued {
             refuse(connection, Self.stoppingText)

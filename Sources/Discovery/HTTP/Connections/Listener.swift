@@ -150,6 +150,6 @@ extension EventLoop {
         }
         guard wasAsked else { return }
         statistics.hangUps += 1
-        departed.append(connection.ticket)
+        tellLeft(connection.ticket)
     }
 }

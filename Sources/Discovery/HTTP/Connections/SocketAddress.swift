@@ -141,6 +141,17 @@ struct SocketAddress: Sendable {
         }
     }
 
+    /// Returns a socket that has begun to connect to this address. After nil, errno says why.
+    func connect() -> Int32? {
+        let descriptor = openSocket()
+        if descriptor < 0 { return nil }
+        Self.setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
+        let status = unsafe withPointer { unsafe Glibc.connect(descriptor, $0, $1) }
+        if status == 0 || errno == EINPROGRESS { return descriptor }
+        close(descriptor)
+        return nil
+    }
+
     /// Opens a non-blocking socket for this address. If the result is below 0, errno says why.
     func openSocket() -> Int32 { Self.openSocket(family: Int32(storage.ss_family)) }
 

@@ -144,7 +144,7 @@ extension EventLoop {
     /// Closes the connection. A client that waits for its reply is told why.
     private func giveUp(_ connection: Connection, _ text: [UInt8]) {
         guard connection.isAsked else { return connection.close() }
-        departed.append(connection.ticket)
+        tellLeft(connection.ticket)
         refuse(connection, text)
     }
 

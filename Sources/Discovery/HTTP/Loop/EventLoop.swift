@@ -23,7 +23,6 @@ internal import Glibc
     let parser: RequestParser
     private let thread = pthread_self()
 
-    /// nil only before the first turn and after `close`.
     var delegate: (any LoopDelegate)?
     var listeners: [Listener] = []
     /// Open connections, at the index of their descriptor.
@@ -40,9 +39,10 @@ internal import Glibc
     /// `chargedCount` of them are charged to `memory`.
     var ownCount = 0
     private var chargedCount = 0
-    /// Requests that ended without a reply of the delegate, since it was last told: the client hung
-    /// up, or the loop refused the request.
-    var departed: [Ticket] = []
+    /// Connections to other hosts. Each serves one call at a time.
+    var callPool: [CallAddress: [CallConnection]] = [:]
+    /// See `later`.
+    private var deferred: [() -> Void] = []
     /// Number of the last ticket; wraps.
     private(set) var lastNumber: UInt32 = 0
 
@@ -56,11 +56,10 @@ internal import Glibc
     private var isTimeCached = false
     /// Empty between turns.
     private var mail = LoopMailbox.Contents()
-    /// These three refer to the loop, so they are nil before `start` and after `close`.
+    /// The alarms refer to the loop, so they are nil before `start` and after `close`.
     private(set) var alarm: Alarm?
     /// Ends the pause between two attempts of `freeMemory`.
     private(set) var memoryAlarm: Alarm?
-    private(set) var calls: CallPool?
 
     init(
         _ handle: LoopHandle, _ configuration: LoopConfiguration, _ connectionCount: ConnectionCount
@@ -79,7 +78,7 @@ internal import Glibc
     /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
         memory.kept.add(handle)
-        (alarm, memoryAlarm, calls) = (Alarm(self), Alarm(self), CallPool(self))
+        (alarm, memoryAlarm) = (Alarm(self), Alarm(self))
         guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true,
             memoryAlarm?.open(-1, wakingWhen: []) == true
         else {
@@ -137,17 +136,14 @@ internal import Glibc
         takeHandshakeSteps()
         takeLargeRequests()
         readMailbox()
-        tellCallOutcomes()
-        tellDeparted()
+        runDeferred()
         delegate?.turnEnded(self)
         parkTurnRequests()
         replyWriter.turnEnded()
         chargeMemory()
         freeMemory()
         chargeMemory()
-        // The delegate learns in the next turn which requests were refused and which calls ended
-        // since it was told above. The wake-up starts that turn at once.
-        if !departed.isEmpty || calls?.hasOutcomes == true { handle.wake() }
+        if !deferred.isEmpty { handle.wake() }
         endTurn()
     }
 
@@ -193,10 +189,12 @@ internal import Glibc
         return lastNumber
     }
 
-    private func tellDeparted() {
-        // The delegate cannot add to `departed` here: its replies close only answered requests.
-        for ticket in departed { delegate?.clientLeft(ticket) }
-        departed.removeAll(keepingCapacity: true)
+    /// Runs the action just before the next `turnEnded`. So the delegate is never told of a hang-up
+    /// or of the end of a call while it is calling the loop itself.
+    func later(_ action: @escaping () -> Void) { deferred.append(action) }
+
+    func runDeferred() {
+        for action in exchange(&deferred, with: []) { action() }
     }
 
     @inline(__always)
@@ -210,7 +208,7 @@ internal import Glibc
         // The descriptor belongs to the mailbox, to which other threads may still post.
         alarm?.stopWatching()
         memoryAlarm?.stopWatching()
-        (alarm, memoryAlarm, calls, delegate) = (nil, nil, nil, nil)
+        (alarm, memoryAlarm, delegate, deferred) = (nil, nil, nil, [])
         // These may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
         handshakes = HandshakeQueue()

@@ -1,4 +1,4 @@
-/// Handles the requests and calls of one loop. Created in the loop's thread by the factory of
+/// Handles the requests of one loop. Created in the loop's thread by the factory of
 /// `LoopGroup.start`, and only called from that thread.
 package protocol LoopDelegate: AnyObject {
     /// A whole request has arrived. It is valid only during this call, so decode what is needed.
@@ -13,15 +13,9 @@ package protocol LoopDelegate: AnyObject {
     /// A reply posted by another thread is about to be written to a request of this loop.
     func willWriteReply(_ reply: borrowing AddressedReply)
 
-    /// An `OutgoingCall` has its reply. Decode what is needed: it is valid only during this method.
-    func answered(_ reply: borrowing CallReply)
-
-    /// The `OutgoingCall` with that id has failed: there will be no reply.
-    func callFailed(_ id: UInt64, _ failure: CallFailure)
-
     /// A host has closed an idle connection that was kept open for further calls. The host may have
     /// stopped, or the connection was idle for too long.
-    func hostHungUp(_ host: String, port: UInt16)
+    func hostHungUp(_ address: CallAddress)
 
     /// A message posted with `LoopHandle.post(message:)`.
     func receivedMessage(_ message: any Sendable)

@@ -12,8 +12,8 @@ package struct LoopGroup: Sendable {
     private var threads: [pthread_t] = []
     private let connectionCount = ConnectionCount()
 
-    /// Makes the delegate of a loop, inside the loop's thread.
-    package typealias DelegateFactory = @Sendable (EventLoop) -> any LoopDelegate
+    /// Makes the delegate of a loop, inside the loop's thread. A loop that only calls needs none.
+    package typealias DelegateFactory = @Sendable (EventLoop) -> (any LoopDelegate)?
 
     /// Makes the handles of a group that is not started yet: 1 to 255.
     package static func makeHandles(count: Int) -> [LoopHandle] {

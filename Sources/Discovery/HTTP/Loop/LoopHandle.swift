@@ -10,7 +10,7 @@ package final class LoopHandle: Sendable {
     init(index: Int) { self.index = index }
 
     /// Lets the loop run the action in its next turn.
-    func perform(_ action: @escaping @Sendable (EventLoop) -> Void) { mailbox.post(action) }
+    package func perform(_ action: @escaping @Sendable (EventLoop) -> Void) { mailbox.post(action) }
 
     /// Hands over replies for tickets of this loop; they are written in its next turn.
     package func post(_ replies: [AddressedReply]) {

@@ -29,8 +29,6 @@ package struct LoopStatistics: Sendable {
     package var hangUps = 0
 
     package var callsFailed = 0
-    /// Calls sent a second time, because their connection had been closed.
-    package var callRetries = 0
     /// Present connections to other hosts, including those still being opened.
     package var callConnections = 0
     /// Bytes of requests to other hosts. Each counts in full as soon as sending it begins.

@@ -61,3 +61,14 @@ struct FieldLine {
         return false
     }
 }
+
+/// Returns a first line and headers, each with its line end. A control byte in a text is a
+/// programming error and traps.
+func headLines(_ first: String, _ headers: [(name: String, value: String)]) -> [UInt8] {
+    var bytes: [UInt8] = []
+    for line in [first] + headers.map({ "\($0.name): \($0.value)" }) {
+        precondition(line.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }, "control byte in \(line)")
+        bytes += "\(line)\r\n".utf8
+    }
+    return bytes
+}

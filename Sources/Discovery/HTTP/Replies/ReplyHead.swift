@@ -16,15 +16,9 @@ package final class ReplyHead: Sendable {
     ) {
         precondition((200...599).contains(status), "a final status is needed, got \(status)")
         precondition(status != 204 && status != 304, "\(status) is a status without a body")
-        let texts = [reason, contentType] + headers.flatMap { [$0.name, $0.value] }
-        for text in texts {
-            precondition(
-                text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }, "control byte in \(text)")
-        }
         self.status = status
         self.closes = closes
-        var lines = ["HTTP/1.1 \(status) \(reason)", "Content-Type: \(contentType)"]
-        lines += headers.map { "\($0.name): \($0.value)" }
-        text = Array((lines.joined(separator: "\r\n") + "\r\nDate: ").utf8)
+        let line = "HTTP/1.1 \(status) \(reason)"
+        text = headLines(line, [("Content-Type", contentType)] + headers) + "Date: ".utf8
     }
 }

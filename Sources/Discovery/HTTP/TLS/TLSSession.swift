@@ -18,14 +18,11 @@ internal import Glibc
 
     /// The client's side, for a host that needs a certificate for its name or IP address. Call
     /// `shakeHands` before anything else. nil if memory has run out.
-    init?(
-        _ authorities: TrustedAuthorities, for host: String, isAddress: Bool,
-        on descriptor: Int32
-    ) {
+    init?(_ authorities: TrustedAuthorities, for host: String, on descriptor: Int32) {
         guard let session = unsafe SSL_new(authorities.context) else { return nil }
         unsafe self.session = session
         guard unsafe SSL_set_fd(session, descriptor) == 1,
-            unsafe discovery_ssl_expect_host(session, host, isAddress ? 1 : 0) == 1
+            unsafe discovery_ssl_expect_host(session, host) == 1
         else { return nil }
         unsafe SSL_set_connect_state(session)
     }

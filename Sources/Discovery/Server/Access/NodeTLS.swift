@@ -6,7 +6,7 @@ struct NodeTLS: Sendable {
     /// For all who connect to this node.
     let certificate: Certificate
     /// For the calls to other nodes; nil: they are made without TLS.
-    let security: CallSecurity?
+    let calls: (authorities: TrustedAuthorities, port: UInt16)?
 
     private init(_ settings: TLSSettings) throws(TLSProblem) {
         let authority = settings.clientAuthorities
@@ -19,7 +19,7 @@ struct NodeTLS: Sendable {
         certificate = try Certificate(
             chain: settings.certificate, key: settings.key, clients: clients)
         guard settings.coversPeers, let port = settings.listen?.port else {
-            security = nil
+            calls = nil
             return
         }
         // Only shown where it is needed: a node whose `client_ca` does not know the authority of
@@ -27,7 +27,7 @@ struct NodeTLS: Sendable {
         let authorities = try TrustedAuthorities(
             file: settings.authorities.isEmpty ? nil : settings.authorities,
             own: settings.clients == .require ? (settings.certificate, settings.key) : nil)
-        security = CallSecurity(authorities, port: port)
+        calls = (authorities, port)
     }
 
     /// Returns nil if the node has no address for TLS. An expired certificate is a problem, except

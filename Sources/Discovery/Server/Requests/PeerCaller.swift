@@ -21,8 +21,6 @@ final class PeerCaller {
     private let tls: WatchedFiles<NodeTLS>?
     private let limits: WireLimits
     private var translator: Translator
-    /// The questions of the requests under way, by request id.
-    private var questions: [UInt64: PeerReplyReader.Question] = [:]
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
     /// may take an eighth of the memory, and every Go node that is announced is asked.
     private var fetching: Set<UInt64> = []
@@ -96,16 +94,23 @@ final class PeerCaller {
             let half = request.timeout / Duration.millisecond / 2
             headers.append((name: "x1-bmspy-timeout", value: "\(half)"))
         }
-        questions[request.id] = question
+        let security = tls?.value.calls
         var call = OutgoingCall(
-            id: request.id, host: address.host, port: address.port,
-            method: message.isPost ? .post : .get, target: message.target, headers: headers,
-            body: message.body,
+            message.isPost ? .post : .get, message.target,
+            at: CallAddress(
+                host: address.host, port: address.port, authorities: security?.authorities,
+                dialedPort: security?.port),
             timeoutMilliseconds: Int(clamping: request.timeout / Duration.millisecond),
             replyBytesMax: question == .fetchAll
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
-        call.security = tls?.value.security
-        loop.call(call)
+        (call.headers, call.body) = (headers, message.body)
+        loop.call(call) { [self, id = request.id] outcome in
+            switch outcome {
+            case .success(let reply): read(reply, to: id, question)
+            case .failure(let failure):
+                answered(id, PeerAnswer(outcome: .noAnswer(failure.description)))
+            }
+        }
     }
 
     func answered(_ request: UInt64, _ answer: PeerAnswer) {
@@ -114,21 +119,9 @@ final class PeerCaller {
         if !waitingFetches.isEmpty { send(waitingFetches.removeFirst()) }
     }
 
-    func failed(_ request: UInt64, _ failure: CallFailure) {
-        guard questions.removeValue(forKey: request) != nil else { return }
-        answered(request, PeerAnswer(outcome: .noAnswer(failure.description)))
-    }
-
-    func read(_ reply: borrowing CallReply) {
-        guard let question = questions.removeValue(forKey: reply.id) else { return }
-        let node = reply.withHeader("Discovery-Node") { NodeHeader.read($0) }
-        let date = reply.withHeader("Date") { value -> Int64? in
-            if let value {
-                HTTPDate.read(String(decoding: value.copied, as: UTF8.self))
-            } else {
-                nil
-            }
-        }
+    private func read(_ reply: CallReply, to id: UInt64, _ question: PeerReplyReader.Question) {
+        let node = reply.header("Discovery-Node").flatMap { NodeHeader.read($0.utf8.span) }
+        let date = reply.header("Date").flatMap { HTTPDate.read($0) }
         // The age of a renewal is measured by the other node's clock, if the answer has a date.
         // That is cut to whole seconds, so one is added: no renewal may seem to come after it.
         let wall =
@@ -136,16 +129,13 @@ final class PeerCaller {
         let status = reply.status
         if question == .fetchAll, status == 200 {
             let answer = PeerAnswer(node: node, wall: date, outcome: .unable("not read yet"))
-            return readLater(reply.id, answer, reply.body, wall)
+            return readLater(id, answer, reply.body, wall)
         }
-        let outcome = reply.withHeader("Content-Type") { type in
-            reply.withBody { body in
-                PeerReplyReader.read(
-                    question, status: status, contentType: type, body: body, now: wall,
-                    limits: limits)
-            }
-        }
-        answered(reply.id, PeerAnswer(node: node, wall: date, outcome: outcome))
+        let (type, body) = (reply.header("Content-Type") ?? "", reply.body)
+        let outcome = PeerReplyReader.read(
+            question, status: status, contentType: type.utf8.span, body: body.span, now: wall,
+            limits: limits)
+        answered(id, PeerAnswer(node: node, wall: date, outcome: outcome))
     }
 
     private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: Int64) {

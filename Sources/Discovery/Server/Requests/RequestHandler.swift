@@ -98,16 +98,8 @@ final class RequestHandler: LoopDelegate {
         counts.record { $0.count(route, code) }
     }
 
-    func answered(_ reply: borrowing CallReply) {
-        caller?.read(reply)
-    }
-
-    func callFailed(_ id: UInt64, _ failure: CallFailure) {
-        caller?.failed(id, failure)
-    }
-
-    func hostHungUp(_ host: String, port: UInt16) {
-        let address = Endpoint(host: host, port: port)
+    func hostHungUp(_ called: CallAddress) {
+        let address = Endpoint(host: called.host, port: called.port)
         turn.batch.inputs.append(.peerHungUp(address.description))
     }
 

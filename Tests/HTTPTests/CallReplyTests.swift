@@ -134,7 +134,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
     func `replies are read, however they are split`(_ row: ReplyCase) throws {
         let bytes = Array(row.bytes.utf8)
         for split in 0...bytes.count {
-            var reader = ReplyReader(headBytesMax: 500, bodyBytesMax: 20)
+            var reader = CallReply(headBytesMax: 500, bodyBytesMax: 20)
             let rest = Array(bytes[split...]) + (row.needsEnd ? [] : Array("HTTP".utf8))
             let surplus =
                 try reader.read(Array(bytes[..<split]).span) + reader.read(rest.span)
@@ -142,7 +142,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
             #expect(surplus == (row.needsEnd ? 0 : 4))
             check(reader, row)
         }
-        var reader = ReplyReader(headBytesMax: 500, bodyBytesMax: 20)
+        var reader = CallReply(headBytesMax: 500, bodyBytesMax: 20)
         for byte in bytes {
             #expect(!reader.isComplete)
             #expect(try reader.read([byte].span) == 0)
@@ -151,7 +151,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
         check(reader, row)
     }
 
-    private func check(_ reader: ReplyReader, _ row: ReplyCase) {
+    private func check(_ reader: CallReply, _ row: ReplyCase) {
         #expect(reader.isComplete)
         #expect(reader.status == row.status)
         #expect(String(decoding: reader.body, as: UTF8.self) == row.body)
@@ -163,7 +163,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
         let bytes = Array(row.bytes.utf8)
         let expected = try #require(row.violation)
         for step in [1, 2, 3, bytes.count] {
-            var reader = ReplyReader(headBytesMax: 500, bodyBytesMax: 20)
+            var reader = CallReply(headBytesMax: 500, bodyBytesMax: 20)
             #expect(throws: expected) {
                 for start in stride(from: 0, to: bytes.count, by: step) {
                     let piece = Array(bytes[start..<min(start + step, bytes.count)])
@@ -178,7 +178,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
         let bytes = Array(row.bytes.utf8)
         let untilClose = row.needsEnd ? bytes.count - row.body.utf8.count : bytes.count
         for count in 0..<untilClose {
-            var reader = ReplyReader(headBytesMax: 500, bodyBytesMax: 20)
+            var reader = CallReply(headBytesMax: 500, bodyBytesMax: 20)
             _ = try reader.read(Array(bytes[..<count]).span)
             let isComplete = reader.ended()
             #expect(!isComplete)
