@@ -30,9 +30,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
         let socket = server.connect()
         socket.send(park)
         let ticket = try #require(server.events.nextTicket())
-        let reply = AddressedReply(
-            ticket: ticket, head: ScriptedDelegate.okHead, body: SharedBody([]))
-        server.group.handles[1 - ticket.loop].post([reply])
+        server.group.handles[1 - ticket.loop].reply(ticket, ScriptedDelegate.okHead, SharedBody([]))
         #expect(!socket.isReadable(within: 100))
         server.post(ticket, "right")
         #expect(socket.receiveReply()?.body == "right")

@@ -69,11 +69,9 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
         }
         var body: SharedBody? = SharedBody([UInt8](repeating: 0x62, count: 8 << 20))
         weak let watched = body
-        server.group.handles[0].post(
-            tickets.map {
-                AddressedReply(
-                    ticket: $0, head: ScriptedDelegate.okHead, body: body ?? SharedBody([]))
-            })
+        for ticket in tickets {
+            server.group.handles[0].reply(ticket, ScriptedDelegate.okHead, body ?? SharedBody([]))
+        }
         body = nil
         #expect(server.statistics { $0.slowReplies == 3 }.slowReplies == 3)
         #expect(sockets[0].receiveReply()?.body.utf8.count == 8 << 20)
@@ -229,10 +227,10 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
         }
     }
 
-    @Test func `a reply through the loop's own mailbox arrives`() throws {
+    @Test func `a reply through the loop's own handle arrives`() throws {
         let server = try TestServer()
-        let reply = server.connect().sendAndReceive("GET /mailbox HTTP/1.1\r\nHost: h\r\n\r\n")
-        #expect(reply?.body == "get /mailbox| - ")
+        let reply = server.connect().sendAndReceive("GET /handle HTTP/1.1\r\nHost: h\r\n\r\n")
+        #expect(reply?.body == "get /handle| - ")
     }
 }
 

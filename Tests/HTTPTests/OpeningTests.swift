@@ -120,15 +120,14 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
 @Suite(.serialized, .onOwnThread) struct `Messages to a loop` {
     @Test func `they arrive in the order in which a thread posted them`() throws {
         let server = try TestServer()
-        for number in 0..<1000 { server.group.handles[0].post(message: "\(number)") }
+        for number in 0..<1000 { server.post(message: "\(number)") }
         for number in 0..<1000 { #expect(server.events.next() == .message("\(number)")) }
     }
 
     @Test func `those of several threads all arrive, each thread's in order`() throws {
         let server = try TestServer()
-        let handle = server.group.handles[0]
         let threads = (0..<4).map { thread in
-            Thread { for number in 0..<500 { handle.post(message: "\(thread) \(number)") } }
+            Thread { for number in 0..<500 { server.post(message: "\(thread) \(number)") } }
         }
         var next = [0, 0, 0, 0]
         for _ in 0..<2000 {
@@ -146,16 +145,16 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         let handle = server.group.handles[0]
         handle.perform { $0.setDeadline(monotonicNanoseconds: 0) }
         for number in 0..<5 {
-            handle.post(message: "\(number)")
+            server.post(message: "\(number)")
             #expect(server.events.next() == .message("\(number)"))
         }
     }
 
     @Test func `a burst costs one wake-up`() {
-        let mailbox = LoopMailbox()
-        for _ in 0..<10 { mailbox.post { _ in } }
+        let handle = LoopHandle(index: 0)
+        for _ in 0..<10 { handle.wake() }
         var count: UInt64 = 0
-        #expect(unsafe read(mailbox.wakeDescriptor, &count, 8) == 8)
+        #expect(unsafe read(handle.wakeDescriptor, &count, 8) == 8)
         #expect(count == 1)
     }
 }

@@ -29,7 +29,7 @@ final class TestServer: Sendable {
         }
         let handles = LoopGroup.makeHandles(count: loops)
         group = try LoopGroup.start(handles, configuration) { loop in
-            ScriptedDelegate(loop, handles, events, logsAll: logsAll)
+            ScriptedDelegate(loop, events, logsAll: logsAll)
         }
     }
 
@@ -89,9 +89,13 @@ final class TestServer: Sendable {
     }
 
     func post(_ ticket: Ticket, _ text: String) {
-        let reply = AddressedReply(
-            ticket: ticket, head: ScriptedDelegate.okHead, body: SharedBody(Array(text.utf8)))
-        group.handles[ticket.loop].post([reply])
+        let body = SharedBody(Array(text.utf8))
+        group.handles[ticket.loop].reply(ticket, ScriptedDelegate.okHead, body)
+    }
+
+    /// Has the first loop add the message to `events`.
+    func post(message: String) {
+        group.handles[0].perform { [events] _ in events.add(.message(message)) }
     }
 }
 
@@ -193,10 +197,8 @@ final class ScriptedDelegate: LoopDelegate {
         status: 200, reason: "OK", contentType: "text/plain", closes: true)
 
     private let loop: EventLoop
-    private let siblings: [LoopHandle]
     private let events: EventLog
     private var due: [(ticket: Ticket, text: String)] = []
-    private var crossing: [AddressedReply] = []
     private var big: SharedBody?
     private var alarm: (ticket: Ticket, start: UInt64, end: UInt64)?
 
@@ -204,11 +206,10 @@ final class ScriptedDelegate: LoopDelegate {
     private let logsAll: Bool
 
     init(
-        _ loop: EventLoop, _ siblings: [LoopHandle], _ events: EventLog, logsAll: Bool = false
+        _ loop: EventLoop, _ events: EventLog, logsAll: Bool = false
     ) {
         self.logsAll = logsAll
         self.loop = loop
-        self.siblings = siblings
         self.events = events
     }
 
@@ -224,10 +225,8 @@ final class ScriptedDelegate: LoopDelegate {
             loop.reply(ticket, Self.okHead, text.utf8.span)
         } else if path.hasPrefix("/closing") {
             loop.reply(ticket, Self.closingHead, text.utf8.span)
-        } else if path.hasPrefix("/mailbox") {
-            crossing.append(
-                AddressedReply(
-                    ticket: ticket, head: Self.okHead, body: SharedBody(Array(text.utf8))))
+        } else if path.hasPrefix("/handle") {
+            loop.handle.reply(ticket, Self.okHead, SharedBody(Array(text.utf8)))
         } else if path.hasPrefix("/big") {
             let body = big ?? SharedBody([UInt8](repeating: 0x62, count: 8 << 20))
             big = body
@@ -252,19 +251,11 @@ final class ScriptedDelegate: LoopDelegate {
 
     func clientLeft(_ ticket: Ticket) { events.add(.left(ticket)) }
 
-    func willWriteReply(_ reply: borrowing AddressedReply) {}
-
     func hostHungUp(_ address: CallAddress) { events.add(.hungUp(port: address.port)) }
-
-    func receivedMessage(_ message: any Sendable) {
-        events.add(.message(message as? String ?? "not a text"))
-    }
 
     func turnEnded(_ loop: EventLoop) {
         for (ticket, text) in due { loop.reply(ticket, Self.okHead, text.utf8.span) }
         due.removeAll(keepingCapacity: true)
-        if !crossing.isEmpty { siblings[loop.index].post(crossing) }
-        crossing.removeAll()
         if let (ticket, start, end) = alarm, loop.monotonicNanoseconds >= end {
             let elapsed = (loop.monotonicNanoseconds - start) / 1_000_000
             loop.reply(ticket, Self.okHead, "\(elapsed)".utf8.span)

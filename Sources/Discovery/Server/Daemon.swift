@@ -71,7 +71,6 @@ struct Daemon {
     ) -> HandlerContext {
         let loops = services.loops
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
-        let heads = ReplyHeads(node: id)
         let bodies = AnswerBodies(memory: services.memory)
         let wire = configuration.wire
         var settings = configuration.node
@@ -81,7 +80,7 @@ struct Daemon {
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
             makeAttachment: { ViewBodies(rowCount: $0, in: bodies.memory) })
         let encoder = ReplyEncoder(
-            log: NodeLog(logger: logger), shape: wire.shape, heads: heads, bodies: bodies)
+            log: NodeLog(logger: logger), shape: wire.shape, bodies: bodies)
         let queue = NodeQueue(
             node: node, encoder: encoder, onJoined: onJoined, onSave: services.store.write)
         let counts = loops.map { _ in RequestCounts() }
@@ -97,8 +96,8 @@ struct Daemon {
                     overdueAfter: settings.overdueAfter, lease: settings.lease,
                     hasActions: configuration.hasDashboardActions),
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
-            adminListener: configuration.adminListener, heads: heads,
-            large: LargeAnswers(bodies: bodies, loops: loops, heads: heads),
+            adminListener: configuration.adminListener, heads: ReplyHeads(node: id),
+            large: LargeAnswers(bodies: bodies, loops: loops),
             peers: PeerGuard(configuration.admission), rights: services.rights,
             audit: services.audit,
             tls: services.tls, wire: wire, counts: counts, rates: services.rates, id: id,
@@ -126,9 +125,10 @@ struct Daemon {
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
         context.post(turn)
-        let caller = context.loops[RequestHandler.callingLoop]
-        if !turn.calls.isEmpty { caller.post(message: PeerMail.calls(turn.calls)) }
-        caller.post(message: PeerMail.due)
+        context.loops[RequestHandler.callingLoop].tell { [calls = turn.calls] handler in
+            handler.start(calls)
+            handler.runNode()
+        }
     }
 
     /// Opens the listeners of all loops, and waits until each has answered. Returns false if one

@@ -47,7 +47,7 @@ struct NodeServices: Sendable {
         throws(ConfigurationProblems) -> [String]
     {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
-        // Both are read even if they are not taken now, because the next start needs them.
+        // Rights and certificates are read even if they stay as they are: the next start needs them.
         let rules = try Rights.read(configuration.auth)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.
@@ -57,7 +57,7 @@ struct NodeServices: Sendable {
         if hasChanged("tls."), let certificates { tls?.replace(by: certificates) }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)
-            loop.post(message: configuration)
+            loop.tell { $0.take(configuration) }
         }
         for rate in rates { rate.change(to: configuration.clients) }
         level.set(configuration.log.level)

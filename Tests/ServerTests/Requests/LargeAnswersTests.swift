@@ -1,5 +1,6 @@
 import DiscoveryWire
 import Dispatch
+import Synchronization
 import TestSupport
 import Testing
 
@@ -9,7 +10,14 @@ import Testing
 
 /// Nothing is written before a test calls `written`, so all jobs wait until then.
 @Suite(.timeLimit(.minutes(5))) final class LargeAnswersTests {
-    private let loop = LoopHandle(index: 0)
+    private final class Sent: ReplySink {
+        let tickets = Mutex<[UInt64]>([])
+
+        func send(_ reply: Turn.Reply) { tickets.withLock { $0.append(reply.ticket.rawValue) } }
+        func refuse(_ overload: Overload) {}
+    }
+
+    private let sent = Sent()
     private let gate = DispatchSemaphore(value: 0)
     private let large: LargeAnswers
     private let instance: Instance
@@ -25,8 +33,8 @@ import Testing
             key: key, content: content, status: .up, registered: 1, upSince: 1, version: 1)
         let queue = DispatchQueue(label: "writing")
         large = LargeAnswers(
-            bodies: AnswerBodies(memory: MemoryBudget(bytesMax: 32_000_000)), loops: [loop],
-            heads: ReplyHeads(node: NodeID(1)), target: queue)
+            bodies: AnswerBodies(memory: MemoryBudget(bytesMax: 32_000_000)), loops: sent,
+            target: queue)
         queue.async { [gate] in gate.wait() }
     }
 
@@ -50,9 +58,7 @@ import Testing
         gate.signal()
         var tickets: [UInt64] = []
         let isDone = eventually(within: 120) {
-            var posted = LoopMailbox.Contents()
-            loop.mailbox.drain(into: &posted)
-            tickets += posted.replies.map(\.ticket.rawValue)
+            tickets = sent.tickets.withLock { $0 }
             return tickets.count == Int(takenCount)
         }
         #expect(isDone)

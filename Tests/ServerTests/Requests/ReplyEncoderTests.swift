@@ -13,7 +13,7 @@ import Testing
     private static func makeEncoder(_ memory: MemoryBudget) -> ReplyEncoder {
         ReplyEncoder(
             log: NodeLog(logger: Logger(label: "test")), shape: .byZone,
-            heads: ReplyHeads(node: NodeID(1)), bodies: AnswerBodies(memory: memory))
+            bodies: AnswerBodies(memory: memory))
     }
 
     private func turn(nodes count: Int) -> Turn {

@@ -210,9 +210,7 @@ final class Forwarder: LoopDelegate {
         return String(decoding: bytes.copied.filter { $0 >= 0x20 && $0 != 0x7F }, as: UTF8.self)
     }
 
-    func willWriteReply(_ reply: borrowing AddressedReply) {}
     func hostHungUp(_ address: CallAddress) {}
-    func receivedMessage(_ message: any Sendable) {}
     func turnEnded(_ loop: EventLoop) {}
 }
 

@@ -65,9 +65,6 @@ extension EventLoop {
     /// The address that the unanswered request comes from; nil if its client has gone.
     package func source(of ticket: Ticket) -> SourceAddress? { connection(of: ticket)?.source }
 
-    /// Whether the ticket names an unanswered request of this loop.
-    func holds(_ ticket: Ticket) -> Bool { connection(of: ticket) != nil }
-
     private func connection(of ticket: Ticket) -> Connection? {
         guard ticket.loop == index, connections.indices.contains(ticket.descriptor),
             let connection = connections[ticket.descriptor], connection.number == ticket.number,

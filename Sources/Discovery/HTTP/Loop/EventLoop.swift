@@ -23,7 +23,7 @@ internal import Glibc
     let parser: RequestParser
     private let thread = pthread_self()
 
-    var delegate: (any LoopDelegate)?
+    package internal(set) var delegate: (any LoopDelegate)?
     var listeners: [Listener] = []
     /// Open connections, at the index of their descriptor.
     var connections: [Connection?] = []
@@ -54,8 +54,6 @@ internal import Glibc
     private var monotonic: UInt64 = 0
     private var wall: UInt64 = 0
     private var isTimeCached = false
-    /// Empty between turns.
-    private var mail = LoopMailbox.Contents()
     /// The alarms refer to the loop, so they are nil before `start` and after `close`.
     private(set) var alarm: Alarm?
     /// Ends the pause between two attempts of `freeMemory`.
@@ -79,7 +77,7 @@ internal import Glibc
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
         memory.kept.add(handle)
         (alarm, memoryAlarm) = (Alarm(self), Alarm(self))
-        guard alarm?.open(handle.mailbox.wakeDescriptor, wakingWhen: .readable) == true,
+        guard alarm?.open(handle.wakeDescriptor, wakingWhen: .readable) == true,
             memoryAlarm?.open(-1, wakingWhen: []) == true
         else {
             throw .outOfMemory
@@ -135,7 +133,7 @@ internal import Glibc
         beginTurn()
         takeHandshakeSteps()
         takeLargeRequests()
-        readMailbox()
+        for action in handle.takeActions() { action(self) }
         runDeferred()
         delegate?.turnEnded(self)
         parkTurnRequests()
@@ -166,18 +164,6 @@ internal import Glibc
         handle.publish(statistics)
     }
 
-    private func readMailbox() {
-        handle.mailbox.drain(into: &mail)
-        if mail.isEmpty { return }
-        for addressed in mail.replies {
-            if holds(addressed.ticket) { delegate?.willWriteReply(addressed) }
-            reply(addressed.ticket, addressed.head, addressed.body)
-        }
-        for action in mail.actions { action(self) }
-        mail.replies.removeAll(keepingCapacity: true)
-        mail.actions.removeAll(keepingCapacity: true)
-    }
-
     func replaceLimits(by limits: HTTPLimits) {
         guard let idleTime = base.commonTime(seconds: limits.idleSecondsMax) else { return }
         (self.limits, self.idleTime) = (limits, idleTime)
@@ -205,7 +191,7 @@ internal import Glibc
 
     /// Frees what `init` and `start` made. Listeners and connections must be closed before.
     func close() {
-        // The descriptor belongs to the mailbox, to which other threads may still post.
+        // The descriptor belongs to the handle, which other threads may still use.
         alarm?.stopWatching()
         memoryAlarm?.stopWatching()
         (alarm, memoryAlarm, delegate, deferred) = (nil, nil, nil, [])

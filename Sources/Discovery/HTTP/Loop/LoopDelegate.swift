@@ -10,29 +10,10 @@ package protocol LoopDelegate: AnyObject {
     /// The ticket is stale already: replying to it does nothing.
     func clientLeft(_ ticket: Ticket)
 
-    /// A reply posted by another thread is about to be written to a request of this loop.
-    func willWriteReply(_ reply: borrowing AddressedReply)
-
     /// A host has closed an idle connection that was kept open for further calls. The host may have
     /// stopped, or the connection was idle for too long.
     func hostHungUp(_ address: CallAddress)
 
-    /// A message posted with `LoopHandle.post(message:)`.
-    func receivedMessage(_ message: any Sendable)
-
     /// Called once per turn, after all other methods: run the batch, reply, set the deadline.
     func turnEnded(_ loop: EventLoop)
-}
-
-/// A reply to a request of any loop.
-package struct AddressedReply: Sendable {
-    package var ticket: Ticket
-    package var head: ReplyHead
-    package var body: SharedBody
-
-    package init(ticket: Ticket, head: ReplyHead, body: SharedBody) {
-        self.ticket = ticket
-        self.head = head
-        self.body = body
-    }
 }

@@ -1,29 +1,45 @@
+internal import CLibevent
+internal import Glibc
 internal import Synchronization
 
 /// How other threads reach a loop. Any thread may call; no call waits for the loop.
 package final class LoopHandle: Sendable {
+    package typealias Action = @Sendable (EventLoop) -> Void
+
     /// Position of the loop in its group, and the `loop` of its tickets.
     package let index: Int
-    let mailbox = LoopMailbox()
+    /// An eventfd that is readable while actions may be waiting.
+    let wakeDescriptor = eventfd(0, Int32(EFD_NONBLOCK) | Int32(EFD_CLOEXEC))
+    private let actions = Mutex<[Action]>([])
     private let published = Mutex(LoopStatistics())
 
-    init(index: Int) { self.index = index }
-
-    /// Lets the loop run the action in its next turn.
-    package func perform(_ action: @escaping @Sendable (EventLoop) -> Void) { mailbox.post(action) }
-
-    /// Hands over replies for tickets of this loop; they are written in its next turn.
-    package func post(_ replies: [AddressedReply]) {
-        if !replies.isEmpty { mailbox.post(replies) }
+    init(index: Int) {
+        self.index = index
+        precondition(wakeDescriptor >= 0, "eventfd failed: errno \(errno)")
     }
 
-    /// Hands over a message. The loop's delegate receives it in the next turn, after earlier
-    /// messages of the same thread.
+    deinit { close(wakeDescriptor) }
+
+    /// Lets the loop run the action in its next turn, after earlier actions of the same thread. A
+    /// burst of actions costs one wake-up. An action that comes after the last turn is lost.
     ///
-    /// The number of waiting messages has no limit, and neither has that of replies. They come from
-    /// threads of this process whose own work is limited, and which could do nothing with a
-    /// refusal. What is posted after the loop's last turn is lost.
-    package func post(message: any Sendable) { perform { $0.delegate?.receivedMessage(message) } }
+    /// The number of waiting actions has no limit: they come from threads whose own work is limited,
+    /// and which could do nothing with a refusal.
+    package func perform(_ action: @escaping Action) {
+        let isFirst = actions.withLock { actions in
+            actions.append(action)
+            return actions.count == 1
+        }
+        if isFirst { eventfd_write(wakeDescriptor, 1) }
+    }
+
+    /// Loop thread only.
+    func takeActions() -> [Action] { actions.withLock { exchange(&$0, with: []) } }
+
+    /// Answers a request of this loop; see `EventLoop.reply`.
+    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
+        perform { $0.reply(ticket, head, body) }
+    }
 
     /// Makes the loop take a turn soon.
     package func wake() { perform { _ in } }
@@ -68,4 +84,16 @@ package final class LoopHandle: Sendable {
             published.turnNanosecondsMax = longest
         }
     }
+}
+
+/// Makes a loop take a turn although no client has sent anything: when its handle has an action, or
+/// at `timeLimit`. Loop thread only.
+@safe final class Alarm: Socket {
+    /// Comes before `takeActions` in a turn, so a later action wakes the loop again.
+    override func ready() {
+        var count: eventfd_t = 0
+        _ = unsafe eventfd_read(descriptor, &count)
+    }
+
+    override func timedOut() { timeLimit = .none }
 }

@@ -131,10 +131,7 @@ final class Dashboard: Sendable {
     }
 
     private func reply(_ answer: JSONTree, to ticket: Ticket, _ loop: LoopHandle) {
-        loop.post([
-            AddressedReply(
-                ticket: ticket, head: Dashboard.json, body: SharedBody(Array(answer.json.utf8)))
-        ])
+        loop.reply(ticket, Dashboard.json, SharedBody(Array(answer.json.utf8)))
     }
 
     /// All browsers share a picture. It is used for half a second, or for four times as long as it

@@ -68,9 +68,7 @@ struct AdminPages: Sendable {
             let (ticket, handle, metrics) = (request.ticket, loop.handle, metrics)
             worker.async {
                 let body = SharedBody(Array(metrics.text.utf8))
-                handle.post([
-                    AddressedReply(ticket: ticket, head: AdminPages.prometheus, body: body)
-                ])
+                handle.reply(ticket, AdminPages.prometheus, body)
             }
         case .live: reply(request, "ok\n", AdminPages.text, loop)
         case .ready: answerReady(request, loop)
@@ -99,7 +97,7 @@ struct AdminPages: Sendable {
                 (head, text) = (Self.notReloaded, error.description)
             }
             let body = SharedBody(Array((text + "\n").utf8))
-            loop.post([AddressedReply(ticket: ticket, head: head, body: body)])
+            loop.reply(ticket, head, body)
         }
     }
 

@@ -30,14 +30,26 @@ struct HandlerContext: Sendable {
 
     /// Hands the loops what a turn has left for them: replies, and answers that have to be written.
     func post(_ turn: borrowing Turn) {
-        for (loop, replies) in zip(loops, turn.foreign) { loop.post(replies) }
-        for answer in turn.large { loops[answer.ticket.loop].post(message: answer) }
-        for overload in turn.overloads { loops[overload.ticket.loop].post(message: overload) }
+        for (loop, replies) in zip(loops, turn.foreign) where !replies.isEmpty {
+            loop.tell { $0.add(replies) }
+        }
+        for answer in turn.large { loops[answer.ticket.loop].tell { $0.write(answer) } }
+        for overload in turn.overloads { loops.refuse(overload) }
     }
 
     func makeCaller(_ loop: EventLoop) -> PeerCaller {
         PeerCaller(
             loop: loop, node: id, token: peers.ownToken, tls: tls, limits: wire.limits,
             settings: goNodes)
+    }
+}
+
+extension [LoopHandle]: ReplySink {
+    func send(_ reply: Turn.Reply) { self[reply.ticket.loop].tell { $0.add([reply]) } }
+
+    func refuse(_ overload: Overload) {
+        self[overload.ticket.loop].tell {
+            $0.refuse(overload.ticket, Rejection(overload.sentence, refusal: .overloaded))
+        }
     }
 }

@@ -27,6 +27,12 @@ struct LargeAnswer: Sendable {
     }
 }
 
+/// Takes replies from any thread to the loops of their requests.
+protocol ReplySink: Sendable {
+    func send(_ reply: Turn.Reply)
+    func refuse(_ overload: Overload)
+}
+
 /// Writes and sends large answers outside of the node's queue, where renewals would wait for them.
 ///
 /// Clients that wait for the same bytes share one job. The jobs of different sources take turns, so
@@ -47,12 +53,12 @@ final class LargeAnswers: Sendable {
 
     /// `target`: the queue that does the writing; nil: one of the system.
     init(
-        bodies: AnswerBodies, loops: [LoopHandle], heads: ReplyHeads, target: DispatchQueue? = nil
+        bodies: AnswerBodies, loops: any ReplySink, target: DispatchQueue? = nil
     ) {
         heavyJobs = WaitingRoom(for: "large answers", size: bodies.memory.bytesMax / 8)
         renewalJobs = WaitingRoom(for: "large answers", size: bodies.memory.bytesMax / 8)
-        applications = WritingLine("discovery.applications", target, bodies, loops, heads)
-        everything = WritingLine("discovery.everything", target, bodies, loops, heads)
+        applications = WritingLine("discovery.applications", target, bodies, loops)
+        everything = WritingLine("discovery.everything", target, bodies, loops)
     }
 
     /// Callable from any thread. The ticket's loop sends the reply.
@@ -132,19 +138,16 @@ private final class WritingLine: Sendable {
     private let queue: DispatchQueue
     private let state = Mutex(State())
     private let bodies: AnswerBodies
-    private let loops: [LoopHandle]
-    private let heads: ReplyHeads
+    private let loops: any ReplySink
 
     init(
-        _ label: String, _ target: DispatchQueue?, _ bodies: AnswerBodies, _ loops: [LoopHandle],
-        _ heads: ReplyHeads
+        _ label: String, _ target: DispatchQueue?, _ bodies: AnswerBodies, _ loops: any ReplySink
     ) {
         // Dispatch gives its threads for such work a low priority, so the loops come first on a
         // machine with few cores.
         queue = DispatchQueue(label: label, qos: .background, target: target)
         self.bodies = bodies
         self.loops = loops
-        self.heads = heads
     }
 
     /// `enter` is called only if the answer needs a job of its own.
@@ -192,7 +195,9 @@ private final class WritingLine: Sendable {
                 let body = try bodies.body(of: answer, job.shape)
                 send(body, ReplyCode(answer), to: job.tickets)
             } catch {
-                for ticket in job.tickets { refuse(ticket, MemoryShortage.sentence) }
+                for ticket in job.tickets {
+                    loops.refuse(Overload(ticket: ticket, sentence: MemoryShortage.sentence))
+                }
             }
         }
     }
@@ -216,15 +221,9 @@ private final class WritingLine: Sendable {
         }
     }
 
-    private func refuse(_ ticket: Ticket, _ sentence: String) {
-        loops[ticket.loop].post(message: Overload(ticket: ticket, sentence: sentence))
-    }
-
     func send(_ body: SharedBody, _ code: ReplyCode, to tickets: [Ticket]) {
         for ticket in tickets {
-            loops[ticket.loop].post([
-                AddressedReply(ticket: ticket, head: heads[code], body: body)
-            ])
+            loops.send(Turn.Reply(ticket: ticket, code: code, body: .shared(body)))
         }
     }
 }

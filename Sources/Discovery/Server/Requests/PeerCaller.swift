@@ -4,15 +4,6 @@ internal import DiscoveryHTTP
 internal import DiscoveryWire
 internal import Dispatch
 
-/// A message to the loop that calls the other nodes. Any thread may send it.
-enum PeerMail: Sendable {
-    case calls([PeerCall])
-    /// The answer to fetch/all, read on another queue.
-    case read(request: UInt64, PeerAnswer)
-    /// The node was run outside of the loops. This loop runs it again to learn when it is due next.
-    case due
-}
-
 /// Makes the node's calls to other nodes. Used on the first loop's thread only: with one loop there
 /// is one set of kept-open connections.
 final class PeerCaller {
@@ -147,7 +138,7 @@ final class PeerCaller {
             answer.outcome = PeerReplyReader.read(
                 .fetchAll, status: 200, contentType: nil, body: body.span, now: now,
                 limits: limits)
-            handle.post(message: PeerMail.read(request: id, answer))
+            handle.tell { [answer] in $0.caller?.answered(id, answer) }
         }
     }
 }

@@ -62,10 +62,6 @@ final class ReplyHeads: Sendable {
 
     subscript(code: ReplyCode) -> ReplyHead { heads[Int(code.rawValue)] }
 
-    func code(of head: ReplyHead) -> ReplyCode? {
-        ReplyCode.allCases.first { self[$0] === head }
-    }
-
     /// HTTP 200 whatever the outcome: kratos v2 takes any other status for a success.
     private static func make(_ code: ReplyCode, _ node: NodeID) -> ReplyHead {
         let trace = (name: "Kratos-Trace-Id", value: "")

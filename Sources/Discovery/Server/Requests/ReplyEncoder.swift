@@ -7,7 +7,6 @@ struct ReplyEncoder: Sendable {
     let log: NodeLog
     /// The shape of `instances` where a request names none.
     let shape: InstancesShape
-    let heads: ReplyHeads
     let bodies: AnswerBodies
 
     static let done = body(.done)
@@ -90,7 +89,7 @@ struct ReplyEncoder: Sendable {
             case .bytes(let range): SharedBody(Array(turn.bytes[range]))
             }
         turn.foreign[ticket.loop].append(
-            AddressedReply(ticket: ticket, head: heads[code], body: shared))
+            Turn.Reply(ticket: ticket, code: code, body: .shared(shared)))
     }
 
     private static func body(_ answer: Answer) -> SharedBody {

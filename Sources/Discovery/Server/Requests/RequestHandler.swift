@@ -10,7 +10,7 @@ final class RequestHandler: LoopDelegate {
     let context: HandlerContext
     private let counts: RequestCounts
     /// Only the first loop has one, which makes the calls of all loops.
-    private let caller: PeerCaller?
+    let caller: PeerCaller?
     private var reader: RequestReader
     var turn: Turn
     /// The last request in each slot of the tickets.
@@ -90,35 +90,13 @@ final class RequestHandler: LoopDelegate {
         turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
     }
 
-    func willWriteReply(_ reply: borrowing AddressedReply) {
-        // The pages of the admin listener have other heads, and are not counted.
-        let (slot, head) = (reply.ticket.slot, reply.head)
-        guard let code = context.heads.code(of: head) else { return }
-        let route = asked[slot].route
-        counts.record { $0.count(route, code) }
-    }
-
     func hostHungUp(_ called: CallAddress) {
         let address = Endpoint(host: called.host, port: called.port)
         turn.batch.inputs.append(.peerHungUp(address.description))
     }
 
-    func receivedMessage(_ message: any Sendable) {
-        if let answer = message as? LargeAnswer { return write(answer) }
-        if let configuration = message as? Configuration { return take(configuration) }
-        if let overload = message as? Overload {
-            return refuse(overload.ticket, Rejection(overload.sentence, refusal: .overloaded))
-        }
-        switch message as? PeerMail {
-        case .calls(let calls): for call in calls { caller?.start(call) }
-        case .read(let request, let answer): caller?.answered(request, answer)
-        case .due: deadline = .min
-        case nil: preconditionFailure("a message of an unknown type")
-        }
-    }
-
     /// Takes the settings that can change while the node runs.
-    private func take(_ configuration: Configuration) {
+    func take(_ configuration: Configuration) {
         peers = PeerGuard(configuration.admission)
         var wire = context.wire
         wire.pollHold = configuration.wire.pollHold
@@ -147,7 +125,7 @@ final class RequestHandler: LoopDelegate {
         }
         writeReplies()
         context.post(turn)
-        call()
+        if !turn.calls.isEmpty { start(turn.calls) }
         count(since: loop.monotonicNanoseconds)
         turn.removeAll()
         turnNumber += 1
@@ -213,7 +191,7 @@ final class RequestHandler: LoopDelegate {
         }
     }
 
-    private func refuse(_ ticket: Ticket, _ rejection: Rejection) {
+    func refuse(_ ticket: Ticket, _ rejection: Rejection) {
         guard let source = loop.source(of: ticket) else { return }
         if rejection.refusal == .overloaded { LimitLog.reached(rejection.message, by: source) }
         let start = turn.bytes.count
@@ -232,18 +210,27 @@ final class RequestHandler: LoopDelegate {
 
     // MARK: Other nodes
 
-    private func call() {
-        if turn.calls.isEmpty { return }
-        if let caller {
-            for call in turn.calls { caller.start(call) }
-            // Some calls are answered without a request. The next turn takes these answers.
-            if caller.hasReplies { loop.handle.wake() }
-        } else {
-            context.loops[RequestHandler.callingLoop].post(message: PeerMail.calls(turn.calls))
+    /// Makes the calls, or hands them to the loop that does.
+    func start(_ calls: [PeerCall]) {
+        guard let caller else {
+            return context.loops[RequestHandler.callingLoop].tell { $0.start(calls) }
         }
+        for call in calls { caller.start(call) }
+        // Some calls are answered without a request. The next turn takes these answers.
+        if caller.hasReplies { loop.handle.wake() }
     }
 
+    /// Runs the node in this turn, to learn when it is due next.
+    func runNode() { deadline = .min }
+
     // MARK: Replies
+
+    /// Takes replies that another thread has made, unless their clients have gone.
+    func add(_ replies: [Turn.Reply]) {
+        for reply in replies where loop.source(of: reply.ticket) != nil {
+            turn.replies.append(reply)
+        }
+    }
 
     private func writeReplies() {
         for reply in turn.replies {
@@ -258,7 +245,7 @@ final class RequestHandler: LoopDelegate {
 
     /// Hands the answer to a request of this loop to `LargeAnswers`. The node copies a large
     /// registry in several turns. By then, only this loop still knows which shape was asked for.
-    private func write(_ answer: LargeAnswer) {
+    func write(_ answer: LargeAnswer) {
         guard let source = loop.source(of: answer.ticket) else { return }
         var answer = answer
         answer.shape = asked[answer.ticket.slot].shape ?? answer.shape
@@ -284,4 +271,11 @@ final class RequestHandler: LoopDelegate {
 
     private static let unknownRoute = SharedBody(Array("404 page not found".utf8))
     private static let wrongMethod = SharedBody(Array("Method Not Allowed".utf8))
+}
+
+extension LoopHandle {
+    /// Lets the loop run the action with its request handler. Callable from any thread.
+    func tell(_ action: @escaping @Sendable (RequestHandler) -> Void) {
+        perform { if let handler = $0.delegate as? RequestHandler { action(handler) } }
+    }
 }

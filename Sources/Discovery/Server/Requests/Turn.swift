@@ -32,8 +32,9 @@ struct Turn: Sendable {
     /// Answers with fewer bytes are always written in their turn.
     private static let smallCount = 4 * 1024
 
-    /// Replies for tickets of other loops, by loop: polls that were held there.
-    var foreign: [[AddressedReply]]
+    /// Replies for tickets of other loops, by loop: polls that were held there. Their bodies are
+    /// shared.
+    var foreign: [[Reply]]
     /// Answers that `LargeAnswers` writes.
     var large: [LargeAnswer] = []
     var overloads: [Overload] = []
