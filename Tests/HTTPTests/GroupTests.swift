@@ -1,7 +1,8 @@
-import DiscoveryHTTP
 import Glibc
 import TestSupport
 import Testing
+
+@testable import DiscoveryHTTP
 
 private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -39,9 +40,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
     @Test(arguments: [1, 2])
     func `a taken port is reported with its address and reason`(_ loops: Int) throws {
         let server = try TestServer(loops: loops)
-        let expected = LoopError.bindFailed(
-            host: "127.0.0.1", port: server.port, code: EADDRINUSE, reason: "Address already in use"
-        )
+        let expected = LoopError("listen on 127.0.0.1 port \(server.port)", errno: EADDRINUSE)
         #expect(throws: expected) {
             try TestServer(
                 loops: loops,
@@ -54,7 +53,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
     }
 
     @Test func `a name instead of an address is reported`() {
-        #expect(throws: LoopError.badAddress(host: "localhost")) {
+        #expect(throws: LoopError("listen on localhost", "not an IPv4 or IPv6 address")) {
             try TestServer(listeners: [ListenerConfiguration(host: "localhost", port: 0)])
         }
     }

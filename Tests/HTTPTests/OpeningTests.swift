@@ -86,11 +86,13 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
 
     @Test func `a listener that cannot be opened is counted and can be tried again`() throws {
         // Bound at the same moment, as two servers might be, and so not seen by the check.
-        let other = try SocketAddress(host: "127.0.0.1", port: 0).bind(sharesPort: false)
-        SocketAddress.setOption(other, SOL_SOCKET, SO_REUSEADDR, 1)
-        let port = try #require(SocketAddress.port(of: other))
+        let other = openSocket(family: AF_INET)
+        setOption(other, SOL_SOCKET, SO_REUSEADDR, 1)
+        _ = unsafe SocketAddress.literal("127.0.0.1", port: 0)?.read { unsafe bind(other, $0, $1) }
+        let bound = unsafe SocketAddress.written { unsafe getsockname(other, $0, $1) }
+        let port = try #require(bound).port
         let server = try TestServer(listeners: [deferred(port: port)])
-        SocketAddress.setOption(other, SOL_SOCKET, SO_REUSEADDR, 0)
+        setOption(other, SOL_SOCKET, SO_REUSEADDR, 0)
         let told = DispatchSemaphore(value: 0)
         server.group.handles[0].openListeners { areOpen in if !areOpen { told.signal() } }
         told.wait()
@@ -112,8 +114,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
     }
 
     private func taken(_ port: UInt16) -> LoopError {
-        .bindFailed(
-            host: "127.0.0.1", port: port, code: EADDRINUSE, reason: "Address already in use")
+        LoopError("listen on 127.0.0.1 port \(port)", errno: EADDRINUSE)
     }
 }
 

@@ -178,8 +178,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
     // MARK: The queue of large requests
 
     private func source(_ number: UInt8) -> SourceAddress {
-        let address: [UInt8] = [2, 0, 0, 80, 127, 0, 0, number]
-        return unsafe address.withUnsafeBytes { unsafe SourceAddress($0) }
+        SourceAddress([127, 0, 0, number])
     }
 
     @Test func `a source that sends little waits for one request of each other source`() {
@@ -196,8 +195,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
 
     @Test func `a host has one share, whatever its addresses in a network`() {
         func source(_ bytes: [UInt8]) -> SourceAddress {
-            let address = [10, 0, 0, 80, 0, 0, 0, 0] + bytes + [0, 0, 0, 0]
-            return unsafe address.withUnsafeBytes { unsafe SourceAddress($0) }
+            SourceAddress(bytes[...])
         }
         let network: [UInt8] = [0x20, 0x01, 0x0D, 0xB8, 0, 0, 0, 1]
         let one = source(network + [0, 0, 0, 0, 0, 0, 0, 1])

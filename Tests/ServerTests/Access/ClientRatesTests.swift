@@ -7,8 +7,7 @@ import Testing
     private let second: Int64 = 1_000_000_000
 
     private func source(_ number: UInt8) -> SourceAddress {
-        let address: [UInt8] = [2, 0, 0, 80, 127, 0, 0, number]
-        return unsafe address.withUnsafeBytes { unsafe SourceAddress($0) }
+        SourceAddress([127, 0, 0, number])
     }
 
     private func rates(_ mode: ClientSettings.Mode) -> ClientRates {

@@ -7,8 +7,7 @@ import Testing
 extension SourceAddress {
     /// 127.0.0.`number`.
     static func local(_ number: UInt8) -> SourceAddress {
-        let address: [UInt8] = [2, 0, 0, 80, 127, 0, 0, number]
-        return unsafe address.withUnsafeBytes { unsafe SourceAddress($0) }
+        SourceAddress([127, 0, 0, number])
     }
 }
 

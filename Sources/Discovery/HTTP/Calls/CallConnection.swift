@@ -74,12 +74,13 @@ internal import Glibc
         guard address.host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             return fail(.cannotResolve(reason: "the host name contains blanks or control bytes"))
         }
-        if let literal = SocketAddress(literal: address.host, port: address.dialedPort) {
+        if let literal = SocketAddress.literal(address.host, port: address.dialedPort) {
             return resolved(.success([literal]))
         }
-        guard open(-1, wakingWhen: []), NameLookup.start(address, for: loop.handle) else {
+        guard NameLookup.start(address, for: loop.handle) else {
             return fail(.cannotResolve(reason: "too many host names are being resolved at once"))
         }
+        open(-1, wakingWhen: [])
         timeLimit = .until(call.deadline)
     }
 
@@ -95,20 +96,27 @@ internal import Glibc
         var reason = reason
         while let candidate = candidates.popFirst() {
             release()
-            if let descriptor = candidate.connect(), open(descriptor, wakingWhen: .writable) {
+            open(openSocket(family: candidate.family), wakingWhen: [])
+            if descriptor >= 0,
+                unsafe candidate.read(by: { unsafe connect(descriptor, $0, $1) })
+                    || errno == EINPROGRESS
+            {
+                setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
+                wake(when: .writable)
                 let wait = UInt64(max(0, loop.limits.dialMilliseconds)) * 1_000_000
                 timeLimit = .until(min(loop.monotonicNanoseconds + wait, call.deadline))
                 return
             }
-            reason = SocketAddress.text(ofError: errno)
+            reason = String(errno: errno)
         }
         fail(.unreachable(reason: reason))
     }
 
     /// The attempt to connect has ended, with or without success.
     private func connected(for call: PendingCall) {
-        let code = SocketAddress.error(of: descriptor)
-        if code != 0 { return dialNext(for: call, after: SocketAddress.text(ofError: code)) }
+        var (code, size): (Int32, socklen_t) = (0, 4)
+        if unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size) != 0 { code = errno }
+        if code != 0 { return dialNext(for: call, after: String(errno: code)) }
         guard let authorities = address.authorities else { return send(call) }
         tls = TLSSession(authorities, for: address.host, on: descriptor)
         wake(when: .readable)

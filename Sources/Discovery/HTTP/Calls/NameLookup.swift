@@ -14,7 +14,7 @@ enum NameLookup {
         if threadCount.load(ordering: .relaxed) >= threadsMax { return false }
         do {
             let thread = try startThread(named: "name-lookup") {
-                let outcome = lookUp(address)
+                let outcome = SocketAddress.lookUp(address.host, port: address.dialedPort)
                 threadCount.subtract(1, ordering: .relaxed)
                 handle.perform { loop in
                     for connection in loop.callPool[address] ?? [] { connection.resolved(outcome) }
@@ -26,28 +26,5 @@ enum NameLookup {
         } catch {
             return false
         }
-    }
-
-    private static func lookUp(_ address: CallAddress) -> Result<[SocketAddress], CallFailure> {
-        var hints = unsafe addrinfo()
-        unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var first: UnsafeMutablePointer<addrinfo>?
-        let code = unsafe getaddrinfo(
-            address.host, "\(address.dialedPort)", &hints, &first)
-        if code != 0 {
-            let reason = unsafe gai_strerror(code).map { unsafe String(cString: $0) }
-            return .failure(.cannotResolve(reason: reason ?? "error \(code)"))
-        }
-        defer { unsafe freeaddrinfo(first) }
-        var addresses: [SocketAddress] = []
-        var next = unsafe first
-        while let info = unsafe next?.pointee {
-            let bytes = unsafe UnsafeRawBufferPointer(
-                start: info.ai_addr, count: Int(info.ai_addrlen))
-            addresses.append(
-                unsafe SocketAddress(bytes, host: address.host, port: address.dialedPort))
-            unsafe next = info.ai_next
-        }
-        return .success(addresses)
     }
 }

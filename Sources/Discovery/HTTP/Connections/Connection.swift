@@ -40,7 +40,8 @@ internal import Glibc
     /// Number in the ticket of the last request. Before the first one, a number of its own.
     private(set) var number: UInt32
     /// The client's address as a literal. Needs a system call, so it is kept.
-    private(set) lazy var remoteAddress = SocketAddress.peer(of: descriptor)
+    private(set) lazy var remoteAddress =
+        unsafe SocketAddress.written { unsafe getpeername(descriptor, $0, $1) }?.host ?? ""
 
     private var partial: PartialRequest?
     /// Bytes that came after the request that is being answered. The frame guard has not seen them.

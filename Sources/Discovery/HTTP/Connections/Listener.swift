@@ -12,7 +12,8 @@ internal import Synchronization
 
     /// Position in `LoopConfiguration.listeners`.
     let position: Int
-    private let address: SocketAddress
+    /// Host and port as they were configured, for messages.
+    private let name: String
     /// See `ListenerConfiguration.isReserved`.
     let isReserved: Bool
     /// The certificate for new connections; nil: they are not encrypted.
@@ -23,31 +24,64 @@ internal import Synchronization
     init(
         _ loop: EventLoop, _ configuration: ListenerConfiguration, position: Int, isShared: Bool
     ) throws(LoopError) {
-        address = try SocketAddress(host: configuration.host, port: configuration.port)
-        if loop.index == 0, isShared || configuration.opensLater, address.port != 0 {
-            try address.checkFree()
+        let (host, port) = (configuration.host, configuration.port)
+        guard let address = SocketAddress.literal(host, port: port) else {
+            throw LoopError("listen on \(host)", "not an IPv4 or IPv6 address")
         }
-        let descriptor = try address.bind(sharesPort: isShared)
-        self.position = position
-        isReserved = configuration.isReserved
-        certificate = configuration.certificate
+        (self.position, name) = (position, "\(host) port \(port)")
+        (isReserved, certificate) = (configuration.isReserved, configuration.certificate)
         super.init(loop)
-        if open(descriptor, wakingWhen: []) { return }
-        release()
-        throw .outOfMemory
+        let mustCheck = loop.index == 0 && port != 0 && (isShared || configuration.opensLater)
+        if !mustCheck || Self.isFree(address), bind(to: address, isShared: isShared) { return }
+        defer { release() }
+        throw failure(errno)
     }
 
+    /// Whether no other socket is bound to the address. Without this check a second server could
+    /// share the port unnoticed (SO_REUSEPORT), or would find it taken only when it listens.
+    private static func isFree(_ address: SocketAddress) -> Bool {
+        let probe = openSocket(family: address.family)
+        if probe < 0 { return false }
+        defer { close(probe) }
+        func bind() -> Bool { unsafe address.read { unsafe Glibc.bind(probe, $0, $1) } }
+        if bind() { return true }
+        // There may be only remains of earlier connections, which do not prevent listening. Another
+        // socket does, whether it listens or has turned off its SO_REUSEADDR.
+        setOption(probe, SOL_SOCKET, SO_REUSEADDR, 1)
+        return bind() && Glibc.listen(probe, 1) == 0
+    }
+
+    /// Accepted sockets inherit the options that are set here.
+    private func bind(to address: SocketAddress, isShared: Bool) -> Bool {
+        open(openSocket(family: address.family), wakingWhen: [])
+        if descriptor < 0 { return false }
+        setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
+        // Otherwise a pipelined reply would wait until the one before is acknowledged.
+        setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
+        // Otherwise the kernel would buffer megabytes that the client does not read.
+        setOption(descriptor, SOL_TCP, TCP_NOTSENT_LOWAT, 128 * 1024)
+        if isShared { setOption(descriptor, SOL_SOCKET, SO_REUSEPORT, 1) }
+        // SO_REUSEADDR ignores remains of earlier connections, but also hides this socket from the
+        // `isFree` of a second server. So the option is off between binding and listening.
+        setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
+        defer { setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0) }
+        return unsafe address.read { unsafe Glibc.bind(descriptor, $0, $1) }
+    }
+
+    private func failure(_ code: Int32) -> LoopError { LoopError("listen on \(name)", errno: code) }
+
     /// The bound port, also when 0 was configured.
-    var port: UInt16 { SocketAddress.port(of: descriptor) ?? address.port }
+    var port: UInt16 {
+        unsafe SocketAddress.written { unsafe getsockname(descriptor, $0, $1) }?.port ?? 0
+    }
 
     /// Starts to accept connections. Idempotent.
     func listen() throws(LoopError) {
         if isListening { return }
-        // `SocketAddress.bind` says why the option is off until now.
-        SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
+        setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
         guard Glibc.listen(descriptor, Self.backlog) == 0 else {
-            defer { SocketAddress.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0) }
-            throw address.failure(errno)
+            defer { setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 0) }
+            throw failure(errno)
         }
         isListening = true
         wake(when: .readable)
@@ -56,14 +90,15 @@ internal import Synchronization
     /// Accepts some connections. If there are more, the socket is ready again in the next turn.
     override func ready() {
         for _ in 0..<loop.limits.turnAcceptsMax {
-            var client = SocketAddress()
-            let accepted = unsafe client.fill {
-                unsafe accept4(descriptor, $0, $1, O_NONBLOCK | O_CLOEXEC)
+            var (accepted, code): (Int32, Int32) = (-1, 0)
+            let client = unsafe SocketAddress.written {
+                (accepted, code) = unsafe (
+                    accept4(descriptor, $0, $1, O_NONBLOCK | O_CLOEXEC), errno
+                )
+                return accepted
             }
-            if accepted < 0 {
-                if errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS {
-                    pause()
-                }
+            guard let client else {
+                if [EMFILE, ENFILE, ENOMEM, ENOBUFS].contains(code) { pause() }
                 return
             }
             loop.accepted(accepted, by: self, from: client.source)
@@ -124,7 +159,7 @@ extension EventLoop {
             connectionCount.add(1)
             shares.counts[source, default: 0] += 1
         }
-        guard connection.open(descriptor, wakingWhen: .readable) else { return connection.close() }
+        connection.open(descriptor, wakingWhen: .readable)
         if let certificate = listener.certificate, !connection.startTLS(certificate) {
             return connection.close()
         }

@@ -59,14 +59,14 @@ internal import Glibc
     /// Called at the end of `timeLimit`.
     func timedOut() { preconditionFailure("a socket without a purpose") }
 
-    /// Takes the descriptor over; -1 is a socket that only waits. False when memory has run out.
-    func open(_ descriptor: Int32, wakingWhen readiness: Readiness) -> Bool {
+    /// Takes the descriptor over; -1 is a socket that only waits.
+    func open(_ descriptor: Int32, wakingWhen readiness: Readiness) {
         self.descriptor = descriptor
         // Passing `self` unretained is safe: the owner keeps it until `release` frees the event.
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe event = event_new(loop.base.pointer, descriptor, 0, socketReady, context)
+        precondition(unsafe event != nil, "out of memory")
         wake(when: readiness)
-        return unsafe event != nil
     }
 
     /// nil: what is sent and received is not encrypted. Set it before the first byte.

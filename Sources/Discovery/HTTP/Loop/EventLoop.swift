@@ -69,7 +69,7 @@ internal import Glibc
         self.handle = handle
         guard let base = EventBase(), let parser = RequestParser(),
             let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
-        else { throw .outOfMemory }
+        else { throw LoopError("start a loop", "out of memory or file descriptors") }
         (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
     }
 
@@ -77,11 +77,8 @@ internal import Glibc
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
         memory.kept.add(handle)
         (alarm, memoryAlarm) = (Alarm(self), Alarm(self))
-        guard alarm?.open(handle.wakeDescriptor, wakingWhen: .readable) == true,
-            memoryAlarm?.open(-1, wakingWhen: []) == true
-        else {
-            throw .outOfMemory
-        }
+        alarm?.open(handle.wakeDescriptor, wakingWhen: .readable)
+        memoryAlarm?.open(-1, wakingWhen: [])
         var ports = addresses.map(\.port)
         for (position, address) in addresses.enumerated() where index == 0 || !address.isReserved {
             let listener = try Listener(

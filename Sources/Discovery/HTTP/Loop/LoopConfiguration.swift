@@ -35,19 +35,12 @@ package struct ListenerConfiguration: Sendable {
 }
 
 /// Why a loop could not start.
-package enum LoopError: Error, Equatable, CustomStringConvertible {
-    case outOfMemory
-    case noThread(code: Int32, reason: String)
-    case badAddress(host: String)
-    case bindFailed(host: String, port: UInt16, code: Int32, reason: String)
+package struct LoopError: Error, Equatable, CustomStringConvertible {
+    package let description: String
 
-    package var description: String {
-        switch self {
-        case .outOfMemory: "out of memory or file descriptors"
-        case .noThread(let code, let reason): "cannot start a thread: \(reason) (errno \(code))"
-        case .badAddress(let host): "cannot listen on \(host): not an IPv4 or IPv6 address"
-        case .bindFailed(let host, let port, let code, let reason):
-            "cannot listen on \(host) port \(port): \(reason) (errno \(code))"
-        }
+    init(_ action: String, errno code: Int32) {
+        self.init(action, "\(String(errno: code)) (errno \(code))")
     }
+
+    init(_ action: String, _ reason: String) { description = "cannot \(action): \(reason)" }
 }

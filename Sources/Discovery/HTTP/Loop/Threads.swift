@@ -11,7 +11,7 @@ func startThread(
     let code = unsafe pthread_create(&thread, nil, threadStarted, start.toOpaque())
     if code == 0 { return thread }
     unsafe start.release()
-    throw .noThread(code: code, reason: SocketAddress.text(ofError: code))
+    throw LoopError("start a thread", errno: code)
 }
 
 private final class ThreadStart {

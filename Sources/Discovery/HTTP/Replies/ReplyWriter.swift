@@ -89,7 +89,7 @@ struct ReplyWriter {
         var fields = unsafe tm()
         unsafe gmtime_r(&time, &fields)
         var text = [CChar](repeating: 0, count: 50)
-        let count = unsafe evutil_date_rfc1123(&text, text.count, &fields)
-        return text.prefix(max(0, Int(count))).map { UInt8(bitPattern: $0) }
+        unsafe evutil_date_rfc1123(&text, text.count, &fields)
+        return Array(String(terminated: text).utf8)
     }
 }

@@ -62,8 +62,8 @@ internal import Glibc
 
     /// Listens on a local socket just long enough for evhttp to accept one connection.
     private func open() {
-        let listening = SocketAddress.openSocket(family: AF_UNIX)
-        let calling = SocketAddress.openSocket(family: AF_UNIX)
+        let listening = openSocket(family: AF_UNIX)
+        let calling = openSocket(family: AF_UNIX)
         defer { Glibc.close(calling) }
         // If only the family is given, the system chooses a name of six bytes (unix(7), autobind).
         var name = sockaddr(sa_family: sa_family_t(AF_UNIX), sa_data: sockaddr().sa_data)
