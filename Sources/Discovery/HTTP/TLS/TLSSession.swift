@@ -6,11 +6,11 @@ internal import Glibc
     /// OpenSSL sends at most this much in one piece.
     static let recordBytesMax = 16 * 1024
 
-    let session: OpaquePointer
+    private let session: OpaquePointer
 
     /// The server's side. The first reads shake hands. nil if memory has run out.
     init?(_ certificate: Certificate, on descriptor: Int32) {
-        guard let session = unsafe SSL_new(certificate.context) else { return nil }
+        guard let session = unsafe SSL_new(certificate.context.pointer) else { return nil }
         unsafe self.session = session
         guard unsafe SSL_set_fd(session, descriptor) == 1 else { return nil }
         unsafe SSL_set_accept_state(session)
@@ -19,7 +19,7 @@ internal import Glibc
     /// The client's side, for a host that needs a certificate for its name or IP address. Call
     /// `shakeHands` before anything else. nil if memory has run out.
     init?(_ authorities: TrustedAuthorities, for host: String, on descriptor: Int32) {
-        guard let session = unsafe SSL_new(authorities.context) else { return nil }
+        guard let session = unsafe SSL_new(authorities.context.pointer) else { return nil }
         unsafe self.session = session
         guard unsafe SSL_set_fd(session, descriptor) == 1,
             unsafe discovery_ssl_expect_host(session, host) == 1
@@ -94,9 +94,19 @@ internal import Glibc
     /// Whether the listener has got new settings that might refuse this client: its authority may
     /// be gone, or a certificate is required now. Then the connection ends with its next reply.
     func needsNewCheck(by present: Certificate?) -> Bool {
-        guard let present, unsafe SSL_get_SSL_CTX(session) != present.context else { return false }
+        guard let present, unsafe SSL_get_SSL_CTX(session) != present.context.pointer else {
+            return false
+        }
         return unsafe SSL_get0_peer_certificate(session) != nil
-            || SSL_CTX_get_verify_mode(present.context) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT != 0
+            || SSL_CTX_get_verify_mode(present.context.pointer) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT
+                != 0
+    }
+
+    /// Whether the other side has shown a checked certificate for this name.
+    func isCertified(for name: String) -> Bool {
+        guard let certificate = unsafe SSL_get0_peer_certificate(session) else { return false }
+        let flags = UInt32(X509_CHECK_FLAG_NO_WILDCARDS)
+        return unsafe X509_check_host(certificate, name, 0, flags, nil) == 1
     }
 
     /// Roughly the memory that OpenSSL keeps for the session.
