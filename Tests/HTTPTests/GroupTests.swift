@@ -64,7 +64,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
             listeners: [ListenerConfiguration(host: "127.0.0.1", port: 0)])
         let handles = LoopGroup.makeHandles(count: 1)
         let group = try LoopGroup.start(handles, configuration) { loop in
-            ScriptedDelegate(loop, handles, events)
+            ScriptedDelegate(loop, events)
         }
         let held = TestSocket(port: group.ports[0])
         let idle = TestSocket(port: group.ports[0])

@@ -99,6 +99,10 @@ final class TestServer: Sendable {
     }
 }
 
+extension LoopStatistics {
+    var connectionsClosed: Int { connectionsAccepted - connectionsOpen }
+}
+
 func milliseconds() -> Int {
     var time = timespec()
     unsafe clock_gettime(CLOCK_MONOTONIC, &time)

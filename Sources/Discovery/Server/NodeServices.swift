@@ -47,7 +47,8 @@ struct NodeServices: Sendable {
         throws(ConfigurationProblems) -> [String]
     {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
-        // Rights and certificates are read even if they stay as they are: the next start needs them.
+        // Rights and certificates are read even if they stay as they are: the next start needs
+        // them.
         let rules = try Rights.read(configuration.auth)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.

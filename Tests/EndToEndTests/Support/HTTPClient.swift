@@ -23,7 +23,7 @@ final class HTTPClient {
     func startTLS(trusting authority: String, showing own: TestCertificate?) throws {
         let trust = try TrustedAuthorities(file: authority, own: own.map { ($0.chain, $0.key) })
         defer { withExtendedLifetime(trust) {} }
-        guard unsafe socket.startTLS(context: trust.context) else {
+        guard unsafe socket.startTLS(context: trust.context.pointer) else {
             throw Failure("the handshake has failed")
         }
     }

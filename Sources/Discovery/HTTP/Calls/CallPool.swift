@@ -21,8 +21,8 @@ package final class PendingCall {
 
 package typealias CallOutcome = Result<CallReply, CallFailure>
 
-/// The pool of connections to other hosts. Their number is not limited here: whoever makes the calls
-/// limits how many there are at once.
+/// The pool of connections to other hosts. Their number is not limited here: whoever makes the
+/// calls limits how many there are at once.
 extension EventLoop {
     /// Sends a request to another host, on an idle connection or on a new one. The request may
     /// arrive twice; see `CallConnection.ended`. Loop thread only.

@@ -1,4 +1,3 @@
-internal import CLibevent
 internal import Glibc
 
 /// One connection from a client: its socket, and how far the present request and reply have got.
@@ -68,11 +67,13 @@ internal import Glibc
     /// Whether a request waits for its reply.
     var isAsked: Bool { state == .answering || state == .parked }
 
-    /// Encrypts the connection from now on. False when memory has run out.
-    func startTLS(_ certificate: Certificate) -> Bool {
+    /// Begins to serve a socket that was just accepted.
+    func start(on descriptor: Int32) {
+        open(descriptor, wakingWhen: .readable)
+        allow(seconds: loop.limits.headSecondsMax)
+        guard let certificate = listener.certificate else { return }
         tls = TLSSession(certificate, on: descriptor)
-        countOwn()
-        return isEncrypted
+        if isEncrypted { countOwn() } else { close() }
     }
 
     // MARK: Reading
@@ -227,7 +228,7 @@ internal import Glibc
             ? 0
             : (partial?.bytes.capacity ?? 0) + ahead.capacity + (unsent?.ownCount ?? 0)
                 + (tls?.byteCount ?? 0)
-        loop.ownCount += count - ownCount
+        loop.connectionMemory?.add(count - ownCount)
         ownCount = count
     }
 
@@ -322,7 +323,10 @@ internal import Glibc
             guard let partial else { return close() }
             refuse(partial.delay)
         case .writing where isReadingOn(): allow(seconds: loop.limits.writeSecondsMax)
-        case .writing: loop.closeSlowReader(self)
+        case .writing:
+            loop.statistics.slowReadersClosed &+= 1
+            LimitLog.reached("a reply is read too slowly", by: source)
+            close()
         case .lingering: close()
         case .queued: parseQueued()
         // These wait for the delegate.
@@ -347,22 +351,37 @@ internal import Glibc
         allow(seconds: loop.limits.lingerSecondsMax)
     }
 
-    /// Refuses a new connection. What the client has sent is read first: closing with unread bytes
-    /// would send a reset. Over TLS nothing can be said before the handshake.
-    func turnAway(_ head: ReplyHead, _ text: [UInt8]) {
-        if isEncrypted { return close() }
-        _ = receive()
-        reply(head, text.span)
+    /// Answers with 503 and the sentence, and closes.
+    func turnAway(_ sentence: String) {
+        let text = "503 Service Unavailable: \(sentence)"
+        reply(Self.unavailable, text.utf8.span)
+    }
+
+    private static let unavailable = ReplyHead(
+        status: 503, reason: "Service Unavailable", contentType: "text/plain; charset=utf-8",
+        closes: true)
+
+    /// Closes to make room for others. A client that waits for its reply is told why.
+    func giveUp(_ sentence: String) {
+        guard isAsked else { return close() }
+        tellDelegate()
+        turnAway(sentence)
+    }
+
+    /// Tells the delegate that the request needs no reply any more.
+    private func tellDelegate() {
+        loop.later { [loop, ticket] in loop.delegate?.clientLeft(ticket) }
     }
 
     /// Closes at once; what is unsent is lost. Idempotent.
     func close() {
         if state == .closed { return }
         if state == .parked { loop.statistics.parked -= 1 }
-        loop.closed(self, wasAsked: isAsked)
+        if isAsked { tellDelegate() }
+        loop.closed(self)
         state = .closed
         release()
-        // `turnRequests`, `largeRequests` or `Shares.closeCandidates` may refer to this connection
+        // `turnRequests`, `largeRequests` or `shares` may refer to this connection
         // for a while, so its memory is freed here.
         (partial, ahead) = (nil, [])
         countOwn()

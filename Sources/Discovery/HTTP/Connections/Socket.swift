@@ -187,7 +187,8 @@ internal import Glibc
     }
 
     /// Sends `bytes`, mostly with one system call, and keeps what the socket does not take. If
-    /// there is a `body`, then `bytes` ends with its first `copiedCount` bytes, and its rest follows.
+    /// there is a `body`, then `bytes` ends with its first `copiedCount` bytes, and its rest
+    /// follows.
     func send(_ bytes: Span<UInt8>, _ body: SharedBody? = nil, copiedCount: Int = 0) -> Sent {
         guard let count = unsent == nil ? write(bytes) : 0 else { return .failed }
         if count == bytes.count, copiedCount == body?.count ?? 0 { return .all }

@@ -16,7 +16,8 @@ final class UnsentOutput {
 
     deinit { body?.readers.subtract(1, ordering: .relaxed) }
 
-    /// This socket's share of the body. Every reader keeps the whole body alive until its last byte.
+    /// This socket's share of the body. Every reader keeps the whole body alive until its last
+    /// byte.
     var sharedCount: Int { body.map { $0.count / $0.readers.load(ordering: .relaxed) } ?? 0 }
 
     /// Appends a copy of `bytes`, and then `body` by reference. Nothing may follow a body.

@@ -8,7 +8,7 @@ internal import Synchronization
 /// other nodes. They charge the bytes here, and give them back with a negative number.
 ///
 /// When memory runs out, the least valuable goes first: cached answers (`NodeQueue`), then clients
-/// that read or send too slowly (`EventLoop.freeMemory`). Meanwhile new requests for a large answer
+/// that read or send too slowly (`ConnectionMemory`). Meanwhile new requests for a large answer
 /// are refused (`AnswerBodies`). A renewal never is.
 package final class MemoryBudget: Sendable {
     package let bytesMax: Int

@@ -4,7 +4,6 @@ internal import Glibc
 /// Owns one `event_base`. Loop thread only.
 @safe final class EventBase {
     let pointer: OpaquePointer
-    private var isOpen = true
 
     /// nil if descriptors or memory have run out.
     init?() {
@@ -28,14 +27,7 @@ internal import Glibc
         return unsafe event_base_init_common_timeout(pointer, &time)?.pointee
     }
 
-    /// Frees the base. All that was made on it must be freed before. Loop thread only; idempotent.
-    func close() {
-        if !isOpen { return }
-        isOpen = false
-        unsafe event_base_free(pointer)
-    }
-
-    deinit { close() }
+    deinit { unsafe event_base_free(pointer) }
 }
 
 extension timeval {

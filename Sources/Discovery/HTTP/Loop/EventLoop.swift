@@ -11,7 +11,7 @@ internal import Glibc
     package let index: Int
     package let handle: LoopHandle
 
-    private(set) var limits: HTTPLimits
+    package private(set) var limits: HTTPLimits
     let connectionCount: ConnectionCount
     package let memory: MemoryBudget
     let base: EventBase
@@ -28,17 +28,11 @@ internal import Glibc
     /// Open connections, at the index of their descriptor.
     var connections: [Connection?] = []
     /// Connections whose request arrived in this turn.
-    var turnRequests: [Connection] = []
-    var shares = Shares()
+    private var turnRequests: [Connection] = []
+    var shares = ConnectionShares()
     /// Connections whose request is large and waits in line; see `takeLargeRequests`.
     var largeRequests = FairQueue<Connection>()
-    /// Open connections to reserved listeners.
-    var reservedCount = 0
     var handshakes = HandshakeQueue()
-    /// Bytes that connections keep in memory, without the shared bodies that they refer to.
-    /// `chargedCount` of them are charged to `memory`.
-    var ownCount = 0
-    private var chargedCount = 0
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
     /// See `later`.
@@ -49,15 +43,14 @@ internal import Glibc
     package internal(set) var statistics = LoopStatistics()
     var isStopping = false
 
-    /// Set at the turn's first callback; 0 between turns.
-    private var turnStart: UInt64 = 0
-    private var monotonic: UInt64 = 0
-    private var wall: UInt64 = 0
-    private var isTimeCached = false
-    /// The alarms refer to the loop, so they are nil before `start` and after `close`.
+    /// The steady clock at the first event of this turn.
+    package private(set) var monotonicNanoseconds = nanoseconds(of: steadyClock)
+    /// Nanoseconds since 1970, at the same moment.
+    package private(set) var wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
+    private var isWaiting = false
+    /// `alarm` and `connectionMemory` refer to the loop: nil before `start` and after `close`.
     private(set) var alarm: Alarm?
-    /// Ends the pause between two attempts of `freeMemory`.
-    private(set) var memoryAlarm: Alarm?
+    private(set) var connectionMemory: ConnectionMemory?
 
     init(
         _ handle: LoopHandle, _ configuration: LoopConfiguration, _ connectionCount: ConnectionCount
@@ -75,10 +68,8 @@ internal import Glibc
 
     /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
     func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
-        memory.kept.add(handle)
-        (alarm, memoryAlarm) = (Alarm(self), Alarm(self))
+        (alarm, connectionMemory) = (Alarm(self), ConnectionMemory(self))
         alarm?.open(handle.wakeDescriptor, wakingWhen: .readable)
-        memoryAlarm?.open(-1, wakingWhen: [])
         var ports = addresses.map(\.port)
         for (position, address) in addresses.enumerated() where index == 0 || !address.isReserved {
             let listener = try Listener(
@@ -88,30 +79,6 @@ internal import Glibc
             ports[position] = listener.port
         }
         return ports
-    }
-
-    // MARK: Time
-
-    /// The monotonic clock, read once per turn.
-    package var monotonicNanoseconds: UInt64 {
-        readClocks()
-        return monotonic
-    }
-
-    /// Nanoseconds since 1970, read once per turn.
-    package var wallNanoseconds: UInt64 {
-        readClocks()
-        return wall
-    }
-
-    /// Makes the next reader look at the clocks again.
-    func forgetTime() { isTimeCached = false }
-
-    private func readClocks() {
-        if isTimeCached { return }
-        monotonic = nanoseconds(of: steadyClock)
-        wall = nanoseconds(of: CLOCK_REALTIME)
-        isTimeCached = true
     }
 
     /// Makes the loop take a turn at that time of the monotonic clock, or earlier. nil cancels.
@@ -124,41 +91,60 @@ internal import Glibc
 
     /// Waits for events, and takes one whole turn.
     func turn() {
-        forgetTime()
-        let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
-        precondition(status == 0, "event_base_loop failed")
-        beginTurn()
-        takeHandshakeSteps()
+        handleEvents()
+        if !handshakes.isEmpty {
+            for connection in handshakes.takeTurn() { connection.shakeHands() }
+        }
         takeLargeRequests()
         for action in handle.takeActions() { action(self) }
         runDeferred()
         delegate?.turnEnded(self)
-        parkTurnRequests()
+        for connection in turnRequests where connection.state == .answering { connection.park() }
+        turnRequests.removeAll(keepingCapacity: true)
         replyWriter.turnEnded()
-        chargeMemory()
-        freeMemory()
-        chargeMemory()
-        if !deferred.isEmpty { handle.wake() }
-        endTurn()
-    }
-
-    private func chargeMemory() {
-        if ownCount == chargedCount { return }
-        memory.charge(ownCount - chargedCount)
-        chargedCount = ownCount
-    }
-
-    /// Called first in every callback of libevent. The first callback of a turn notes the time.
-    @inline(__always)
-    func beginTurn() {
-        if turnStart == 0 { turnStart = monotonicNanoseconds }
-    }
-
-    private func endTurn() {
+        connectionMemory?.turnEnded()
+        // Without a wake-up, work that is left would wait until a client sends something.
+        if !deferred.isEmpty || !largeRequests.isEmpty || !handshakes.isEmpty { handle.wake() }
         statistics.turns &+= 1
-        statistics.turnNanosecondsMax = nanoseconds(of: steadyClock) &- turnStart
-        turnStart = 0
+        statistics.turnNanosecondsMax = nanoseconds(of: steadyClock) &- monotonicNanoseconds
         handle.publish(statistics)
+    }
+
+    /// Waits until sockets are ready or have timed out, and calls them.
+    func handleEvents() {
+        isWaiting = true
+        let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
+        precondition(status == 0, "event_base_loop failed")
+        beginTurn()
+    }
+
+    /// Called first in every callback of libevent. The first callback of a turn reads the clocks.
+    func beginTurn() {
+        if !isWaiting { return }
+        isWaiting = false
+        monotonicNanoseconds = nanoseconds(of: steadyClock)
+        wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
+    }
+
+    func received(_ request: borrowing Request, from connection: Connection) {
+        turnRequests.append(connection)
+        if isStopping { return connection.turnAway(Self.stoppingSentence) }
+        // Clients that pipeline could otherwise keep the turn from ending, and with it the replies
+        // to all others. libevent 2.1.12 leaves its loop after this callback, and other active
+        // events stay active for the next turn (event.c, event_process_active_single_queue).
+        if turnRequests.count >= limits.turnRequestsMax {
+            unsafe event_base_loopbreak(base.pointer)
+        }
+        delegate?.received(request)
+    }
+
+    /// Takes large requests out of their queue, until they have `turnBytesMax` bytes together.
+    /// Small requests do not wait for them, and every renewal is small.
+    private func takeLargeRequests() {
+        var byteCount = 0
+        while byteCount < limits.turnBytesMax, let connection = largeRequests.next() {
+            byteCount += connection.parseQueued()
+        }
     }
 
     func replaceLimits(by limits: HTTPLimits) {
@@ -180,40 +166,19 @@ internal import Glibc
         for action in exchange(&deferred, with: []) { action() }
     }
 
-    @inline(__always)
     func preconditionOnLoop() {
         precondition(
             pthread_equal(thread, pthread_self()) != 0, "this belongs to the loop's own thread")
     }
 
-    /// Frees what `init` and `start` made. Listeners and connections must be closed before.
+    /// Drops all that refers to the loop. Listeners and connections must be closed before.
     func close() {
         // The descriptor belongs to the handle, which other threads may still use.
         alarm?.stopWatching()
-        memoryAlarm?.stopWatching()
-        (alarm, memoryAlarm, delegate, deferred) = (nil, nil, nil, [])
-        // These may refer to closed connections, which refer to the loop.
-        (turnRequests, largeRequests, shares) = ([], FairQueue(), Shares())
+        connectionMemory?.stopWatching()
+        (alarm, connectionMemory, delegate, deferred) = (nil, nil, nil, [])
+        // The queues may refer to closed connections, which refer to the loop.
+        (turnRequests, largeRequests, shares) = ([], FairQueue(), ConnectionShares())
         handshakes = HandshakeQueue()
-        base.close()
-    }
-}
-
-extension EventLoop {
-    /// Takes large requests out of their queue, until they have `turnBytesMax` bytes together.
-    /// Small requests do not wait for them, and every renewal is small.
-    func takeLargeRequests() {
-        var byteCount = 0
-        while byteCount < limits.turnBytesMax, let connection = largeRequests.next() {
-            byteCount += connection.parseQueued()
-        }
-        // Without a wake-up the loop would sleep until a client sends something.
-        if !largeRequests.isEmpty { handle.wake() }
-    }
-
-    private func takeHandshakeSteps() {
-        if handshakes.isEmpty { return }
-        for connection in handshakes.takeTurn() { connection.shakeHands() }
-        if !handshakes.isEmpty { handle.wake() }
     }
 }

@@ -23,8 +23,8 @@ package final class LoopHandle: Sendable {
     /// Lets the loop run the action in its next turn, after earlier actions of the same thread. A
     /// burst of actions costs one wake-up. An action that comes after the last turn is lost.
     ///
-    /// The number of waiting actions has no limit: they come from threads whose own work is limited,
-    /// and which could do nothing with a refusal.
+    /// The number of waiting actions has no limit: they come from threads whose own work is
+    /// limited, and which could do nothing with a refusal.
     package func perform(_ action: @escaping Action) {
         let isFirst = actions.withLock { actions in
             actions.append(action)

@@ -2,7 +2,6 @@
 package struct LoopStatistics: Sendable {
     package var connectionsOpen = 0
     package var connectionsAccepted = 0
-    package var connectionsClosed = 0
     /// New connections that were refused because `connectionsMax` was reached.
     package var connectionsRefused = 0
     /// Connections that were closed so that another client gets one.
@@ -25,8 +24,6 @@ package struct LoopStatistics: Sendable {
 
     /// Requests that are held beyond their turn at present.
     package var parked = 0
-    /// Unanswered requests whose client hung up.
-    package var hangUps = 0
 
     package var callsFailed = 0
     /// Present connections to other hosts, including those still being opened.

@@ -20,8 +20,55 @@ package struct Ticket: Hashable, Sendable {
 
     /// An index for data that is kept by request. Below the number of files that the process may
     /// open, and different for all unanswered requests of a loop.
-    package var slot: Int { descriptor }
-
-    var descriptor: Int { Int(rawValue >> 32 & 0xFF_FFFF) }
+    package var slot: Int { Int(rawValue >> 32 & 0xFF_FFFF) }
     var number: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
+}
+
+/// The uses of a ticket.
+extension EventLoop {
+    /// Answers with a copy of `bytes`. A stale ticket, or one of another loop, is counted and
+    /// otherwise ignored. Loop thread only; every method of the delegate may call it.
+    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ bytes: Span<UInt8>) {
+        askingConnection(ticket)?.reply(head, bytes)
+    }
+
+    /// Answers with `body` by reference: clients that read slowly keep no copies of it.
+    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
+        askingConnection(ticket)?.reply(head, body)
+    }
+
+    /// Returns the connection whose unanswered request the ticket names. If there is none, counts a
+    /// stale reply.
+    private func askingConnection(_ ticket: Ticket) -> Connection? {
+        preconditionOnLoop()
+        let connection = connection(of: ticket)
+        if connection == nil { statistics.staleReplies &+= 1 }
+        return connection
+    }
+
+    /// Tells the loop how much memory the delegate keeps for a request until it is answered. When
+    /// memory runs out, this counts in the choice of the connections to close.
+    package func setDelegateMemory(_ byteCount: Int, for ticket: Ticket) {
+        connection(of: ticket)?.delegateCount = byteCount
+    }
+
+    /// Gives the request to the delegate again soon after this time, with another ticket. Call this
+    /// only in `LoopDelegate.received`, and then do nothing else with the request.
+    package func postpone(_ ticket: Ticket, seconds: Int) {
+        connection(of: ticket)?.postpone(seconds: seconds)
+    }
+
+    /// The address that the unanswered request comes from; nil if its client has gone.
+    package func source(of ticket: Ticket) -> SourceAddress? { connection(of: ticket)?.source }
+
+    private func connection(of ticket: Ticket) -> Connection? {
+        guard ticket.loop == index, connections.indices.contains(ticket.slot),
+            let connection = connections[ticket.slot], connection.number == ticket.number,
+            connection.isAsked
+        else { return nil }
+        return connection
+    }
+
+    /// Whether the client of the request has gone; see `Socket.hasHungUp`.
+    package func hasHungUp(_ ticket: Ticket) -> Bool { connection(of: ticket)?.hasHungUp ?? true }
 }

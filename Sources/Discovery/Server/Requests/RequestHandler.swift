@@ -169,7 +169,7 @@ final class RequestHandler: LoopDelegate {
         if let room = context.backlogs.room(for: turn.batch.inputs.last) {
             do throws(Rejection) {
                 turn.batch.places[id] = try room.enter(
-                    from: request.source, percentMax: loop.sourcePercentMax)
+                    from: request.source, percentMax: loop.limits.sourcePercentMax)
             } catch {
                 turn.batch.inputs.removeLast()
                 throw error
@@ -250,7 +250,7 @@ final class RequestHandler: LoopDelegate {
         var answer = answer
         answer.shape = asked[answer.ticket.slot].shape ?? answer.shape
         do throws(Rejection) {
-            try context.large.send(answer, to: source, percentMax: loop.sourcePercentMax)
+            try context.large.send(answer, to: source, percentMax: loop.limits.sourcePercentMax)
         } catch {
             refuse(answer.ticket, error)
         }

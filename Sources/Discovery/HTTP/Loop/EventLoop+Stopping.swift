@@ -1,6 +1,6 @@
-internal import CLibevent
-
 extension EventLoop {
+    static let stoppingSentence = "the server is stopping"
+
     /// Refuses what is unanswered, waits up to `stopSecondsMax` for replies to be sent, frees all.
     func shutDown() {
         for listener in listeners { listener.release() }
@@ -11,14 +11,10 @@ extension EventLoop {
         for connection in callPool.values.joined() { connection.close() }
         for case let connection? in connections
         where connection.isAsked || connection.state == .queued {
-            refuse(connection, Self.stoppingText)
+            connection.turnAway(Self.stoppingSentence)
         }
-        forgetTime()
         alarm?.allow(seconds: limits.stopSecondsMax)
-        while closeQuiet(), case .until? = alarm?.timeLimit {
-            forgetTime()
-            unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
-        }
+        while closeQuiet(), case .until? = alarm?.timeLimit { handleEvents() }
         for case let connection? in connections { connection.close() }
         handle.publish(statistics)
         close()
