@@ -29,7 +29,6 @@ struct AnswerBodies: Sendable {
             return byteCount
         case .balanced(let view, let zone):
             return view.bodies[.balance(view.decision(for: zone))] == nil ? view.byteCount : 0
-        case .fetchedAll: return .max
         case .renewed(let instance, _), .senderIsOlder(let instance, _),
             .senderIsNewer(let instance, _):
             return instance.content.packed.count
@@ -38,35 +37,41 @@ struct AnswerBodies: Sendable {
         }
     }
 
-    func body(
-        of answer: Answer, _ shape: InstancesShape
-    ) throws(MemoryShortage) -> SharedBody {
+    /// The body, if it has been made before and is still kept.
+    func keptBody(of answer: Answer, _ shape: InstancesShape) -> SharedBody? {
+        cache(of: answer, shape).flatMap { bodies, kind in bodies[kind] }
+    }
+
+    func body(of answer: Answer, _ shape: InstancesShape) throws(MemoryShortage) -> SharedBody {
+        guard let (bodies, kind) = cache(of: answer, shape) else { return try make(answer, shape) }
+        return try bodies.body(kind) { () throws(MemoryShortage) in try make(answer, shape) }
+    }
+
+    /// Where the whole body is kept; nil unless the answer is about exactly one view.
+    private func cache(of answer: Answer, _ shape: InstancesShape) -> (ViewBodies, ViewBodies.Kind)?
+    {
         switch answer {
-        case .fetched(let view), .polled(let view):
-            return try view.bodies.body(.whole(shape)) { () throws(MemoryShortage) in
-                try join(answer, shape)
-            }
-        case .fetchedMany(let views) where views.count == 1:
-            return try views[0].bodies.body(.fetchs(shape)) { () throws(MemoryShortage) in
-                try join(answer, shape)
-            }
+        case .fetched(let view), .polled(let view): (view.bodies, .whole(shape))
+        case .fetchedMany(let views) where views.count == 1: (views[0].bodies, .fetchs(shape))
         case .polledMany(let views, let missing) where views.count == 1 && missing.isEmpty:
-            return try views[0].bodies.body(.polls) { () throws(MemoryShortage) in
-                try join(answer, shape)
-            }
+            (views[0].bodies, .polls)
+        case .balanced(let view, let zone): (view.bodies, .balance(view.decision(for: zone)))
+        case .fetchedAll(let view): (.of(view.attachment), .all(shape))
+        default: nil
+        }
+    }
+
+    private func make(_ answer: Answer, _ shape: InstancesShape) throws(MemoryShortage)
+        -> SharedBody
+    {
+        switch answer {
         case .balanced(let view, let zone):
-            let kind = ViewBodies.Kind.balance(view.decision(for: zone))
-            return try view.bodies.body(kind) { () throws(MemoryShortage) in
-                try write { out, spill throws(MemoryShortage) in
-                    try BalanceWriter.append(view, zone: zone, to: &out, spill)
-                }
+            return try write { out, spill throws(MemoryShortage) in
+                try BalanceWriter.append(view, zone: zone, to: &out, spill)
             }
         case .fetchedAll(let view):
-            return try ViewBodies.of(view.attachment).body(.all(shape)) {
-                () throws(MemoryShortage) in
-                try write { out, spill throws(MemoryShortage) in
-                    try AnswerWriter.append(view, shape, to: &out, spill)
-                }
+            return try write { out, spill throws(MemoryShortage) in
+                try AnswerWriter.append(view, shape, to: &out, spill)
             }
         case .renewed, .senderIsOlder, .senderIsNewer, .drains:
             var bytes: [UInt8] = []

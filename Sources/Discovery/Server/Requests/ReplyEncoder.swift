@@ -18,7 +18,10 @@ struct ReplyEncoder: Sendable {
         case .done: put(.shared(ReplyEncoder.done), answer, ticket, in: &turn)
         case .notModified: put(.shared(ReplyEncoder.notModified), answer, ticket, in: &turn)
         case .polled, .polledMany: putBody(of: answer, .byZone, ticket, in: &turn)
-        case .fetched, .fetchedMany, .fetchedAll, .balanced:
+        case .fetchedAll:
+            turn.large.append(
+                LargeAnswer(ticket: ticket, answer: answer, shape: shape(of: id, in: turn)))
+        case .fetched, .fetchedMany, .balanced:
             putBody(of: answer, shape(of: id, in: turn), ticket, in: &turn)
         case .refused(.overloaded, let sentence) where sentence != Node.stoppingSentence:
             refuse(ticket, sentence, in: &turn)
@@ -38,6 +41,9 @@ struct ReplyEncoder: Sendable {
     private func putBody(
         of answer: Answer, _ shape: InstancesShape, _ ticket: Ticket, in turn: inout Turn
     ) {
+        if let body = bodies.keptBody(of: answer, shape) {
+            return put(.shared(body), answer, ticket, in: &turn)
+        }
         if !turn.mayWrite(bodies.unwrittenCount(answer, shape)) {
             turn.large.append(LargeAnswer(ticket: ticket, answer: answer, shape: shape))
             return
