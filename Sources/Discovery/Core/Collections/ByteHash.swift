@@ -19,10 +19,10 @@ package struct ByteHash {
         var state = seed ^ (UInt64(truncatingIfNeeded: bytes.count) &* 0x9E37_79B9_7F4A_7C15)
         var index = 0
         while index &+ 8 <= bytes.count {
+            // With the bounds checked once, the compiler reads all eight bytes at once.
+            let eight = bytes.extracting(index..<index &+ 8)
             var word: UInt64 = 0
-            for offset in 0..<8 {
-                word |= UInt64(bytes[index &+ offset]) &<< UInt64(offset &* 8)
-            }
+            for offset in 0..<8 { word |= UInt64(eight[offset]) &<< UInt64(offset &* 8) }
             state = ByteHash.mix(state ^ word)
             index &+= 8
         }

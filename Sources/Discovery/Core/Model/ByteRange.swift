@@ -1,22 +1,27 @@
 /// A place inside a byte array: in `Batch.bytes`, a packed key or a packed content.
+@usableFromInline
 package struct ByteRange: Equatable, Sendable {
-    package var start: UInt32
-    package var count: UInt32
+    @usableFromInline package var start: UInt32
+    @usableFromInline package var count: UInt32
 
-    package init(start: Int, count: Int) {
+    @inlinable package init(start: Int, count: Int) {
         self.start = UInt32(truncatingIfNeeded: start)
         self.count = UInt32(truncatingIfNeeded: count)
     }
 
-    package static let empty = ByteRange(start: 0, count: 0)
+    @inlinable package static var empty: ByteRange { ByteRange(start: 0, count: 0) }
 
-    package var isEmpty: Bool { count == 0 }
-    package var range: Range<Int> { Int(start)..<Int(start) + Int(count) }
+    @inlinable package var isEmpty: Bool { count == 0 }
+    @inlinable package var range: Range<Int> { Int(start)..<Int(start) + Int(count) }
 }
 
 extension Span<UInt8> {
-    func holdsSame(as other: Span<UInt8>) -> Bool {
-        count == other.count && sharedCount(with: other) == count
+    package func holdsSame(as other: Span<UInt8>) -> Bool {
+        if count != other.count { return false }
+        // Without a branch per byte, so that the loop is vectorized.
+        var difference: UInt8 = 0
+        for index in 0..<count { difference |= self[index] ^ other[index] }
+        return difference == 0
     }
 
     /// How many bytes at the start are the same in both.

@@ -47,7 +47,7 @@ enum InstanceWriter {
             out.append(UInt8(ascii: "\""))
         }
         out.write(#"],"version":""#)
-        write(packed.extracting(version.bounds), isPlain, &out)
+        write(packed.extracting(version.range), isPlain, &out)
         out.write(#"","metadata":{"#)
         for index in 0..<reader.count(in: packed) {
             if index > 0 { out.append(UInt8(ascii: ",")) }
@@ -107,7 +107,7 @@ enum InstanceWriter {
         _ reader: inout InstanceContent.Reader, _ packed: Span<UInt8>, _ isPlain: Bool,
         _ out: inout OutputSpan<UInt8>
     ) {
-        write(packed.extracting(reader.field(of: packed).bounds), isPlain, &out)
+        write(packed.extracting(reader.field(of: packed).range), isPlain, &out)
     }
 
     @inline(__always)

@@ -159,7 +159,7 @@ extension [UInt8] {
     }
 
     mutating func append(quoted range: ByteRange, of packed: [UInt8]) {
-        append(quoted: packed.span.extracting(range.bounds))
+        append(quoted: packed.span.extracting(range.range))
     }
 
     /// Writes a list of strings.
@@ -201,14 +201,5 @@ extension UInt8 {
         mark |= self == UInt8(ascii: ">") ? 1 : 0
         mark |= self == UInt8(ascii: "&") ? 1 : 0
         return mark
-    }
-}
-
-extension ByteRange {
-    /// Equal to `range`, but compiled into the caller.
-    @inline(__always)
-    var bounds: Range<Int> {
-        let start = Int(truncatingIfNeeded: start)
-        return start..<start &+ Int(truncatingIfNeeded: count)
     }
 }

@@ -84,7 +84,7 @@ package enum ExchangeWriter {
         out.append(flag: changes.isSameZone)
         out.append(count: changes.renewals.count)
         for renewal in changes.renewals {
-            out.append(contentsOf: changes.bytes[renewal.key.bounds])
+            out.append(contentsOf: changes.bytes[renewal.key.range])
             out.append(bigEndian: renewal.version)
             out.append(bigEndian: milliseconds(renewal.silence))
         }

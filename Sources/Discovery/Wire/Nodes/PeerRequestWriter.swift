@@ -98,6 +98,6 @@ package enum PeerRequestWriter {
 
 extension FormWriter {
     fileprivate mutating func append(_ name: String, _ field: ByteRange, of key: InstanceKey) {
-        append(name, key.packed.span.extracting(field.bounds))
+        append(name, key.packed.span.extracting(field.range))
     }
 }

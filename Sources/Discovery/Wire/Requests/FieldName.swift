@@ -48,7 +48,7 @@ enum FieldName: UInt8, CaseIterable {
 }
 
 /// A name of up to 16 bytes in two integers, so that names are compared without a loop or a
-/// `String`. Of a longer name the first 16 bytes and the length are kept: no known name is so long.
+/// `String`. Of a longer name the last 16 bytes and the length are kept: no known name is so long.
 struct ShortName: Equatable {
     private var low: UInt64 = 0
     private var high: UInt64 = 0
@@ -62,11 +62,8 @@ struct ShortName: Equatable {
 
     @inline(__always)
     mutating func append(_ byte: UInt8) {
-        if count < 8 {
-            low |= UInt64(byte) &<< UInt64(truncatingIfNeeded: count &* 8)
-        } else if count < 16 {
-            high |= UInt64(byte) &<< UInt64(truncatingIfNeeded: (count &- 8) &* 8)
-        }
+        high = high &<< 8 | low &>> 56
+        low = low &<< 8 | UInt64(byte)
         count &+= 1
     }
 

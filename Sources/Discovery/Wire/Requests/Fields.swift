@@ -58,7 +58,7 @@ struct Fields {
     func first(_ name: FieldName) -> ByteRange { firsts[name.index] }
 
     private mutating func repair(_ index: Int) {
-        let range = pairs[index].value.bounds
+        let range = pairs[index].value.range
         guard let repaired = UTF8Repair.repaired(bytes.span.extracting(range)) else { return }
         pairs[index].value = ByteRange(start: bytes.count, count: repaired.count)
         bytes.append(contentsOf: repaired)
@@ -68,7 +68,7 @@ struct Fields {
 extension Fields {
     /// Whether the value is one that Go parses as true. Any other value is false, without an error.
     func flag(_ name: FieldName) -> Bool {
-        let value = bytes.span.extracting(first(name).bounds)
+        let value = bytes.span.extracting(first(name).range)
         return !value.isEmpty && Self.wordsForTrue.contains { value.holds($0) }
     }
 
@@ -87,7 +87,7 @@ extension Fields {
     }
 
     func number(_ name: FieldName, at range: ByteRange) throws(Rejection) -> Int64 {
-        let text = bytes.span.extracting(range.bounds)
+        let text = bytes.span.extracting(range.range)
         switch WholeNumber.read(text) {
         case .value(let value): return value
         case .malformed:
@@ -119,14 +119,10 @@ extension Fields {
     /// Names go to logs, file names and header lines, so control characters are kept out.
     func check(_ name: FieldName, _ range: ByteRange, bytesMax: Int) throws(Rejection) {
         try checkLength(name, range, bytesMax: bytesMax)
-        let value = bytes.span.extracting(range.bounds)
-        // Without a branch per byte, so that the loop is vectorized.
-        var marks: UInt8 = 0
-        for index in 0..<value.count {
-            marks |= value[index] < 0x20 ? 1 : 0
-            marks |= value[index] == 0x7F ? 1 : 0
+        let value = bytes.span.extracting(range.range)
+        for index in 0..<value.count where value[index] < 0x20 || value[index] == 0x7F {
+            throw Rejection("\(name.text) must not contain control characters")
         }
-        if marks != 0 { throw Rejection("\(name.text) must not contain control characters") }
     }
 
     func checkLength(_ name: FieldName, _ range: ByteRange, bytesMax: Int) throws(Rejection) {
@@ -146,8 +142,8 @@ extension Fields {
         var found = 0
         for pair in pairs where pair.name == name && !pair.value.isEmpty {
             valueCount += 1
-            var start = pair.value.bounds.lowerBound
-            let end = pair.value.bounds.upperBound
+            var start = pair.value.range.lowerBound
+            let end = pair.value.range.upperBound
             for index in start...end where index == end || bytes[index] == UInt8(ascii: ",") {
                 if index > start {
                     found += 1

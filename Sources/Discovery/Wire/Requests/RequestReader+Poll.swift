@@ -22,7 +22,7 @@ extension RequestReader {
         let range = fields.first(.hostname)
         let isSound =
             range.count <= limits.keyBytesMax
-            && KeyField.isSound(fields.bytes.span.extracting(range.bounds))
+            && KeyField.isSound(fields.bytes.span.extracting(range.range))
         return isSound ? copy(range, to: &batch) : .empty
     }
 

@@ -5,7 +5,7 @@ package import DiscoveryCore
 /// Each event loop has one reader. It keeps its buffers between requests, so that renewals, fetches
 /// and polls of the usual size allocate nothing. The files named after the requests hold its other
 /// parts.
-package struct RequestReader {
+package struct RequestReader: ~Copyable {
     let settings: WireSettings
     var fields = Fields()
     /// Buffer for the list that is being read.
@@ -95,13 +95,13 @@ package struct RequestReader {
     /// The shape that `format=array` asks for. Users of brpc add this to a flag
     /// (`-discovery_status='1&format=array'`), which brpc sends unescaped.
     private var requestedShape: InstancesShape {
-        let format = fields.bytes.span.extracting(fields.first(.format).bounds)
+        let format = fields.bytes.span.extracting(fields.first(.format).range)
         return format.holds("array") ? .array : settings.shape
     }
 
     func copy(_ range: ByteRange, to batch: inout Batch) -> ByteRange {
         let start = batch.bytes.count
-        batch.bytes.append(contentsOf: fields.bytes[range.bounds])
+        batch.bytes.append(contentsOf: fields.bytes[range.range])
         return ByteRange(start: start, count: Int(range.count))
     }
 
@@ -114,7 +114,7 @@ package struct RequestReader {
         let source = fields.bytes.span
         batch.bytes.append(addingCapacity: count &* (1 + PackedKey.fieldBytesMax)) { out in
             for index in 0..<count {
-                let field = source.extracting(ranges[index].bounds)
+                let field = source.extracting(ranges[index].range)
                 out.append(UInt8(truncatingIfNeeded: field.count))
                 out.write(field)
             }
@@ -122,5 +122,5 @@ package struct RequestReader {
         return ByteRange(start: start, count: batch.bytes.count - start)
     }
 
-    func array(_ range: ByteRange) -> [UInt8] { Array(fields.bytes[range.bounds]) }
+    func array(_ range: ByteRange) -> [UInt8] { Array(fields.bytes[range.range]) }
 }
