@@ -195,10 +195,24 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
         socket.send(park)
         let ticket = try #require(server.events.nextTicket())
         #expect(!socket.isReadable(within: 1500))
+        let start = milliseconds()
         server.post(ticket, "still here")
         #expect(socket.receiveReply()?.body == "still here")
-        // The idle limit holds again behind it.
+        // The idle limit counts from the reply.
         #expect(socket.receiveAll() == "")
+        #expect((950..<5_000).contains(milliseconds() - start))
+    }
+
+    @Test func `a hang-up is noticed also after the idle limit`() throws {
+        var limits = HTTPLimits()
+        limits.idleSecondsMax = 1
+        let server = try TestServer(limits)
+        let socket = server.connect()
+        socket.send(park)
+        let ticket = try #require(server.events.nextTicket())
+        #expect(!socket.isReadable(within: 1500))
+        socket.close()
+        #expect(server.events.next() == .left(ticket))
     }
 
     @Test func `a postponed request comes back whole, after its time`() throws {

@@ -52,6 +52,8 @@ internal import Glibc
     /// How much of the reply was unsent when its deadline began.
     private var unsentSeen = 0
     private var drainedCount = 0
+    /// When the last reply was sent, on the steady clock.
+    private var lastReply: UInt64 = 0
 
     init(_ loop: EventLoop, by listener: Listener, from source: SourceAddress) {
         self.listener = listener
@@ -237,14 +239,14 @@ internal import Glibc
     func postpone(seconds: Int) { pauseSeconds = UInt8(clamping: max(1, seconds)) }
 
     /// Takes a request that evhttp has parsed. It is valid only during this call.
-    func received(_ request: OpaquePointer, _ head: UnsafeRawBufferPointer) {
+    func received(_ request: OpaquePointer, _ headers: Request.Headers) {
         number = loop.nextNumber()
         state = .answering
         delegateCount = 0
         let wasPostponed = pauseSeconds > 0
         pauseSeconds = 0
         loop.received(
-            unsafe Request(request, head, on: self, wasPostponed: wasPostponed),
+            unsafe Request(request, headers, on: self, wasPostponed: wasPostponed),
             from: self)
     }
 
@@ -252,7 +254,8 @@ internal import Glibc
     /// noticed. One that closes only its sending side counts as gone too.
     func park() {
         state = .parked
-        timeLimit = .none
+        // The idle timer runs on, so waking thousands of polls does not start thousands of timers.
+        timeLimit = .idle
         loop.statistics.parked += 1
     }
 
@@ -311,7 +314,7 @@ internal import Glibc
         state = .reading
         if ownCount > 0 { countOwn() }
         wake(when: .readable)
-        timeLimit = .idle
+        (timeLimit, lastReply) = (.idle, loop.monotonicNanoseconds)
         if !ahead.isEmpty { wakeSoon() }
     }
 
@@ -319,6 +322,9 @@ internal import Glibc
 
     override func timedOut() {
         switch state {
+        // The idle timer has run since the last request, but the time counts from its reply.
+        case .reading where timeLimit == .idle:
+            timeLimit = .until(lastReply + UInt64(loop.limits.idleSecondsMax) * 1_000_000_000)
         case .reading:
             guard let partial else { return close() }
             refuse(partial.delay)
@@ -329,7 +335,7 @@ internal import Glibc
             close()
         case .lingering: close()
         case .queued: parseQueued()
-        // These wait for the delegate.
+        // A request that waits for the delegate has no time limit.
         case .answering, .parked, .closed: break
         }
     }

@@ -176,6 +176,7 @@ internal import Glibc
     // MARK: Bytes
 
     /// Reads once.
+    @inline(__always)
     func receive() -> Received {
         if let tls { return tls.read(into: &loop.inbox) }
         let count = unsafe loop.inbox.withUnsafeMutableBytes {
@@ -189,6 +190,7 @@ internal import Glibc
     /// Sends `bytes`, mostly with one system call, and keeps what the socket does not take. If
     /// there is a `body`, then `bytes` ends with its first `copiedCount` bytes, and its rest
     /// follows.
+    @inline(__always)
     func send(_ bytes: Span<UInt8>, _ body: SharedBody? = nil, copiedCount: Int = 0) -> Sent {
         guard let count = unsent == nil ? write(bytes) : 0 else { return .failed }
         if count == bytes.count, copiedCount == body?.count ?? 0 { return .all }
@@ -214,6 +216,7 @@ internal import Glibc
     }
 
     /// Writes once. Returns how many bytes the socket has taken; nil after an error.
+    @inline(__always)
     private func write(_ bytes: Span<UInt8>) -> Int? {
         if let tls { return tls.write(bytes) }
         let count = unsafe bytes.withUnsafeBytes {

@@ -11,7 +11,9 @@ internal import Glibc
     package let index: Int
     package let handle: LoopHandle
 
-    package private(set) var limits: HTTPLimits
+    private(set) var limits: HTTPLimits
+    /// The share of one source. The delegate applies it to work that waits, too.
+    package var sourcePercentMax: Int { limits.sourcePercentMax }
     let connectionCount: ConnectionCount
     package let memory: MemoryBudget
     let base: EventBase
@@ -23,7 +25,7 @@ internal import Glibc
     let parser: RequestParser
     private let thread = pthread_self()
 
-    package internal(set) var delegate: (any LoopDelegate)?
+    var delegate: (any LoopDelegate)?
     var listeners: [Listener] = []
     /// Open connections, at the index of their descriptor.
     var connections: [Connection?] = []

@@ -35,8 +35,7 @@ package struct LoopGroup: Sendable {
         mallopt(M_MMAP_THRESHOLD, 48 * 1024)
         // With these functions libevent calls malloc instead of calloc. In glibc 2.36 calloc
         // bypasses the thread's cache and takes a lock.
-        unsafe event_set_mem_functions(
-            { unsafe malloc($0) }, { unsafe realloc($0, $1) }, { unsafe free($0) })
+        unsafe event_set_mem_functions(malloc, realloc, free)
         var group = LoopGroup(handles: handles, ports: configuration.listeners.map(\.port))
         do throws(LoopError) {
             for handle in handles { try group.startLoop(handle, configuration, makeDelegate) }

@@ -33,6 +33,13 @@ package final class LoopHandle: Sendable {
         if isFirst { eventfd_write(wakeDescriptor, 1) }
     }
 
+    /// Does the same with the loop's delegate, if that has this type.
+    package func perform<Delegate>(
+        with: Delegate.Type, _ action: @escaping @Sendable (Delegate) -> Void
+    ) {
+        perform { if let delegate = $0.delegate as? Delegate { action(delegate) } }
+    }
+
     /// Loop thread only.
     func takeActions() -> [Action] { actions.withLock { exchange(&$0, with: []) } }
 

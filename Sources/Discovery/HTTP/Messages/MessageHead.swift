@@ -10,7 +10,9 @@ struct MessageHead: Sendable {
     private(set) var itemCount = 0
     /// Where the header is that says how the body is framed. Empty if there is none.
     private(set) var framing = 0..<0
-    /// Whether the method is HEAD.
+    /// One bit for the length of each header name, modulo 64. Saves most searches for a header
+    /// that is not there.
+    private(set) var nameLengths: UInt64 = 0
     private(set) var isHEAD = false
     /// The status code of a reply; 0 in a request.
     private(set) var status = 0
@@ -29,11 +31,9 @@ struct MessageHead: Sendable {
 
     // MARK: The first line
 
-    /// The delegate answers PUT, DELETE, OPTIONS and PATCH with 405, because which method would be
-    /// right depends on the path.
-    private static let methods: [StaticString] = [
-        "GET", "POST", "HEAD", "PUT", "DELETE", "OPTIONS", "PATCH",
-    ]
+    /// The delegate answers these methods with 405, because which one would be right depends on the
+    /// path.
+    private static let otherMethods: [StaticString] = ["PUT", "DELETE", "OPTIONS", "PATCH"]
 
     /// Reads a line like `GET /discovery/fetch?appid=a HTTP/1.1`.
     mutating func readRequestLine(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
@@ -42,10 +42,11 @@ struct MessageHead: Sendable {
             throw .malformedMethod
         }
         let method = line.lowerBound..<space
-        guard Self.methods.contains(where: { bytes.has($0, at: method) }) else {
-            throw .unknownMethod
-        }
         isHEAD = bytes.has("HEAD", at: method)
+        guard
+            bytes.has("POST", at: method) || bytes.has("GET", at: method) || isHEAD
+                || Self.otherMethods.contains(where: { bytes.has($0, at: method) })
+        else { throw .unknownMethod }
         let version = max(space, line.upperBound - 9)
         guard bytes.has(" HTTP/1.", at: version..<line.upperBound - 1) else {
             throw .unsupportedVersion
@@ -86,11 +87,16 @@ struct MessageHead: Sendable {
 
     /// Where the path begins in a target. nil if the target is neither a path nor a URL.
     private static func startOfPath(in target: Range<Int>, of bytes: Span<UInt8>) -> Int? {
-        if bytes.firstControl(from: target.lowerBound, below: 0x21) < target.upperBound {
+        if target.isEmpty
+            || bytes.firstControl(from: target.lowerBound, below: 0x21) < target.upperBound
+        {
             return nil
         }
         var start = target.lowerBound
-        if let scheme = schemes.first(where: { bytes.begins(with: $0, at: target) }) {
+        if bytes[start] != 0x2F {
+            guard let scheme = schemes.first(where: { bytes.begins(with: $0, at: target) }) else {
+                return nil
+            }
             // A server that is no proxy has no use for the host.
             start += scheme.utf8CodeUnitCount
             while start < target.upperBound, bytes[start] != 0x2F, bytes[start] != 0x3F,
@@ -98,8 +104,6 @@ struct MessageHead: Sendable {
             {
                 start += 1
             }
-        } else if target.isEmpty || bytes[start] != 0x2F {
-            return nil
         }
         // Clients whose base URL ends in a slash ask for `//discovery/nodes`. evhttp would take the
         // first part for a host.
@@ -111,14 +115,12 @@ struct MessageHead: Sendable {
 
     private static let schemes: [StaticString] = ["http://", "https://"]
 
-    private static func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
-
     /// Up to 18 digits; nil for anything else.
     private static func number(_ digits: Range<Int>, of bytes: Span<UInt8>) -> Int? {
         guard (1...18).contains(digits.count) else { return nil }
         var number = 0
         for offset in digits {
-            guard isDigit(bytes[offset]) else { return nil }
+            guard (0x30...0x39).contains(bytes[offset]) else { return nil }
             number = number * 10 + Int(bytes[offset] - 0x30)
         }
         return number
@@ -127,6 +129,7 @@ struct MessageHead: Sendable {
     // MARK: Headers
 
     mutating func readField(_ field: FieldLine, of bytes: Span<UInt8>) throws(Violation) {
+        nameLengths |= 1 &<< field.name.count
         if bytes.hasAnyCase("host", at: field.name) {
             if hasHost { throw .repeatedHost }
             hasHost = true

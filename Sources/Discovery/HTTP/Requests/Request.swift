@@ -12,27 +12,41 @@ package enum Method: Sendable {
 ///
 /// Loop thread only. The spans are valid only in their closures.
 @safe package struct Request: ~Copyable {
+    /// The head as it came over the wire, and its `MessageHead.nameLengths`.
+    @safe struct Headers {
+        var bytes = unsafe UnsafeRawBufferPointer(start: nil, count: 0)
+        var nameLengths: UInt64 = 0
+    }
+
     package let ticket: Ticket
     package let method: Method
     /// Position of the listener in `LoopConfiguration.listeners`.
     package let listener: Int
-    /// Whether the delegate has postponed it before.
+    /// Whether the delegate has postponed the request before.
     package let wasPostponed: Bool
     private let connection: Connection
     private let request: OpaquePointer
-    private let head: UnsafeRawBufferPointer
+    private let headers: Headers
+    private let target: UnsafeRawBufferPointer
+    private let pathCount: Int
 
-    /// Borrows `request`, which evhttp owns, and the head that came over the wire.
+    /// Borrows `request`, which evhttp owns, and the bytes of `headers`.
     init(
-        _ request: OpaquePointer, _ head: UnsafeRawBufferPointer, on connection: Connection,
+        _ request: OpaquePointer, _ headers: Headers, on connection: Connection,
         wasPostponed: Bool
     ) {
         self.wasPostponed = wasPostponed
         self.connection = connection
-        unsafe self.head = head
+        self.headers = headers
         ticket = connection.ticket
         listener = connection.listener.position
         unsafe self.request = request
+        guard let text = unsafe evhttp_request_get_uri(request) else {
+            // evhttp answers a request without a URI itself (http.c, evhttp_handle_request).
+            preconditionFailure("libevent passed a request without a URI")
+        }
+        pathCount = unsafe strcspn(text, "?#")
+        unsafe target = UnsafeRawBufferPointer(start: text, count: strcspn(text, "#"))
         method =
             switch unsafe evhttp_request_get_command(request) {
             case EVHTTP_REQ_GET: .get
@@ -47,16 +61,9 @@ package enum Method: Sendable {
     package func withTarget<Value, Failure: Error>(
         _ read: (_ path: Span<UInt8>, _ query: Span<UInt8>) throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        guard let text = unsafe evhttp_request_get_uri(request) else {
-            // evhttp answers a request without a URI itself (http.c, evhttp_handle_request).
-            preconditionFailure("libevent passed a request without a URI")
-        }
-        let end = unsafe strcspn(text, "#")
-        let pathEnd = unsafe min(end, strcspn(text, "?"))
-        let bytes = unsafe UnsafeRawBufferPointer(start: text, count: end)
-            .bindMemory(to: UInt8.self).span
+        let bytes = unsafe target.bindMemory(to: UInt8.self).span
         return try read(
-            bytes.extracting(..<pathEnd), bytes.extracting(min(pathEnd + 1, end)...))
+            bytes.extracting(..<pathCount), bytes.extracting(droppingFirst: pathCount + 1))
     }
 
     /// Lends the body, empty if there is none. Chunks are already joined.
@@ -74,8 +81,10 @@ package enum Method: Sendable {
     package func withHeader<Value, Failure: Error>(
         _ name: StaticString, _ read: (Span<UInt8>?) throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let bytes = unsafe head.bindMemory(to: UInt8.self).span
-        guard let range = FieldLine.value(of: name, in: bytes) else { return try read(nil) }
+        let bytes = unsafe headers.bytes.bindMemory(to: UInt8.self).span
+        guard headers.nameLengths &>> name.utf8CodeUnitCount & 1 == 1,
+            let range = FieldLine.value(of: name, in: bytes)
+        else { return try read(nil) }
         return try read(bytes.extracting(range))
     }
 

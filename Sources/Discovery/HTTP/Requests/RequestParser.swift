@@ -31,7 +31,7 @@ internal import Glibc
     /// The connection whose message is being parsed, and the head of that message. nil as soon as
     /// evhttp has delivered the request.
     private var client: Connection?
-    private var head = unsafe UnsafeRawBufferPointer(start: nil, count: 0)
+    private var headers = Request.Headers()
 
     /// nil if descriptors or memory have run out.
     init?() {
@@ -116,7 +116,7 @@ internal import Glibc
         client = connection
         unsafe Self.add(message, head, to: bufferevent_get_input(buffers))
         unsafe message.extracting(..<head.count).withUnsafeBytes {
-            unsafe self.head = $0
+            headers = unsafe Request.Headers(bytes: $0, nameLengths: head.nameLengths)
             unsafe bufferevent_trigger(buffers, Int16(EV_READ), 0)
         }
         if client.take() == nil { return true }
@@ -147,7 +147,7 @@ internal import Glibc
 
     private func parsed(_ request: OpaquePointer?) {
         guard let request = unsafe request, let connection = client.take() else { return }
-        unsafe connection.received(request, head)
+        unsafe connection.received(request, headers)
         unsafe evhttp_clear_headers(evhttp_request_get_input_headers(request))
         unsafe evhttp_send_reply_end(request)
         guard let buffers = unsafe buffers else { return }

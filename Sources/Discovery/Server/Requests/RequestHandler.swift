@@ -169,7 +169,7 @@ final class RequestHandler: LoopDelegate {
         if let room = context.backlogs.room(for: turn.batch.inputs.last) {
             do throws(Rejection) {
                 turn.batch.places[id] = try room.enter(
-                    from: request.source, percentMax: loop.limits.sourcePercentMax)
+                    from: request.source, percentMax: loop.sourcePercentMax)
             } catch {
                 turn.batch.inputs.removeLast()
                 throw error
@@ -250,7 +250,7 @@ final class RequestHandler: LoopDelegate {
         var answer = answer
         answer.shape = asked[answer.ticket.slot].shape ?? answer.shape
         do throws(Rejection) {
-            try context.large.send(answer, to: source, percentMax: loop.limits.sourcePercentMax)
+            try context.large.send(answer, to: source, percentMax: loop.sourcePercentMax)
         } catch {
             refuse(answer.ticket, error)
         }
@@ -276,6 +276,6 @@ final class RequestHandler: LoopDelegate {
 extension LoopHandle {
     /// Lets the loop run the action with its request handler. Callable from any thread.
     func tell(_ action: @escaping @Sendable (RequestHandler) -> Void) {
-        perform { if let handler = $0.delegate as? RequestHandler { action(handler) } }
+        perform(with: RequestHandler.self, action)
     }
 }
