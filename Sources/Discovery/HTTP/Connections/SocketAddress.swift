@@ -29,11 +29,12 @@ struct SocketAddress: Sendable {
 
     /// nil if `host` is no IPv4 or IPv6 literal.
     static func literal(_ host: String, port: UInt16) -> Self? {
-        if case .success(let all) = lookUp(host, port: port, flags: AI_NUMERICHOST) {
-            all.first
-        } else {
-            nil
+        guard case .success(let all) = lookUp(host, port: port, flags: AI_NUMERICHOST) else {
+            return nil
         }
+        // getaddrinfo also takes `0` and `127.1`, which the rest of the program would take for
+        // names.
+        return all.first { $0.family == AF_INET6 || $0.host == host }
     }
 
     /// The address that a system call writes; nil if the call fails.
