@@ -31,7 +31,7 @@ struct HandlerContext: Sendable {
     /// Hands the loops what a turn has left for them: replies, and answers that have to be written.
     func post(_ turn: borrowing Turn) {
         for (loop, replies) in zip(loops, turn.foreign) where !replies.isEmpty {
-            loop.tell { $0.add(replies) }
+            loop.tell { $0.write(foreign: replies) }
         }
         for answer in turn.large { loops[answer.ticket.loop].tell { $0.write(answer) } }
         for overload in turn.overloads { loops.refuse(overload) }
@@ -45,7 +45,7 @@ struct HandlerContext: Sendable {
 }
 
 extension [LoopHandle]: ReplySink {
-    func send(_ reply: Turn.Reply) { self[reply.ticket.loop].tell { $0.add([reply]) } }
+    func send(_ reply: Turn.Reply) { self[reply.ticket.loop].tell { $0.write(foreign: [reply]) } }
 
     func refuse(_ overload: Overload) {
         self[overload.ticket.loop].tell {

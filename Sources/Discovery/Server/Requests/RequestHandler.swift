@@ -123,7 +123,7 @@ final class RequestHandler: LoopDelegate {
             context.stalls.ran(at: now.monotonic, next: deadline)
             loop.setDeadline(monotonicNanoseconds: deadline.map { UInt64(clamping: $0) })
         }
-        writeReplies()
+        write(turn.replies, bytes: turn.bytes)
         context.post(turn)
         if !turn.calls.isEmpty { start(turn.calls) }
         count(since: loop.monotonicNanoseconds)
@@ -225,20 +225,22 @@ final class RequestHandler: LoopDelegate {
 
     // MARK: Replies
 
-    /// Takes replies that another thread has made, unless their clients have gone.
-    func add(_ replies: [Turn.Reply]) {
-        for reply in replies where loop.source(of: reply.ticket) != nil {
-            turn.replies.append(reply)
+    /// Writes and counts replies that another thread has made, unless their clients have gone.
+    func write(foreign replies: [Turn.Reply]) {
+        let replies = replies.filter { loop.source(of: $0.ticket) != nil }
+        counts.record {
+            for reply in replies { $0.count(asked[reply.ticket.slot].route, reply.code) }
         }
+        write(replies, bytes: [])
     }
 
-    private func writeReplies() {
-        for reply in turn.replies {
+    private func write(_ replies: [Turn.Reply], bytes: [UInt8]) {
+        let loop = loop
+        for reply in replies {
+            let head = context.heads[reply.code]
             switch reply.body {
-            case .bytes(let range):
-                loop.reply(
-                    reply.ticket, context.heads[reply.code], turn.bytes.span.extracting(range))
-            case .shared(let body): loop.reply(reply.ticket, context.heads[reply.code], body)
+            case .bytes(let range): loop.reply(reply.ticket, head, bytes.span.extracting(range))
+            case .shared(let body): loop.reply(reply.ticket, head, body)
             }
         }
     }
