@@ -175,6 +175,15 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         }
     }
 
+    /// Defect: a small request that was postponed was in no budget.
+    @Test func `a postponed request counts as memory, and is told when that runs out`() throws {
+        let server = try TestServer(memory: MemoryBudget(bytesMax: 1_000))
+        let padding = String(repeating: "h", count: 2_000)
+        let reply = server.connect().sendAndReceive(
+            "GET /postpone HTTP/1.1\r\nHost: \(padding)\r\n\r\n")
+        #expect(reply?.status == 503)
+    }
+
     // MARK: The queue of large requests
 
     private func source(_ number: UInt8) -> SourceAddress {

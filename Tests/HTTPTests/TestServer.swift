@@ -222,7 +222,7 @@ final class ScriptedDelegate: LoopDelegate {
         let text = describe(request)
         let path = request.withTarget { path, _ in text8(path) }
         if path.hasPrefix("/postpone"), !request.wasPostponed {
-            loop.postpone(ticket, seconds: 1)
+            loop.postpone(ticket)
         } else if path.hasPrefix("/park") {
             events.add(.received(ticket, text))
         } else if path.hasPrefix("/now") {

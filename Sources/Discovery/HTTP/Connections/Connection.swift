@@ -10,15 +10,17 @@ internal import Glibc
 ///   │  all of it is sent            ▼            ▼
 ///   └──────────────────────────── writing ◀──────┘
 ///
+///  answering ◀──▶ postponed
 ///  reading ── a violation ──▶ lingering        any state ──▶ closed
 /// ```
 @safe final class Connection: Socket {
     enum State {
         /// A request is awaited, or the rest of one.
         case reading
-        /// A request has arrived. It waits in `EventLoop.largeRequests`, or the delegate has
-        /// postponed it.
+        /// A whole request waits in `EventLoop.largeRequests`.
         case queued
+        /// The delegate wants the request again in a second.
+        case postponed
         /// A request has arrived in this turn.
         case answering
         /// The request is held unanswered beyond its turn.
@@ -34,9 +36,7 @@ internal import Glibc
     let source: SourceAddress
     private(set) var state = State.reading
     private(set) var replyOptions: ReplyOptions = []
-    /// How long the delegate lets the present request wait; see `EventLoop.postpone`.
-    private var pauseSeconds: UInt8 = 0
-    /// Number in the ticket of the last request. Before the first one, a number of its own.
+    /// The number of the latest ticket. A new connection draws one too, so that it has an `age`.
     private(set) var number: UInt32
     /// The client's address as a literal. Needs a system call, so it is kept.
     private(set) lazy var remoteAddress =
@@ -69,6 +69,9 @@ internal import Glibc
     /// Whether a request waits for its reply.
     var isAsked: Bool { state == .answering || state == .parked }
 
+    /// Whether a whole request waits to be given to the delegate.
+    var isWaiting: Bool { state == .queued || state == .postponed }
+
     /// Begins to serve a socket that was just accepted.
     func start(on descriptor: Int32) {
         open(descriptor, wakingWhen: .readable)
@@ -88,7 +91,7 @@ internal import Glibc
             let bytes = ahead
             ahead = []
             readRequest(bytes.span)
-        case .reading, .queued, .parked, .lingering: read()
+        case .reading, .queued, .postponed, .parked, .lingering: read()
         // The socket stays ready. In the next turn the request is parked, or answered.
         case .answering, .closed: break
         }
@@ -102,7 +105,7 @@ internal import Glibc
             let inbox = loop.inbox
             switch state {
             case .reading: readRequest(inbox.span.extracting(..<count))
-            case .queued, .parked: keepAhead(inbox.span.extracting(..<count))
+            case .queued, .postponed, .parked: keepAhead(inbox.span.extracting(..<count))
             default: drop(count)
             }
         }
@@ -113,23 +116,19 @@ internal import Glibc
     private func readRequest(_ bytes: Span<UInt8>) {
         let wasInBody = partial?.frames.isInBody
         do throws(Violation) {
-            if let partial {
-                try partial.add(bytes)
-            } else {
-                guard let rest = try parseIfWhole(bytes) else { return }
-                partial = rest
-            }
+            if let partial { try partial.add(bytes) } else { try readNewRequest(bytes) }
         } catch {
             return refuse(error)
         }
         guard let partial else { return }
         defer { countOwn() }
+        if state == .postponed { return }
         guard partial.isWhole else {
             return awaitMore(of: partial, isNew: partial.frames.isInBody != wasInBody)
         }
         ahead += partial.takeSurplus()
         state = .queued
-        if isSmall(partial.bytes.count, partial.frames) {
+        if loop.isSmall(partial.bytes.count, partial.frames) {
             parseQueued()
         } else {
             replyOptions = ReplyOptions(partial.frames.head)
@@ -138,58 +137,44 @@ internal import Glibc
         }
     }
 
-    /// Parses a small request that has come at once, as nearly all do. Returns what has to be kept
-    /// of any other request.
-    private func parseIfWhole(_ bytes: Span<UInt8>) throws(Violation) -> PartialRequest? {
+    /// Parses a small request that has come at once, as nearly all do. Keeps any other as
+    /// `partial`.
+    private func readNewRequest(_ bytes: Span<UInt8>) throws(Violation) {
         var frames = FrameGuard(
             .request, headBytesMax: loop.limits.headBytesMax,
             bodyBytesMax: loop.limits.bodyBytesMax)
         var end = 0
         try frames.scan(bytes, &end)
-        guard frames.part == .end, isSmall(end, frames) else {
-            return PartialRequest(bytes, frames, scannedCount: end)
+        if frames.part == .end, loop.isSmall(end, frames) {
+            if end < bytes.count { keepAhead(bytes.extracting(end...)) }
+            parse(bytes.extracting(..<end), frames)
+        } else {
+            partial = PartialRequest(bytes, frames, scannedCount: end)
         }
-        if end < bytes.count { keepAhead(bytes.extracting(end...)) }
-        parse(bytes.extracting(..<end), frames.head)
-        return nil
     }
 
-    /// Whether the request is parsed at once. Any other waits in `EventLoop.largeRequests` first.
-    private func isSmall(_ byteCount: Int, _ frames: FrameGuard) -> Bool {
-        frames.head.weight(ofRequest: byteCount) <= loop.limits.smallBytesMax
-            && frames.bodyLineCount <= FrameGuard.fewBodyLines
-    }
-
-    /// Parses the request that has waited for its end, or in line. Returns its weight: 0 if its
-    /// client has gone.
+    /// Parses the request that has waited. Returns its weight: 0 if its client has gone.
     @discardableResult
     func parseQueued() -> Int {
-        guard state == .queued, let request = partial else { return 0 }
-        partial = nil
-        state = .reading
-        parse(request.bytes.span, request.frames.head)
+        guard isWaiting, let request = partial.take() else { return 0 }
+        parse(request.bytes.span, request.frames)
         countOwn()
         return request.weight
     }
 
-    private func parse(_ request: Span<UInt8>, _ head: MessageHead) {
-        replyOptions = ReplyOptions(head)
-        if !loop.parser.parse(request, head, from: self) { return refuse(.malformedTarget) }
-        if pauseSeconds > 0, state == .answering {
-            partial = PartialRequest(request, FrameGuard(after: head), scannedCount: request.count)
-            state = .queued
-            // Up to a quarter of a second more. Requests that were postponed together would come
-            // back together, and others would wait for all of them.
-            let milliseconds = UInt64(pauseSeconds) * 1_000 + UInt64(number % 32) * 8
-            timeLimit = .until(loop.monotonicNanoseconds + milliseconds * 1_000_000)
+    private func parse(_ request: Span<UInt8>, _ frames: FrameGuard) {
+        replyOptions = ReplyOptions(frames.head)
+        if !loop.parser.parse(request, frames.head, from: self) { return refuse(.malformedTarget) }
+        if state == .postponed {
+            partial = PartialRequest(request, frames, scannedCount: request.count)
         }
-        if state == .reading, !ahead.isEmpty { wakeSoon() }
     }
 
-    /// `isNew`: the head has begun, or the body.
+    /// `isNew`: these bytes began the head or the body, so its time limit starts.
     private func awaitMore(of request: PartialRequest, isNew: Bool) {
-        if isNew { allow(seconds: request.secondsMax(loop.limits)) }
-        if request.frames.isInBody, request.frames.head.expectsContinue {
+        let (isInBody, limits) = (request.frames.isInBody, loop.limits)
+        if isNew { allow(seconds: isInBody ? limits.bodySecondsMax : limits.headSecondsMax) }
+        if isInBody, request.frames.head.expectsContinue {
             request.frames.head.expectsContinue = false
             _ = send(Self.continuation.span)
         }
@@ -236,18 +221,19 @@ internal import Glibc
 
     // MARK: Requests
 
-    func postpone(seconds: Int) { pauseSeconds = UInt8(clamping: max(1, seconds)) }
+    /// Waits for a second, and up to a quarter more. Otherwise requests that were postponed
+    /// together would come back together, and others would wait for all of them.
+    func postpone() {
+        state = .postponed
+        timeLimit = .until(loop.monotonicNanoseconds + UInt64(1_000 + number % 32 * 8) * 1_000_000)
+    }
 
-    /// Takes a request that evhttp has parsed. It is valid only during this call.
+    /// Takes a request that evhttp has parsed, which is valid only during this call.
     func received(_ request: OpaquePointer, _ headers: Request.Headers) {
-        number = loop.nextNumber()
-        state = .answering
-        delegateCount = 0
-        let wasPostponed = pauseSeconds > 0
-        pauseSeconds = 0
+        let wasPostponed = state == .postponed
+        (state, number, delegateCount) = (.answering, loop.nextNumber(), 0)
         loop.received(
-            unsafe Request(request, headers, on: self, wasPostponed: wasPostponed),
-            from: self)
+            unsafe Request(request, headers, on: self, wasPostponed: wasPostponed), from: self)
     }
 
     /// Holds the request beyond its turn. The socket is still read, so a client that hangs up is
@@ -325,18 +311,20 @@ internal import Glibc
         // The idle timer has run since the last request, but the time counts from its reply.
         case .reading where timeLimit == .idle:
             timeLimit = .until(lastReply + UInt64(loop.limits.idleSecondsMax) * 1_000_000_000)
+            // A timer that expires takes the place of an earlier `wakeSoon`.
+            if !ahead.isEmpty { wakeSoon() }
         case .reading:
             guard let partial else { return close() }
-            refuse(partial.delay)
+            refuse(partial.frames.isInBody ? .bodyNotInTime : .headNotInTime)
         case .writing where isReadingOn(): allow(seconds: loop.limits.writeSecondsMax)
         case .writing:
             loop.statistics.slowReadersClosed &+= 1
             LimitLog.reached("a reply is read too slowly", by: source)
             close()
         case .lingering: close()
-        case .queued: parseQueued()
+        case .postponed: parseQueued()
         // A request that waits for the delegate has no time limit.
-        case .answering, .parked, .closed: break
+        case .queued, .answering, .parked, .closed: break
         }
     }
 
@@ -369,9 +357,8 @@ internal import Glibc
 
     /// Closes to make room for others. A client that waits for its reply is told why.
     func giveUp(_ sentence: String) {
-        guard isAsked else { return close() }
-        tellDelegate()
-        turnAway(sentence)
+        if isAsked { tellDelegate() }
+        if isAsked || isWaiting { turnAway(sentence) } else { close() }
     }
 
     /// Tells the delegate that the request needs no reply any more.

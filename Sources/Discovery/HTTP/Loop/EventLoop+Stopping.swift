@@ -9,8 +9,7 @@ extension EventLoop {
         runDeferred()
         // The completions may have made new calls.
         for connection in callPool.values.joined() { connection.close() }
-        for case let connection? in connections
-        where connection.isAsked || connection.state == .queued {
+        for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)
         }
         alarm?.allow(seconds: limits.stopSecondsMax)

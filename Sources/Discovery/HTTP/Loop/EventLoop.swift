@@ -49,7 +49,7 @@ internal import Glibc
     package private(set) var monotonicNanoseconds = nanoseconds(of: steadyClock)
     /// Nanoseconds since 1970, at the same moment.
     package private(set) var wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
-    private var isWaiting = false
+    private var isBetweenTurns = false
     /// `alarm` and `connectionMemory` refer to the loop: nil before `start` and after `close`.
     private(set) var alarm: Alarm?
     private(set) var connectionMemory: ConnectionMemory?
@@ -114,7 +114,7 @@ internal import Glibc
 
     /// Waits until sockets are ready or have timed out, and calls them.
     func handleEvents() {
-        isWaiting = true
+        isBetweenTurns = true
         let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         precondition(status == 0, "event_base_loop failed")
         beginTurn()
@@ -122,8 +122,8 @@ internal import Glibc
 
     /// Called first in every callback of libevent. The first callback of a turn reads the clocks.
     func beginTurn() {
-        if !isWaiting { return }
-        isWaiting = false
+        if !isBetweenTurns { return }
+        isBetweenTurns = false
         monotonicNanoseconds = nanoseconds(of: steadyClock)
         wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
     }
@@ -138,15 +138,6 @@ internal import Glibc
             unsafe event_base_loopbreak(base.pointer)
         }
         delegate?.received(request)
-    }
-
-    /// Takes large requests out of their queue, until they have `turnBytesMax` bytes together.
-    /// Small requests do not wait for them, and every renewal is small.
-    private func takeLargeRequests() {
-        var byteCount = 0
-        while byteCount < limits.turnBytesMax, let connection = largeRequests.next() {
-            byteCount += connection.parseQueued()
-        }
     }
 
     func replaceLimits(by limits: HTTPLimits) {

@@ -35,19 +35,11 @@ package struct FrameGuard: Sendable {
     /// Chunks of a request. evhttp parses so many in some milliseconds, and all other clients of
     /// the loop wait for it.
     static let chunksMax = 4096
-    /// A request with more of them is as much work as a large one.
-    static let fewBodyLines = 32
 
     package init(_ kind: Kind, headBytesMax: Int, bodyBytesMax: Int) {
         self.kind = kind
         self.headBytesMax = headBytesMax
         self.bodyBytesMax = bodyBytesMax
-    }
-
-    /// A guard that has passed a whole message with this head.
-    init(after head: MessageHead) {
-        self.init(.request, headBytesMax: 0, bodyBytesMax: 0)
-        (self.head, part) = (head, .end)
     }
 
     /// Whether the head is complete, and the body is not.

@@ -25,12 +25,4 @@ final class PartialRequest {
         defer { bytes.removeLast(bytes.count - scannedCount) }
         return bytes[scannedCount...]
     }
-
-    /// How long its client may take for the head, and then again for the body.
-    func secondsMax(_ limits: HTTPLimits) -> Int {
-        frames.isInBody ? limits.bodySecondsMax : limits.headSecondsMax
-    }
-
-    /// Why it is refused when that time is over.
-    var delay: Violation { frames.isInBody ? .bodyNotInTime : .headNotInTime }
 }

@@ -52,11 +52,9 @@ extension EventLoop {
         connection(of: ticket)?.delegateCount = byteCount
     }
 
-    /// Gives the request to the delegate again soon after this time, with another ticket. Call this
+    /// Gives the request to the delegate again after about a second, with another ticket. Call this
     /// only in `LoopDelegate.received`, and then do nothing else with the request.
-    package func postpone(_ ticket: Ticket, seconds: Int) {
-        connection(of: ticket)?.postpone(seconds: seconds)
-    }
+    package func postpone(_ ticket: Ticket) { connection(of: ticket)?.postpone() }
 
     /// The address that the unanswered request comes from; nil if its client has gone.
     package func source(of ticket: Ticket) -> SourceAddress? { connection(of: ticket)?.source }

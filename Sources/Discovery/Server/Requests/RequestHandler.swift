@@ -82,7 +82,7 @@ final class RequestHandler: LoopDelegate {
         let verdict = context.rates[loop.index].judge(request.source, at: now)
         if verdict == .serve || isKnownNode(request) { return false }
         if verdict == .refuse { throw ClientRates.rejection }
-        loop.postpone(request.ticket, seconds: 1)
+        loop.postpone(request.ticket)
         return true
     }
 
