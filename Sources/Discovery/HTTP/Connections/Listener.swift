@@ -21,7 +21,7 @@ internal import Glibc
 
     /// Binds; connections are refused until `listen`.
     init(
-        _ loop: EventLoop, _ configuration: ListenerConfiguration, position: Int, isShared: Bool
+        _ loop: EventLoop, _ configuration: ListenerConfiguration, position: Int
     ) throws(LoopError) {
         let (host, port) = (configuration.host, configuration.port)
         guard let address = SocketAddress.literal(host, port: port) else {
@@ -30,6 +30,7 @@ internal import Glibc
         (self.position, name) = (position, "\(host) port \(port)")
         (isReserved, certificate) = (configuration.isReserved, configuration.certificate)
         super.init(loop)
+        let isShared = !isReserved && loop.group.handles.count > 1
         let mustCheck = loop.index == 0 && port != 0 && (isShared || configuration.opensLater)
         if !mustCheck || Self.isFree(address), bind(to: address, isShared: isShared) { return }
         defer { release() }

@@ -1,14 +1,5 @@
 internal import Synchronization
 
-/// How many connections all loops of a group have open. The loops share the limit, because the
-/// kernel spreads new connections over the loops without regard to which of them has room.
-final class ConnectionCount: Sendable {
-    private let count = Atomic<Int>(0)
-
-    var value: Int { count.load(ordering: .relaxed) }
-    func add(_ difference: Int) { count.wrappingAdd(difference, ordering: .relaxed) }
-}
-
 /// Counts the connections of clients, and closes one when there is one too many.
 extension EventLoop {
     func accepted(_ descriptor: Int32, by listener: Listener, from source: SourceAddress) {
@@ -36,23 +27,27 @@ extension EventLoop {
     private func count(_ connection: Connection, _ difference: Int) {
         statistics.connectionsOpen += difference
         shares.count(connection, difference)
-        if !connection.isReserved { connectionCount.add(difference) }
+        if !connection.isReserved { group.connectionCount.add(difference, ordering: .relaxed) }
     }
 
     /// Over `connectionsMax`, closes a connection of the source that has the most. If none may be
     /// closed, the new connection is refused.
     private func makeRoom(for newcomer: Connection) {
-        if connectionCount.value <= limits.connectionsMax { return }
+        if group.connectionCount.load(ordering: .relaxed) <= limits.connectionsMax { return }
         let sentence = "too many connections are open"
         if let candidate = shares.nextToClose(for: newcomer) {
             statistics.connectionsGivenUp &+= 1
             candidate.giveUp(sentence)
         } else {
             statistics.connectionsRefused &+= 1
-            // Closing with unread bytes would send a reset, which destroys the answer. Over TLS
-            // nothing can be said before the handshake.
-            if !newcomer.isEncrypted { _ = newcomer.receive() }
-            if newcomer.isEncrypted { newcomer.close() } else { newcomer.turnAway(sentence) }
+            if newcomer.isEncrypted {
+                // Nothing can be said before the handshake.
+                newcomer.close()
+            } else {
+                // Closing with unread bytes would send a reset, which destroys the answer.
+                _ = newcomer.receive()
+                newcomer.turnAway(sentence)
+            }
         }
         LimitLog.reached(
             "all \(limits.connectionsMax) connections are taken (limits.connections_max)",
@@ -82,9 +77,9 @@ struct ConnectionShares {
     private var takesBusy = false
     /// The source that had the most connections at the last search.
     private(set) var largest: SourceAddress?
-    /// Before this time of the steady clock, new connections of that source start no search.
+    /// No search for a newcomer from `largest` before this time of the steady clock.
     private var nextOwnSearch: UInt64 = 0
-    /// Before this time, no new connection does: the last search has found nothing to close.
+    /// No search for other newcomers before this time: the last search found nothing to close.
     private var nextSearch: UInt64 = 0
     /// A search through many connections takes about a millisecond.
     static let pauseNanoseconds: UInt64 = 10_000_000

@@ -9,7 +9,6 @@ internal import Synchronization
     override init(_ loop: EventLoop) {
         super.init(loop)
         open(-1, wakingWhen: [])
-        loop.memory.kept.add(loop.handle)
     }
 
     override func timedOut() { timeLimit = .none }
@@ -39,8 +38,7 @@ internal import Synchronization
             keepers.append((connection, byteCount))
             sums[connection.source, default: 0] += byteCount
         }
-        let own = KeptMemory.Figures(most: sums.values.max() ?? 0, total: sums.values.reduce(0, +))
-        guard let all = memory.kept.compare(own, of: loop.handle, at: loop.monotonicNanoseconds),
+        guard let all = compare(most: sums.values.max() ?? 0, total: sums.values.reduce(0, +)),
             // Connections that keep less are not the cause, and closing them would not help.
             all.total >= memory.bytesMax / 8
         else { return }
@@ -58,43 +56,30 @@ internal import Synchronization
             connection.giveUp("the server has no memory left for this request")
         }
     }
-}
 
-/// How much memory the connections of each loop keep. The loops compare their figures here when
-/// memory has run out, because a loop can see and close only its own connections.
-final class KeptMemory: Sendable {
-    struct Figures {
+    /// The memory that the connections of a loop keep.
+    struct Report {
         /// The bytes of the source that keeps most.
         var most = 0
         var total = 0
-    }
-
-    private struct Report {
-        weak var loop: LoopHandle?
-        var figures = Figures()
-        /// The time of the steady clock from which the figures are too old.
+        /// The time of the steady clock from which the report is too old.
         var end: UInt64 = 0
     }
 
-    private let reports = Mutex<[Int: Report]>([:])
-    private static let lifetimeNanoseconds: UInt64 = 1_000_000_000
-
-    func add(_ loop: LoopHandle) { reports.withLock { $0[loop.index] = Report(loop: loop) } }
-
-    /// Takes the figures of one loop, and returns those of the process: nil until every loop has
-    /// recent ones. Wakes the loops that have to count, or that have a greedier source.
-    func compare(_ own: Figures, of loop: LoopHandle, at now: UInt64) -> Figures? {
-        let all = reports.withLock { reports in
-            let end = now + Self.lifetimeNanoseconds
-            reports[loop.index] = Report(loop: loop, figures: own, end: end)
-            return Array(reports.values)
+    /// A loop can see and close only its own connections, so the loops compare their reports.
+    /// Returns those of all loops together; nil until every loop has a recent one. Wakes the loops
+    /// that have to count, or that have a greedier source.
+    private func compare(most: Int, total: Int) -> Report? {
+        let now = loop.monotonicNanoseconds
+        let reports = loop.group.memoryReports.withLock { reports in
+            reports[loop.index] = Report(most: most, total: total, end: now + 1_000_000_000)
+            return reports
         }
-        var sum = Figures()
-        for report in all {
-            if report.end <= now || report.figures.most > own.most { report.loop?.wake() }
-            sum.most = max(sum.most, report.figures.most)
-            sum.total += report.figures.total
+        var all = Report()
+        for (report, handle) in zip(reports, loop.group.handles) {
+            if report.end <= now || report.most > most { handle.wake() }
+            (all.most, all.total) = (max(all.most, report.most), all.total + report.total)
         }
-        return all.allSatisfy { $0.end > now } ? sum : nil
+        return reports.allSatisfy { $0.end > now } ? all : nil
     }
 }

@@ -13,7 +13,6 @@ internal import Synchronization
 package final class MemoryBudget: Sendable {
     package let bytesMax: Int
     private let charged = Atomic(0)
-    let kept = KeptMemory()
 
     package init(bytesMax: Int) { self.bytesMax = bytesMax }
 

@@ -14,7 +14,7 @@ internal import Glibc
     private(set) var limits: HTTPLimits
     /// The share of one source. The delegate applies it to work that waits, too.
     package var sourcePercentMax: Int { limits.sourcePercentMax }
-    let connectionCount: ConnectionCount
+    let group: GroupState
     package let memory: MemoryBudget
     let base: EventBase
     /// See `Socket.TimeLimit.idle`.
@@ -55,9 +55,9 @@ internal import Glibc
     private(set) var connectionMemory: ConnectionMemory?
 
     init(
-        _ handle: LoopHandle, _ configuration: LoopConfiguration, _ connectionCount: ConnectionCount
+        _ handle: LoopHandle, _ configuration: LoopConfiguration, _ group: GroupState
     ) throws(LoopError) {
-        self.connectionCount = connectionCount
+        self.group = group
         memory = configuration.memory
         index = handle.index
         limits = configuration.limits
@@ -68,14 +68,13 @@ internal import Glibc
         (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
     }
 
-    /// Binds the listeners, and returns their ports. `isAlone`: the group has no other loop.
-    func start(_ addresses: [ListenerConfiguration], isAlone: Bool) throws(LoopError) -> [UInt16] {
+    /// Binds the listeners, and returns their ports.
+    func start(_ addresses: [ListenerConfiguration]) throws(LoopError) -> [UInt16] {
         (alarm, connectionMemory) = (Alarm(self), ConnectionMemory(self))
         alarm?.open(handle.wakeDescriptor, wakingWhen: .readable)
         var ports = addresses.map(\.port)
         for (position, address) in addresses.enumerated() where index == 0 || !address.isReserved {
-            let listener = try Listener(
-                self, address, position: position, isShared: !address.isReserved && !isAlone)
+            let listener = try Listener(self, address, position: position)
             listeners.append(listener)
             if !address.opensLater { try listener.listen() }
             ports[position] = listener.port
@@ -83,7 +82,7 @@ internal import Glibc
         return ports
     }
 
-    /// Makes the loop take a turn at that time of the monotonic clock, or earlier. nil cancels.
+    /// Makes the loop take a turn at that time of the steady clock, or earlier. nil cancels.
     package func setDeadline(monotonicNanoseconds: UInt64?) {
         preconditionOnLoop()
         alarm?.timeLimit = monotonicNanoseconds.map { .until($0) } ?? .none

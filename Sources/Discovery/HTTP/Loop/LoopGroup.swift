@@ -6,11 +6,11 @@ internal import Synchronization
 /// A number of loops, each in a thread of its own, that share their listening ports.
 package struct LoopGroup: Sendable {
     /// One for each loop, at its index.
-    package let handles: [LoopHandle]
+    package var handles: [LoopHandle] { state.handles }
     /// The port of each listener, by its position. Where 0 was configured, the one chosen instead.
     package private(set) var ports: [UInt16]
     private var threads: [pthread_t] = []
-    private let connectionCount = ConnectionCount()
+    private let state: GroupState
 
     /// Makes the delegate of a loop, inside the loop's thread. A loop that only calls needs none.
     package typealias DelegateFactory = @Sendable (EventLoop) -> (any LoopDelegate)?
@@ -36,7 +36,8 @@ package struct LoopGroup: Sendable {
         // With these functions libevent calls malloc instead of calloc. In glibc 2.36 calloc
         // bypasses the thread's cache and takes a lock.
         unsafe event_set_mem_functions(malloc, realloc, free)
-        var group = LoopGroup(handles: handles, ports: configuration.listeners.map(\.port))
+        var group = LoopGroup(
+            ports: configuration.listeners.map(\.port), state: GroupState(handles))
         do throws(LoopError) {
             for handle in handles { try group.startLoop(handle, configuration, makeDelegate) }
         } catch {
@@ -59,9 +60,9 @@ package struct LoopGroup: Sendable {
         let hasOutcome = DispatchSemaphore(value: 0)
         let thread = try startThread(named: "loop-\(handle.index)") { [self, listeners] in
             do throws(LoopError) {
-                let loop = try EventLoop(handle, configuration, connectionCount)
+                let loop = try EventLoop(handle, configuration, state)
                 defer { loop.shutDown() }
-                let bound = try loop.start(listeners, isAlone: handles.count == 1)
+                let bound = try loop.start(listeners)
                 loop.delegate = makeDelegate(loop)
                 outcome.withLock { $0 = .success(bound) }
                 hasOutcome.signal()
@@ -81,4 +82,19 @@ package struct LoopGroup: Sendable {
 
     /// Waits for all threads to end. Call it once, and not from a loop's thread.
     package func join() { for thread in threads { pthread_join(thread, nil) } }
+}
+
+/// Everything that the loops of a group share.
+final class GroupState: Sendable {
+    let handles: [LoopHandle]
+    /// The open connections of all loops. The loops share one limit, because the kernel spreads new
+    /// connections without regard to which loop has room.
+    let connectionCount = Atomic(0)
+    /// One for each loop, at its index.
+    let memoryReports: Mutex<[ConnectionMemory.Report]>
+
+    init(_ handles: [LoopHandle]) {
+        self.handles = handles
+        memoryReports = Mutex(handles.map { _ in ConnectionMemory.Report() })
+    }
 }
