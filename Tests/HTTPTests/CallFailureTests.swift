@@ -229,6 +229,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             }
         }
         #expect(host.acceptedCount == 8)
+        #expect(server.group.handles[0].statistics().callsFailed == 0)
     }
 
     @Test func `what is under way when the loop stops fails`() throws {
@@ -248,6 +249,31 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         let after = server.group.handles[0].statistics()
         #expect(after.callConnections == 0)
         #expect(after.callsFailed == 6)
+    }
+
+    @Test func `a call that is made when the loop has stopped is dropped`() throws {
+        let host = ScriptedHost { socket, _ in while socket.receiveSome() != nil {} }
+        let server = try TestServer()
+        let (request, events) = (host.call(0).request, server.events)
+        server.group.handles[0].perform { loop in
+            loop.call(request) { _ in
+                loop.call(request) { _ in }
+                events.add(.message("\(loop.statistics.callConnections) connections"))
+            }
+        }
+        server.stop()
+        #expect(events.next() == .message("0 connections"))
+        host.stop()
+    }
+
+    @Test func `a call can be cancelled between its failure and its completion`() throws {
+        let server = try TestServer()
+        let call = ScriptedHost.answering(ok).call(2, host: "no name")
+        server.group.handles[0].perform { [events = server.events] loop in
+            loop.call(call.request) { _ in events.add(.message("cancelled")) }.cancel()
+            loop.call(call.request) { _ in events.add(.message("kept")) }
+        }
+        #expect(server.events.next() == .message("kept"))
     }
 
     // In a process of its own: only there nobody else opens descriptors.

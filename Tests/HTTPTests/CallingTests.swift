@@ -1,8 +1,9 @@
-import DiscoveryHTTP
 import Glibc
 import Synchronization
 import TestSupport
 import Testing
+
+@testable import DiscoveryHTTP
 
 private let ok = "HTTP/1.1 200 OK\r\nX-Test: yes\r\nContent-Length: 2\r\n\r\nok"
 
@@ -127,7 +128,9 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
             #expect(server.events.next() == answered(id))
         }
         #expect(host.acceptedCount == 5)
-        #expect(server.statistics { $0.callConnections == 0 }.callConnections == 0)
+        server.stop()
+        let sentCount = server.group.handles[0].statistics().callBytesSent
+        #expect(sentCount == 5 * host.call(0).request.bytes.count, "no call was retried")
     }
 
     @Test func `a host that closes an idle connection is told of`() throws {

@@ -35,7 +35,9 @@ extension EventLoop {
     ) -> PendingCall {
         preconditionOnLoop()
         let call = PendingCall(request, at: monotonicNanoseconds, completion)
-        if let idle = callPool[request.address]?.last(where: { $0.state == .idle }) {
+        if hasStopped {
+            call.cancel()
+        } else if let idle = callPool[request.address]?.last(where: { $0.state == .idle }) {
             idle.start(call)
         } else {
             let connection = CallConnection(self, to: request.address)

@@ -3,12 +3,11 @@ extension EventLoop {
 
     /// Refuses what is unanswered, waits up to `stopSecondsMax` for replies to be sent, frees all.
     func shutDown() {
+        hasStopped = true
         for listener in listeners { listener.release() }
         listeners = []
         for connection in callPool.values.joined() { connection.fail(.stopped) }
         runDeferred()
-        // The completions may have made new calls.
-        for connection in callPool.values.joined() { connection.close() }
         for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)
         }
@@ -21,14 +20,10 @@ extension EventLoop {
 
     /// Closes the connections on which nothing is under way. Returns whether others remain.
     private func closeQuiet() -> Bool {
-        var remain = false
-        for case let connection? in connections {
-            if connection.state == .writing || connection.state == .lingering {
-                remain = true
-            } else {
-                connection.close()
-            }
+        for case let connection? in connections
+        where connection.state != .writing && connection.state != .lingering {
+            connection.close()
         }
-        return remain
+        return statistics.connectionsOpen > 0
     }
 }

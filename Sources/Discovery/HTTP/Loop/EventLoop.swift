@@ -43,7 +43,9 @@ internal import Glibc
     private(set) var lastNumber: UInt32 = 0
 
     package internal(set) var statistics = LoopStatistics()
+    /// Whether this turn is the last one, and whether that turn is over.
     var isStopping = false
+    var hasStopped = false
 
     /// The steady clock at the first event of this turn.
     package private(set) var monotonicNanoseconds = nanoseconds(of: steadyClock)
