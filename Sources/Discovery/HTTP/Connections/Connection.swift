@@ -35,7 +35,7 @@ internal import Glibc
     let listener: Listener
     let source: SourceAddress
     private(set) var state = State.reading
-    private(set) var replyOptions: ReplyOptions = []
+    private(set) var replyOptions = ReplyOptions()
     /// The number of the latest ticket. A new connection draws one too, so that it has an `age`.
     private(set) var number: UInt32
     /// The client's address as a literal. Needs a system call, so it is kept.
@@ -131,7 +131,7 @@ internal import Glibc
         if loop.isSmall(partial.bytes.count, partial.frames) {
             parseQueued()
         } else {
-            replyOptions = ReplyOptions(partial.frames.head)
+            replyOptions = partial.frames.head.replyOptions
             timeLimit = .none
             loop.largeRequests.add(self, from: source, byteCount: partial.weight)
         }
@@ -163,7 +163,7 @@ internal import Glibc
     }
 
     private func parse(_ request: Span<UInt8>, _ frames: FrameGuard) {
-        replyOptions = ReplyOptions(frames.head)
+        replyOptions = frames.head.replyOptions
         if !loop.parser.parse(request, frames.head, from: self) { return refuse(.malformedTarget) }
         if state == .postponed {
             partial = PartialRequest(request, frames, scannedCount: request.count)
@@ -261,7 +261,7 @@ internal import Glibc
         if state == .parked { loop.statistics.parked -= 1 }
         state = .writing
         if head.closes || tls?.needsNewCheck(by: listener.certificate) == true {
-            replyOptions.insert(.close)
+            replyOptions.closes = true
         }
     }
 
@@ -296,7 +296,7 @@ internal import Glibc
     }
 
     private func replySent() {
-        if replyOptions.contains(.close) { return close() }
+        if replyOptions.closes { return close() }
         state = .reading
         if ownCount > 0 { countOwn() }
         wake(when: .readable)

@@ -2,18 +2,15 @@ internal import CLibevent
 internal import Glibc
 
 /// How a request wants to be answered.
-struct ReplyOptions: OptionSet {
-    let rawValue: UInt8
-    static let onlyHead = ReplyOptions(rawValue: 1)
-    static let http10 = ReplyOptions(rawValue: 2)
-    static let close = ReplyOptions(rawValue: 4)
+struct ReplyOptions: Equatable {
+    var isHeadOnly = false
+    var isHTTP10 = false
+    var closes = false
+}
 
-    init(rawValue: UInt8) { self.rawValue = rawValue }
-
-    init(_ request: MessageHead) {
-        self = request.isHEAD ? .onlyHead : []
-        if !request.isHTTP11 { insert(.http10) }
-        if !request.keepsOpen { insert(.close) }
+extension MessageHead {
+    var replyOptions: ReplyOptions {
+        ReplyOptions(isHeadOnly: isHEAD, isHTTP10: !isHTTP11, closes: !keepsOpen)
     }
 }
 
@@ -23,7 +20,7 @@ struct ReplyWriter {
     private var bytes: [UInt8] = []
     /// The reply that `bytes` holds, if its body is shared. All polls that a change wakes get the
     /// same reply, so that reply is put together once.
-    private var last: (head: ReplyHead, body: SharedBody, options: ReplyOptions)?
+    private var last: (head: ReplyHead, body: SharedBody, options: ReplyOptions, count: Int)?
     private var date: [UInt8] = []
     private var dateSecond = UInt64.max
     /// Room for the Content-Length and Connection headers.
@@ -39,8 +36,11 @@ struct ReplyWriter {
 
     mutating func send(_ head: ReplyHead, _ body: SharedBody, to client: Connection) -> Socket.Sent
     {
-        let (options, count) = (client.replyOptions, min(body.count, Self.copiedBytesMax))
-        if last?.body !== body || last?.head !== head || last?.options != options {
+        let countMax = client.isEncrypted ? TLSSession.recordBytesMax : Self.copiedBytesMax
+        let (options, count) = (client.replyOptions, min(body.count, countMax))
+        if last?.body !== body || last?.head !== head || last?.options != options
+            || last?.count != count
+        {
             write(head, for: client, length: body.count, room: count) { out in
                 let end = out.count + count
                 for piece in body.pieces where out.count < end {
@@ -48,9 +48,9 @@ struct ReplyWriter {
                     out.write(bytes.span.extracting(first: end - out.count))
                 }
             }
-            last = (head, body, options)
+            last = (head, body, options, count)
         }
-        if options.contains(.onlyHead) { return client.send(bytes.span) }
+        if options.isHeadOnly { return client.send(bytes.span) }
         return client.send(bytes.span, body, copiedCount: count)
     }
 
@@ -69,17 +69,17 @@ struct ReplyWriter {
         bytes.append(addingCapacity: text.count + date.count + Self.ownBytesMax + room) { out in
             out.write(text.span)
             // The minor version, after `HTTP/1.`.
-            if options.contains(.http10) { out[7] = UInt8(ascii: "0") }
+            if options.isHTTP10 { out[7] = UInt8(ascii: "0") }
             out.write(date.span)
             out.write("\r\nContent-Length: ")
             out.write(decimal: length)
-            if options.contains(.close) {
+            if options.closes {
                 out.write("\r\nConnection: close")
-            } else if options.contains(.http10) {
+            } else if options.isHTTP10 {
                 out.write("\r\nConnection: keep-alive")
             }
             out.write("\r\n\r\n")
-            if !options.contains(.onlyHead) { body(&out) }
+            if !options.isHeadOnly { body(&out) }
         }
     }
 
