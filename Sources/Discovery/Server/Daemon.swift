@@ -86,7 +86,7 @@ struct Daemon {
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
             identity: configuration.identity, queue: queue, counts: counts, services: services,
-            reloader: reloader, log: log, libevent: LoopLog.version)
+            reloader: reloader, log: log, libevent: LoopLog.libeventVersion)
         return HandlerContext(
             queue: queue, loops: loops,
             admin: AdminPages(

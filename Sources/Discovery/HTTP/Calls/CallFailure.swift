@@ -7,7 +7,7 @@ package enum CallFailure: Error, Equatable, Sendable, CustomStringConvertible {
     case timedOut
     /// The connection ended before the whole reply had come.
     case closed
-    /// The reply's body is above `OutgoingCall.replyBytesMax`.
+    /// The reply's body is above `OutgoingCall.replyBytesMax`, or large while memory has run out.
     case replyTooLarge
     /// The other side sent no HTTP/1 reply, or one that can be read in two ways.
     case malformed(reason: String)

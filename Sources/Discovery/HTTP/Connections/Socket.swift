@@ -2,7 +2,7 @@ internal import CLibevent
 internal import Glibc
 
 /// A descriptor and the event that watches it: what connections from clients, calls to other hosts,
-/// listeners and the loop's alarm have in common. Loop thread only.
+/// listeners and the loop's timers have in common. Loop thread only.
 @safe class Socket {
     struct Readiness: OptionSet {
         let rawValue: Int32
@@ -59,7 +59,7 @@ internal import Glibc
     /// Called at the end of `timeLimit`.
     func timedOut() { preconditionFailure("a socket without a purpose") }
 
-    /// Takes the descriptor over; -1 is a socket that only waits.
+    /// Takes the descriptor over; with -1 the socket is only a timer.
     func open(_ descriptor: Int32, wakingWhen readiness: Readiness) {
         self.descriptor = descriptor
         // Passing `self` unretained is safe: the owner keeps it until `release` frees the event.
@@ -187,9 +187,9 @@ internal import Glibc
         return errno == EAGAIN || errno == EINTR ? .nothing : .end(isOrderly: false)
     }
 
-    /// Sends `bytes`, mostly with one system call, and keeps what the socket does not take. If
-    /// there is a `body`, then `bytes` ends with its first `copiedCount` bytes, and its rest
-    /// follows.
+    /// Sends `bytes`, mostly with one system call, and keeps what the socket does not take. With a
+    /// `body`, `bytes` ends with the body's first `copiedCount` bytes, and the rest is sent after
+    /// it.
     @inline(__always)
     func send(_ bytes: Span<UInt8>, _ body: SharedBody? = nil, copiedCount: Int = 0) -> Sent {
         guard let count = unsent == nil ? write(bytes) : 0 else { return .failed }
@@ -230,4 +230,14 @@ internal import Glibc
 private func socketReady(_: Int32, _ what: Int16, _ context: UnsafeMutableRawPointer?) {
     guard let context = unsafe context else { preconditionFailure("an event without its socket") }
     unsafe Unmanaged<Socket>.fromOpaque(context).takeUnretainedValue().fired(Int32(what))
+}
+
+/// Opens a non-blocking socket. If the result is below 0, errno says why.
+func openSocket(family: Int32) -> Int32 {
+    socket(family, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK | O_CLOEXEC, 0)
+}
+
+func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
+    let status = unsafe setsockopt(descriptor, level, name, [value], 4)
+    assert(status == 0, "setsockopt \(name) failed: errno \(errno)")
 }

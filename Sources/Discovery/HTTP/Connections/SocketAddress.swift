@@ -69,23 +69,3 @@ struct SocketAddress: Sendable {
         return String(terminated: text)
     }
 }
-
-/// Opens a non-blocking socket. If the result is below 0, errno says why.
-func openSocket(family: Int32) -> Int32 {
-    socket(family, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK | O_CLOEXEC, 0)
-}
-
-func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
-    let status = unsafe setsockopt(descriptor, level, name, [value], 4)
-    assert(status == 0, "setsockopt \(name) failed: errno \(errno)")
-}
-
-extension String {
-    /// The system's text for an errno.
-    init(errno code: Int32) { self = unsafe String(cString: strerror(code)) }
-
-    /// The text that a C function has written.
-    init(terminated text: [CChar]) {
-        self.init(decoding: text.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
-    }
-}

@@ -25,13 +25,3 @@ package enum LimitLog {
         LoopLog.write(.warning, "a limit is reached\(cause): \(sentence)")
     }
 }
-
-extension Violation {
-    /// Whether the message is too large or too slow. All other violations are mistakes of form.
-    var isLimit: Bool {
-        switch self {
-        case .headTooLarge, .bodyTooLarge, .tooManyChunks, .headNotInTime, .bodyNotInTime: true
-        default: false
-        }
-    }
-}

@@ -3,9 +3,9 @@ internal import Synchronization
 /// The memory that clients can make the process use: instances, answers, and requests that have not
 /// arrived completely. One budget for all threads.
 ///
-/// These count: `Node.byteCount` the instances, `ViewBodies` the views, `SharedBody` the answers,
-/// `Connection.countOwn` unfinished requests and unsent copies, and `CallConnection` the replies of
-/// other nodes. They charge the bytes here, and give them back with a negative number.
+/// The budget is charged by `Node.byteCount` for the instances, `ViewBodies` for the views,
+/// `SharedBody` for the answers, `Connection.countOwn` for unfinished requests and unsent copies,
+/// and `CallConnection` for the replies of other nodes. A negative charge gives bytes back.
 ///
 /// When memory runs out, the least valuable goes first: cached answers (`NodeQueue`), then clients
 /// that read or send too slowly (`ConnectionMemory`). Meanwhile new requests for a large answer

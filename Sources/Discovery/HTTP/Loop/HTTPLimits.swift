@@ -1,4 +1,4 @@
-/// The limits of a loop. Each has an answer to clients and a counter; see `LoopStatistics`.
+/// The limits of a loop.
 package struct HTTPLimits: Sendable, Equatable {
     /// Open connections of all loops together. For one more, the source with the most connections
     /// loses one; see `EventLoop.makeRoom`.
@@ -27,7 +27,7 @@ package struct HTTPLimits: Sendable, Equatable {
     /// Requests taken in one turn; the others that are ready wait for the next one.
     package var turnRequestsMax = 512
     /// A request with more bytes waits in a queue. Each turn takes about `turnBytesMax` out of it.
-    /// Both count as `MessageHead.weight` does.
+    /// The two limits are in units of `MessageHead.weight`.
     package var smallBytesMax = 4 * 1024
     package var turnBytesMax = 64 * 1024
     /// Connections accepted in one turn.

@@ -33,7 +33,7 @@ package final class LoopHandle: Sendable {
         if isFirst { eventfd_write(wakeDescriptor, 1) }
     }
 
-    /// Does the same with the loop's delegate, if that has this type.
+    /// Runs the action with the loop's delegate, if the delegate has this type.
     package func perform<Delegate>(
         with: Delegate.Type, _ action: @escaping @Sendable (Delegate) -> Void
     ) {
@@ -68,7 +68,7 @@ package final class LoopHandle: Sendable {
         }
     }
 
-    /// Applies to everything that begins from now on.
+    /// Sets the limits for requests and connections that begin from now on.
     package func replaceLimits(by limits: HTTPLimits) { perform { $0.replaceLimits(by: limits) } }
 
     /// Ends the loop: unanswered requests get 503, replies are sent, everything is freed.
@@ -91,16 +91,4 @@ package final class LoopHandle: Sendable {
             published.turnNanosecondsMax = longest
         }
     }
-}
-
-/// Makes a loop take a turn although no client has sent anything: when its handle has an action, or
-/// at `timeLimit`. Loop thread only.
-@safe final class Alarm: Socket {
-    /// Comes before `takeActions` in a turn, so a later action wakes the loop again.
-    override func ready() {
-        var count: eventfd_t = 0
-        _ = unsafe eventfd_read(descriptor, &count)
-    }
-
-    override func timedOut() { timeLimit = .none }
 }

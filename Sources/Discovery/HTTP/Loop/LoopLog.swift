@@ -15,11 +15,11 @@ package enum LoopLog {
     }
 
     /// The version of the library in use, such as `2.1.12-stable`.
-    package static var version: String { unsafe String(cString: event_get_version()) }
+    package static var libeventVersion: String { unsafe String(cString: event_get_version()) }
 
     private static let sink = Mutex<(@Sendable (Severity, String) -> Void)?>(nil)
 
-    /// Sends warnings and errors to `sink`, on whichever thread they arise. Call it
+    /// Sends all messages to `sink`, on whichever thread they arise. Call it
     /// before the first loop starts.
     package static func redirect(to sink: @escaping @Sendable (Severity, String) -> Void) {
         self.sink.withLock { $0 = sink }

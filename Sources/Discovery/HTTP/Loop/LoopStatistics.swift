@@ -33,7 +33,7 @@ package struct LoopStatistics: Sendable {
     package var callBytesReceived = 0
 
     package var turns = 0
-    /// The longest turn, from its first callback to its end.
+    /// From the first callback of a turn to its end; see `LoopHandle.statistics`.
     package var turnNanosecondsMax: UInt64 = 0
 
     package init() {}

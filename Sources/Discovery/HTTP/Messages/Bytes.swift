@@ -7,7 +7,7 @@ extension Span<UInt8> {
         range.count == word.utf8CodeUnitCount && begins(with: word, at: range, ignoring: 0)
     }
 
-    /// Does not tell capitals from small letters. There must be no control bytes in the range: CR
+    /// Like `has`, but ignores case. There must be no control bytes in the range: CR
     /// would be taken for a `-`.
     @inline(__always)
     func hasAnyCase(_ word: StaticString, at range: Range<Int>) -> Bool {
@@ -88,5 +88,15 @@ extension OutputSpan<UInt8> {
     mutating func write(decimal number: Int) {
         if number >= 10 { write(decimal: number / 10) }
         append(UInt8(ascii: "0") + UInt8(number % 10))
+    }
+}
+
+extension String {
+    /// The system's text for an errno.
+    init(errno code: Int32) { self = unsafe String(cString: strerror(code)) }
+
+    /// The text that a C function has written.
+    init(terminated text: [CChar]) {
+        self.init(decoding: text.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
     }
 }

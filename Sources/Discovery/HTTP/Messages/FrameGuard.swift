@@ -6,8 +6,8 @@
 /// proxy in front of a node may find another end, and let a request through that it has not seen
 /// (request smuggling). What the frame guard lets pass, evhttp frames in exactly the same way.
 /// Replies to calls have to keep the same rules.
-package struct FrameGuard: Sendable {
-    package enum Kind: Sendable { case request, reply }
+struct FrameGuard: Sendable {
+    enum Kind: Sendable { case request, reply }
 
     enum Line: Sendable { case start, field, chunkSize, chunkEnd, trailer }
 
@@ -21,22 +21,22 @@ package struct FrameGuard: Sendable {
         case end
     }
 
-    let kind: Kind
+    private let kind: Kind
     private let headBytesMax: Int
-    let bodyBytesMax: Int
-    var part = Part.line(.start)
+    private let bodyBytesMax: Int
+    private(set) var part = Part.line(.start)
     var head = MessageHead()
     /// Bytes of the lines that belong together: the head, the line before a chunk, or the trailers.
-    var lineCount = 0
+    private var lineByteCount = 0
     /// Bytes of the body, except of one with a Content-Length.
     private var bodyCount = 0
     /// How many chunks and trailers the message has.
     private(set) var bodyLineCount = 0
-    /// Chunks of a request. evhttp parses so many in some milliseconds, and all other clients of
-    /// the loop wait for it.
+    /// The most chunks in a request. evhttp needs some milliseconds for that many, while all other
+    /// clients of the loop wait.
     static let chunksMax = 4096
 
-    package init(_ kind: Kind, headBytesMax: Int, bodyBytesMax: Int) {
+    init(_ kind: Kind, headBytesMax: Int, bodyBytesMax: Int) {
         self.kind = kind
         self.headBytesMax = headBytesMax
         self.bodyBytesMax = bodyBytesMax
@@ -98,13 +98,13 @@ package struct FrameGuard: Sendable {
         {
             throw .malformedMethod
         }
-        let end = min(bytes.count, start + headBytesMax - lineCount)
+        let end = min(bytes.count, start + headBytesMax - lineByteCount)
         guard let feed = bytes.lineFeed(in: start..<end) else {
             if end < bytes.count { throw .headTooLarge }
             return nil
         }
         guard feed > start, bytes[feed - 1] == 0x0D else { throw .malformedLineEnd }
-        lineCount += feed + 1 - start
+        lineByteCount += feed + 1 - start
         return start..<feed - 1
     }
 
@@ -126,9 +126,9 @@ package struct FrameGuard: Sendable {
         case .chunkEnd:
             guard range.isEmpty else { throw .malformedChunkEnd }
             part = .line(.chunkSize)
-            lineCount = 0
+            lineByteCount = 0
         case .trailer where range.isEmpty: part = .end
-        // No name means anything in trailers, and nobody reads them.
+        // Trailers are checked for their form, and otherwise ignored.
         case .trailer:
             bodyLineCount += 1
             _ = try FieldLine(range, of: bytes)
@@ -155,7 +155,7 @@ package struct FrameGuard: Sendable {
             if head.length != nil { throw .lengthAndTransferEncoding }
             if !head.isHTTP11 { throw .transferEncodingBeforeHTTP11 }
             part = .line(.chunkSize)
-            lineCount = 0
+            lineByteCount = 0
             return
         }
         let length = head.length ?? 0
@@ -181,7 +181,7 @@ package struct FrameGuard: Sendable {
         if kind == .request, bodyLineCount > Self.chunksMax { throw .tooManyChunks }
         try countBody(size)
         part = size == 0 ? .line(.trailer) : .data(size)
-        lineCount = 0
+        lineByteCount = 0
     }
 
     private mutating func countBody(_ count: Int) throws(Violation) {

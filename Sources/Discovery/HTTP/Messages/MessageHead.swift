@@ -31,8 +31,7 @@ struct MessageHead: Sendable {
 
     // MARK: The first line
 
-    /// The delegate answers these methods with 405, because which one would be right depends on the
-    /// path.
+    /// Passed on to the delegate, which knows for its 405 which methods a path allows.
     private static let otherMethods: [StaticString] = ["PUT", "DELETE", "OPTIONS", "PATCH"]
 
     /// Reads a line like `GET /discovery/fetch?appid=a HTTP/1.1`.

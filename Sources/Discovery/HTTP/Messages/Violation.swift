@@ -78,4 +78,12 @@ package enum Violation: UInt8, Error, CaseIterable, Sendable {
             + "Connection: close\r\nContent-Length: \(text.utf8.count)\r\n\r\n"
         return Array(head.utf8) + Array(text.utf8)
     }
+
+    /// Whether the message is too large or too slow. All other violations are mistakes of form.
+    var isLimit: Bool {
+        switch self {
+        case .headTooLarge, .bodyTooLarge, .tooManyChunks, .headNotInTime, .bodyNotInTime: true
+        default: false
+        }
+    }
 }

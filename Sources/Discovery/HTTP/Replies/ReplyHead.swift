@@ -1,4 +1,4 @@
-/// Status and headers of a reply: built once at start, kept, and used for any number of replies.
+/// Status and headers of a reply. One head serves any number of replies.
 package final class ReplyHead: Sendable {
     /// 200...599, but neither 204 nor 304. Those two must not have a body, and every reply has a
     /// Content-Length and, except to HEAD, that many bytes.

@@ -30,7 +30,7 @@ package final class SharedBody: Sendable {
         self.init(contents[...], in: memory)
     }
 
-    /// The bytes are charged to `memory` until they are freed. nil is for the few that never are.
+    /// The bytes are charged to `memory` until they are freed. With nil, nothing is charged.
     package init(_ contents: ArraySlice<UInt8>, in memory: MemoryBudget? = nil) {
         pieces = contents.isEmpty ? [] : [Piece(contents.span, in: memory)]
         count = contents.count

@@ -38,7 +38,7 @@ internal import Glibc
         guard let base = EventBase(), let http = unsafe evhttp_new(base.pointer) else { return nil }
         self.base = base
         unsafe self.http = http
-        // All methods that the frame guard lets pass, and TRACE.
+        // All nine methods of evhttp: the frame guard decides.
         unsafe evhttp_set_allowed_methods(http, 0x1FF)
         // Passing `self` unretained is safe: `deinit` frees `http`, which ends its callbacks.
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()

@@ -60,9 +60,7 @@ internal import Glibc
     /// the socket stays readable as long as there is more.
     func read(into buffer: inout [UInt8]) -> Socket.Received {
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
-        if isNew, unsafe SSL_is_server(session) != 0, isGreetingTooLarge() {
-            return .end(isOrderly: false)
-        }
+        if isNew, isGreetingTooLarge() { return .end(isOrderly: false) }
         ERR_clear_error()
         let count = unsafe SSL_read(session, &buffer, Int32(clamping: buffer.count))
         return outcome(count)

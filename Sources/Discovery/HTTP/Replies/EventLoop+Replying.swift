@@ -1,0 +1,46 @@
+/// The methods with which a delegate answers the request of a ticket, or asks about it.
+extension EventLoop {
+    /// Answers with a copy of `bytes`. A stale ticket, or one of another loop, is counted and
+    /// otherwise ignored. Loop thread only; every method of the delegate may call it.
+    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ bytes: Span<UInt8>) {
+        askingConnection(ticket)?.reply(head, bytes)
+    }
+
+    /// Answers with `body` by reference: clients that read slowly keep no copies of it.
+    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
+        askingConnection(ticket)?.reply(head, body)
+    }
+
+    /// Returns the connection whose unanswered request the ticket names. If there is none, counts a
+    /// stale reply.
+    private func askingConnection(_ ticket: Ticket) -> Connection? {
+        preconditionOnLoop()
+        let connection = connection(of: ticket)
+        if connection == nil { statistics.staleReplies &+= 1 }
+        return connection
+    }
+
+    /// Tells the loop how much memory the delegate keeps for a request until it is answered. When
+    /// memory runs out, this counts in the choice of the connections to close.
+    package func setDelegateMemory(_ byteCount: Int, for ticket: Ticket) {
+        connection(of: ticket)?.delegateCount = byteCount
+    }
+
+    /// Gives the request to the delegate again after about a second, with another ticket. Call this
+    /// only in `LoopDelegate.received`, and then do nothing else with the request.
+    package func postpone(_ ticket: Ticket) { connection(of: ticket)?.postpone() }
+
+    /// The address that the unanswered request comes from; nil if its client has gone.
+    package func source(of ticket: Ticket) -> SourceAddress? { connection(of: ticket)?.source }
+
+    private func connection(of ticket: Ticket) -> Connection? {
+        guard ticket.loop == index, connections.indices.contains(ticket.slot),
+            let connection = connections[ticket.slot], connection.number == ticket.number,
+            connection.isAsked
+        else { return nil }
+        return connection
+    }
+
+    /// Whether the client of the request has gone; see `Socket.hasHungUp`.
+    package func hasHungUp(_ ticket: Ticket) -> Bool { connection(of: ticket)?.hasHungUp ?? true }
+}
