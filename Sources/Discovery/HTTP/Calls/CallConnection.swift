@@ -54,8 +54,8 @@ internal import Glibc
         case .nothing: break
         case .end(let isOrderly): ended(call, isOrderly: isOrderly)
         case .bytes(let count):
-            let inbox = loop.inbox
-            take(inbox.span.extracting(..<count))
+            let inbox = unsafe loop.inbox
+            take(unsafe inbox.span.extracting(..<count))
         }
     }
 

@@ -102,10 +102,10 @@ internal import Glibc
         case .nothing: break
         case .end: close()
         case .bytes(let count):
-            let inbox = loop.inbox
+            let inbox = unsafe loop.inbox
             switch state {
-            case .reading: readRequest(inbox.span.extracting(..<count))
-            case .queued, .postponed, .parked: keepAhead(inbox.span.extracting(..<count))
+            case .reading: readRequest(unsafe inbox.span.extracting(..<count))
+            case .queued, .postponed, .parked: keepAhead(unsafe inbox.span.extracting(..<count))
             default: drop(count)
             }
         }

@@ -178,10 +178,8 @@ internal import Glibc
     /// Reads once.
     @inline(__always)
     func receive() -> Received {
-        if let tls { return tls.read(into: &loop.inbox) }
-        let count = unsafe loop.inbox.withUnsafeMutableBytes {
-            unsafe recv(descriptor, $0.baseAddress, $0.count, 0)
-        }
+        if let tls { return unsafe tls.read(into: loop.inbox) }
+        let count = unsafe recv(descriptor, loop.inbox.baseAddress, loop.inbox.count, 0)
         if count > 0 { return .bytes(count) }
         if count == 0 { return .end(isOrderly: true) }
         return errno == EAGAIN || errno == EINTR ? .nothing : .end(isOrderly: false)

@@ -20,7 +20,7 @@ internal import Glibc
     /// See `Socket.TimeLimit.idle`.
     private(set) var idleTime: timeval
     /// The buffer that every socket is read into. Holds the bytes of the last read.
-    var inbox = [UInt8](repeating: 0, count: 64 * 1024)
+    let inbox = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 * 1024)
     var replyWriter = ReplyWriter()
     let parser: RequestParser
     private let thread = pthread_self()
@@ -47,10 +47,13 @@ internal import Glibc
     var isStopping = false
     var hasStopped = false
 
+    private var turnStart = (
+        steady: nanoseconds(of: steadyClock), wall: nanoseconds(of: CLOCK_REALTIME)
+    )
     /// The steady clock at the first event of this turn.
-    package private(set) var monotonicNanoseconds = nanoseconds(of: steadyClock)
+    package var monotonicNanoseconds: UInt64 { turnStart.steady }
     /// Nanoseconds since 1970, at the same moment.
-    package private(set) var wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
+    package var wallNanoseconds: UInt64 { turnStart.wall }
     private var isBetweenTurns = false
     /// `alarm` and `connectionMemory` refer to the loop: nil before `start` and after `close`.
     private(set) var alarm: Alarm?
@@ -69,6 +72,8 @@ internal import Glibc
         else { throw LoopError("start a loop", "out of memory or file descriptors") }
         (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
     }
+
+    deinit { unsafe inbox.deallocate() }
 
     /// Binds the listeners, and returns their ports.
     func start(_ addresses: [ListenerConfiguration]) throws(LoopError) -> [UInt16] {
@@ -125,8 +130,7 @@ internal import Glibc
     func beginTurn() {
         if !isBetweenTurns { return }
         isBetweenTurns = false
-        monotonicNanoseconds = nanoseconds(of: steadyClock)
-        wallNanoseconds = nanoseconds(of: CLOCK_REALTIME)
+        turnStart = (nanoseconds(of: steadyClock), nanoseconds(of: CLOCK_REALTIME))
     }
 
     func received(_ request: borrowing Request, from connection: Connection) {

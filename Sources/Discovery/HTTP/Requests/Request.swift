@@ -48,10 +48,10 @@ package enum Method: Sendable {
         pathCount = unsafe strcspn(text, "?#")
         unsafe target = UnsafeRawBufferPointer(start: text, count: strcspn(text, "#"))
         method =
-            switch unsafe evhttp_request_get_command(request) {
-            case EVHTTP_REQ_GET: .get
-            case EVHTTP_REQ_POST: .post
-            case EVHTTP_REQ_HEAD: .head
+            switch unsafe evhttp_request_get_command(request).rawValue {
+            case EVHTTP_REQ_GET.rawValue: .get
+            case EVHTTP_REQ_POST.rawValue: .post
+            case EVHTTP_REQ_HEAD.rawValue: .head
             default: .other
             }
     }

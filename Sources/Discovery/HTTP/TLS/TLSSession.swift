@@ -58,11 +58,11 @@ internal import Glibc
 
     /// Reads at most one record. OpenSSL keeps nothing back if there is room for a whole one, so
     /// the socket stays readable as long as there is more.
-    func read(into buffer: inout [UInt8]) -> Socket.Received {
+    func read(into buffer: UnsafeMutableBufferPointer<UInt8>) -> Socket.Received {
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
         if isNew, isGreetingTooLarge() { return .end(isOrderly: false) }
         ERR_clear_error()
-        let count = unsafe SSL_read(session, &buffer, Int32(clamping: buffer.count))
+        let count = unsafe SSL_read(session, buffer.baseAddress, Int32(clamping: buffer.count))
         return outcome(count)
     }
 

@@ -54,7 +54,7 @@ final class RequestHandler: LoopDelegate {
         }
         let ticket = request.ticket
         let route = action ?? request.withTarget { path, _ in Route.find(path: path) }
-        remember(route, ticket)
+        Self.put(Asked(route: route, turn: turnNumber), at: ticket.slot, in: &asked)
         guard let route else {
             reply(ticket, .unknownRoute, .shared(RequestHandler.unknownRoute))
             return
@@ -203,9 +203,9 @@ final class RequestHandler: LoopDelegate {
         turn.replies.append(Turn.Reply(ticket: ticket, code: code, body: body))
     }
 
-    private func remember(_ route: Route?, _ ticket: Ticket) {
-        while asked.count <= ticket.slot { asked.append(Asked(route: nil, turn: 0)) }
-        asked[ticket.slot] = Asked(route: route, turn: turnNumber)
+    private static func put(_ request: Asked, at slot: Int, in asked: inout [Asked]) {
+        while asked.count <= slot { asked.append(request) }
+        asked[slot] = request
     }
 
     // MARK: Other nodes
