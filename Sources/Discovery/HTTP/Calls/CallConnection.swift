@@ -24,8 +24,6 @@ internal import Glibc
     private(set) var state = State.resolving
     /// nil while idle or closed.
     private var call: PendingCall?
-    /// Whether the socket has served an earlier call.
-    private var isReused = false
     /// Addresses of the host that are still to be tried.
     private var candidates: ArraySlice<SocketAddress> = []
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
@@ -42,8 +40,8 @@ internal import Glibc
     }
 
     func start(_ call: PendingCall) {
-        (self.call, call.connection, isReused) = (call, self, state == .idle)
-        if isReused { send(call) } else { findHost(for: call) }
+        (self.call, call.connection) = (call, self)
+        if state == .idle { send(call) } else { findHost(for: call) }
     }
 
     override func ready() {
@@ -173,13 +171,11 @@ internal import Glibc
         close()
     }
 
-    /// The host may close an idle connection at any time, also while a request is on its way. So a
-    /// call on a reused socket is retried on a new one, although the host may have read it.
     private func ended(_ call: PendingCall, isOrderly: Bool) {
         if isOrderly, reply.ended() { return finish(.success(reply), keepsOpen: false) }
-        guard isReused, replyCount == 0 else { return fail(.closed) }
+        guard call.mayRetry, replyCount == 0 else { return fail(.closed) }
         release()
-        state = .resolving
+        (state, call.mayRetry) = (.resolving, false)
         start(call)
     }
 

@@ -5,6 +5,8 @@ package final class PendingCall {
     let deadline: UInt64
     /// nil after `cancel`.
     private(set) var completion: ((CallOutcome) -> Void)?
+    /// Whether the call is sent again, on a new socket, if its connection ends without a reply.
+    var mayRetry = false
     weak var connection: CallConnection?
 
     init(_ request: OutgoingCall, at now: UInt64, _ completion: @escaping (CallOutcome) -> Void) {
@@ -25,7 +27,7 @@ package typealias CallOutcome = Result<CallReply, CallFailure>
 /// calls limits how many there are at once.
 extension EventLoop {
     /// Sends a request to another host, on an idle connection or on a new one. The request may
-    /// arrive twice; see `CallConnection.ended`. Loop thread only.
+    /// arrive twice. Loop thread only.
     ///
     /// `completion` is called once, in this thread, and never before `call` has returned. When the
     /// loop stops, calls under way fail as `stopped`. A call made in answer to that is dropped.
@@ -38,6 +40,9 @@ extension EventLoop {
         if hasStopped {
             call.cancel()
         } else if let idle = callPool[request.address]?.last(where: { $0.state == .idle }) {
+            // The host may close an idle connection at any time, also while a request is on its
+            // way. Perhaps the host has read the request all the same.
+            call.mayRetry = true
             idle.start(call)
         } else {
             let connection = CallConnection(self, to: request.address)

@@ -44,16 +44,14 @@ internal import Glibc
 
     private var partial: PartialRequest?
     /// Bytes that came after the request that is being answered. The frame guard has not seen them.
-    private var ahead: [UInt8] = []
+    private(set) var ahead: [UInt8] = []
     /// Memory that the delegate keeps for the request; see `EventLoop.setDelegateMemory`.
     var delegateCount = 0
     /// Bytes that this connection alone keeps in memory.
     private var ownCount = 0
-    /// How much of the reply was unsent when its deadline began.
-    private var unsentSeen = 0
     private var drainedCount = 0
     /// When the last reply was sent, on the steady clock.
-    private var lastReply: UInt64 = 0
+    private(set) var lastReply: UInt64 = 0
 
     init(_ loop: EventLoop, by listener: Listener, from source: SourceAddress) {
         self.listener = listener
@@ -72,10 +70,12 @@ internal import Glibc
     /// Whether a whole request waits to be given to the delegate.
     var isWaiting: Bool { state == .queued || state == .postponed }
 
+    var isInBody: Bool { partial?.frames.isInBody ?? false }
+
     /// Begins to serve a socket that was just accepted.
     func start(on descriptor: Int32) {
         open(descriptor, wakingWhen: .readable)
-        allow(seconds: loop.limits.headSecondsMax)
+        startRequestTimeout()
         guard let certificate = listener.certificate else { return }
         tls = TLSSession(certificate, on: descriptor)
         if isEncrypted { countOwn() } else { close() }
@@ -124,7 +124,7 @@ internal import Glibc
         defer { countOwn() }
         if state == .postponed { return }
         guard partial.isWhole else {
-            return awaitMore(of: partial, isNew: partial.frames.isInBody != wasInBody)
+            return awaitMore(of: partial, isNew: isInBody != wasInBody)
         }
         ahead += partial.takeSurplus()
         state = .queued
@@ -172,8 +172,7 @@ internal import Glibc
 
     /// `isNew`: these bytes began the head or the body, so its time limit starts.
     private func awaitMore(of request: PartialRequest, isNew: Bool) {
-        let (isInBody, limits) = (request.frames.isInBody, loop.limits)
-        if isNew { allow(seconds: isInBody ? limits.bodySecondsMax : limits.headSecondsMax) }
+        if isNew { startRequestTimeout() }
         if isInBody, request.frames.head.expectsContinue {
             request.frames.head.expectsContinue = false
             _ = send(Self.continuation.span)
@@ -271,20 +270,10 @@ internal import Glibc
         case .part:
             loop.statistics.slowReplies &+= 1
             wake(when: .writable)
-            unsentSeen = unsent?.count ?? 0
             countOwn()
-            allow(seconds: loop.limits.writeSecondsMax)
+            startReplyTimeout()
         case .failed: close()
         }
-    }
-
-    /// Whether the client has taken more of the reply since the last call. While memory is tight,
-    /// it must have taken at least `replyBytesMin`.
-    private func isReadingOn() -> Bool {
-        let unsentCount = unsent?.count ?? 0
-        defer { unsentSeen = unsentCount }
-        let bytesMin = loop.memory.isTight ? loop.limits.replyBytesMin : 1
-        return unsentCount + bytesMin <= unsentSeen
     }
 
     private func writeUnsent() {
@@ -306,27 +295,7 @@ internal import Glibc
 
     // MARK: Ends
 
-    override func timedOut() {
-        switch state {
-        // The idle timer has run since the last request, but the time counts from its reply.
-        case .reading where timeLimit == .idle:
-            timeLimit = .until(lastReply + UInt64(loop.limits.idleSecondsMax) * 1_000_000_000)
-            // A timer that expires takes the place of an earlier `wakeSoon`.
-            if !ahead.isEmpty { wakeSoon() }
-        case .reading:
-            guard let partial else { return close() }
-            refuse(partial.frames.isInBody ? .bodyNotInTime : .headNotInTime)
-        case .writing where isReadingOn(): allow(seconds: loop.limits.writeSecondsMax)
-        case .writing:
-            loop.statistics.slowReadersClosed &+= 1
-            LimitLog.reached("a reply is read too slowly", by: source)
-            close()
-        case .lingering: close()
-        case .postponed: parseQueued()
-        // A request that waits for the delegate has no time limit.
-        case .queued, .answering, .parked, .closed: break
-        }
-    }
+    override func timedOut() { timeoutExpired() }
 
     /// Answers a bad message in place of evhttp.
     ///

@@ -30,7 +30,7 @@ internal import Glibc
         (self.position, name) = (position, "\(host) port \(port)")
         (isReserved, certificate) = (configuration.isReserved, configuration.certificate)
         super.init(loop)
-        let isShared = !isReserved && loop.group.handles.count > 1
+        let isShared = loop.group.shares(configuration)
         let mustCheck = loop.index == 0 && port != 0 && (isShared || configuration.opensLater)
         if !mustCheck || Self.isFree(address), bind(to: address, isShared: isShared) { return }
         defer { release() }

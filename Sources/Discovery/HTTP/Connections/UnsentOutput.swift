@@ -7,6 +7,8 @@ final class UnsentOutput {
     private var offset = 0
     private var body: SharedBody?
     private(set) var count = 0
+    /// Bytes sent since `Connection.startReplyTimeout`.
+    var takenCount = 0
     /// The memory that the output takes without the shared body.
     private(set) var ownCount = 0
 
@@ -43,6 +45,7 @@ final class UnsentOutput {
 
     func removeFirst(_ sentCount: Int) {
         count -= sentCount
+        takenCount += sentCount
         offset += sentCount
         while let first = pieces.first, first.bytes.count <= offset {
             offset -= pieces.removeFirst().bytes.count

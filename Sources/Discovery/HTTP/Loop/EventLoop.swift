@@ -22,7 +22,7 @@ internal import Glibc
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     let inbox = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 * 1024)
     var replyWriter = ReplyWriter()
-    let parser: RequestParser
+    let parser: EvhttpFeeder
     private let thread = pthread_self()
 
     var delegate: (any LoopDelegate)?
@@ -67,7 +67,7 @@ internal import Glibc
         index = handle.index
         limits = configuration.limits
         self.handle = handle
-        guard let base = EventBase(), let parser = RequestParser(),
+        guard let base = EventBase(), let parser = EvhttpFeeder(),
             let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
         else { throw LoopError("start a loop", "out of memory or file descriptors") }
         (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
@@ -80,7 +80,8 @@ internal import Glibc
         (alarm, connectionMemory) = (Alarm(self), ConnectionMemory(self))
         alarm?.open(handle.wakeDescriptor, wakingWhen: .readable)
         var ports = addresses.map(\.port)
-        for (position, address) in addresses.enumerated() where index == 0 || !address.isReserved {
+        for (position, address) in addresses.enumerated() where index == 0 || group.shares(address)
+        {
             let listener = try Listener(self, address, position: position)
             listeners.append(listener)
             if !address.opensLater { try listener.listen() }

@@ -18,9 +18,7 @@ package struct ListenerConfiguration: Sendable {
     /// 0 asks the system for a free port; `LoopGroup.ports` has the one it chose.
     package var port: UInt16
     /// Whether connections are exempt from `connectionsMax` and the other limits on their number
-    /// and memory: an operator must get in just when those are reached. Only the first loop listens
-    /// here. At other addresses every loop does, and the kernel spreads the connections
-    /// (SO_REUSEPORT).
+    /// and memory: an operator must get in just when those are reached.
     package var isReserved = false
     /// Whether connections are refused until `LoopHandle.openListeners`. The port is bound at start
     /// all the same, so a taken port is an error at once, and a chosen one is known.

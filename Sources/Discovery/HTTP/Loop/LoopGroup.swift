@@ -97,4 +97,10 @@ final class GroupState: Sendable {
         self.handles = handles
         memoryReports = Mutex(handles.map { _ in ConnectionMemory.Report() })
     }
+
+    /// Whether all loops listen at the address, and the kernel chooses one of them for each new
+    /// connection (SO_REUSEPORT). Otherwise only the first loop listens.
+    func shares(_ listener: ListenerConfiguration) -> Bool {
+        handles.count > 1 && !listener.isReserved
+    }
 }

@@ -32,9 +32,6 @@ struct FrameGuard: Sendable {
     private var bodyCount = 0
     /// How many chunks and trailers the message has.
     private(set) var bodyLineCount = 0
-    /// The most chunks in a request. evhttp needs some milliseconds for that many, while all other
-    /// clients of the loop wait.
-    static let chunksMax = 4096
 
     init(_ kind: Kind, headBytesMax: Int, bodyBytesMax: Int) {
         self.kind = kind
@@ -122,7 +119,7 @@ struct FrameGuard: Sendable {
             head.count = range.upperBound + 2
             try endHead()
         case .field: try head.readField(FieldLine(range, of: bytes), of: bytes)
-        case .chunkSize: try startChunk(range, of: bytes)
+        case .chunkSize: try startChunk(size: Chunks.size(range, of: bytes))
         case .chunkEnd:
             guard range.isEmpty else { throw .malformedChunkEnd }
             part = .line(.chunkSize)
@@ -163,22 +160,9 @@ struct FrameGuard: Sendable {
         part = length == 0 ? .end : .data(length)
     }
 
-    /// Refuses chunk extensions: evhttp 2.1.12 does not accept `5;name` either (http.c,
-    /// evhttp_handle_chunked_read), and no client of ours sends them.
-    private mutating func startChunk(
-        _ digits: Range<Int>, of bytes: Span<UInt8>
-    ) throws(Violation) {
-        guard (1...8).contains(digits.count) else { throw .malformedChunkSize }
-        var size = 0
-        for offset in digits {
-            switch bytes[offset] {
-            case 0x30...0x39: size = size << 4 | Int(bytes[offset] - 0x30)
-            case 0x41...0x46, 0x61...0x66: size = size << 4 | Int((bytes[offset] | 0x20) - 0x57)
-            default: throw .malformedChunkSize
-            }
-        }
+    private mutating func startChunk(size: Int) throws(Violation) {
         bodyLineCount += 1
-        if kind == .request, bodyLineCount > Self.chunksMax { throw .tooManyChunks }
+        if kind == .request, bodyLineCount > Chunks.countMax { throw .tooManyChunks }
         try countBody(size)
         part = size == 0 ? .line(.trailer) : .data(size)
         lineByteCount = 0

@@ -62,7 +62,7 @@ package enum Violation: UInt8, Error, CaseIterable, Sendable {
         case .bodyTooLarge: "the request body has more than \(limits.bodyBytesMax) bytes"
         case .malformedChunkSize: "a chunk size must be 1 to 8 hexadecimal digits and nothing else"
         case .malformedChunkEnd: "a chunk must end with CR LF"
-        case .tooManyChunks: "a request may have at most \(FrameGuard.chunksMax) chunks"
+        case .tooManyChunks: "a request may have at most \(Chunks.countMax) chunks"
         case .headNotInTime: "the whole request head must arrive within \(limits.headSecondsMax) s"
         case .bodyNotInTime: "the whole request body must arrive within \(limits.bodySecondsMax) s"
         }

@@ -50,7 +50,7 @@ extension Connection {
     func shakeHands() {
         if tls?.isNew == true {
             if hasHungUp { return close() }
-            allow(seconds: loop.limits.headSecondsMax)
+            startRequestTimeout()
         }
         wake(when: .readable)
         read()

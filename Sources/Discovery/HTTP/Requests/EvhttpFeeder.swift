@@ -23,7 +23,7 @@ internal import Glibc
 ///    HTTP/1.0. So the first line always says HTTP/1.1, and all headers are removed at the end.
 /// 4. evhttp allocates four times for each header. Therefore it is only given the one that says how
 ///    the body is framed. `Request.withHeader` finds the others in the message.
-@safe final class RequestParser {
+@safe final class EvhttpFeeder {
     private let base: EventBase
     private let http: OpaquePointer
     /// The buffers of evhttp's connection; nil once evhttp has closed it.
@@ -42,8 +42,8 @@ internal import Glibc
         unsafe evhttp_set_allowed_methods(http, 0x1FF)
         // Passing `self` unretained is safe: `deinit` frees `http`, which ends its callbacks.
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
-        unsafe evhttp_set_gencb(http, { unsafe RequestParser.at($1).parsed($0) }, context)
-        unsafe evhttp_set_bevcb(http, { unsafe RequestParser.at($1).makeBuffers() }, context)
+        unsafe evhttp_set_gencb(http, { unsafe EvhttpFeeder.at($1).parsed($0) }, context)
+        unsafe evhttp_set_bevcb(http, { unsafe EvhttpFeeder.at($1).makeBuffers() }, context)
         open()
         if unsafe buffers == nil { return nil }
     }
@@ -53,9 +53,9 @@ internal import Glibc
         unsafe evhttp_free(http)
     }
 
-    private static func at(_ context: UnsafeMutableRawPointer?) -> RequestParser {
+    private static func at(_ context: UnsafeMutableRawPointer?) -> EvhttpFeeder {
         guard let context = unsafe context else { preconditionFailure("a callback without parser") }
-        return unsafe Unmanaged<RequestParser>.fromOpaque(context).takeUnretainedValue()
+        return unsafe Unmanaged<EvhttpFeeder>.fromOpaque(context).takeUnretainedValue()
     }
 
     // MARK: The connection of evhttp
@@ -82,7 +82,7 @@ internal import Glibc
         guard let connection = unsafe connection else { return }
         unsafe bufferevent_setfd(buffers, -1)
         unsafe evhttp_connection_set_closecb(
-            connection, { unsafe RequestParser.at($1).buffers = nil },
+            connection, { unsafe EvhttpFeeder.at($1).buffers = nil },
             Unmanaged.passUnretained(self).toOpaque())
     }
 

@@ -1,0 +1,35 @@
+/// How long a client may take in each state of its connection, and what happens when it takes
+/// longer. `HTTPLimits` has the numbers.
+extension Connection {
+    /// Starts the time for the head of a request, or for its body. Further bytes do not renew it.
+    func startRequestTimeout() {
+        allow(seconds: isInBody ? loop.limits.bodySecondsMax : loop.limits.headSecondsMax)
+    }
+
+    /// Starts the time in which the client has to take more of its reply.
+    func startReplyTimeout() {
+        unsent?.takenCount = 0
+        allow(seconds: loop.limits.writeSecondsMax)
+    }
+
+    func timeoutExpired() {
+        switch state {
+        // The idle timer has run since the last request, but the time counts from its reply.
+        case .reading where timeLimit == .idle:
+            timeLimit = .until(lastReply + UInt64(loop.limits.idleSecondsMax) * 1_000_000_000)
+            // A timer that expires takes the place of an earlier `wakeSoon`.
+            if !ahead.isEmpty { wakeSoon() }
+        case .reading where isIdle, .lingering: close()
+        case .reading: refuse(isInBody ? .bodyNotInTime : .headNotInTime)
+        case .writing:
+            let bytesMin = loop.memory.isTight ? loop.limits.replyBytesMin : 1
+            if unsent?.takenCount ?? 0 >= bytesMin { return startReplyTimeout() }
+            loop.statistics.slowReadersClosed &+= 1
+            LimitLog.reached("a reply is read too slowly", by: source)
+            close()
+        case .postponed: parseQueued()
+        // The client waits for the server.
+        case .queued, .answering, .parked, .closed: break
+        }
+    }
+}
