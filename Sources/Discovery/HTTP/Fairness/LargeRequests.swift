@@ -3,7 +3,7 @@ extension EventLoop {
     /// or trailers are as much work as many bytes.
     func isSmall(_ byteCount: Int, _ frames: FrameGuard) -> Bool {
         frames.head.weight(ofRequest: byteCount) <= limits.smallBytesMax
-            && frames.bodyLineCount <= 32
+            && frames.chunks.count <= 32
     }
 
     /// Takes large requests out of their queue, until they have `turnBytesMax` bytes together.

@@ -30,8 +30,7 @@ struct FrameGuard: Sendable {
     private var lineByteCount = 0
     /// Bytes of the body, except of one with a Content-Length.
     private var bodyCount = 0
-    /// How many chunks and trailers the message has.
-    private(set) var bodyLineCount = 0
+    private(set) var chunks = Chunks()
 
     init(_ kind: Kind, headBytesMax: Int, bodyBytesMax: Int) {
         self.kind = kind
@@ -119,16 +118,10 @@ struct FrameGuard: Sendable {
             head.count = range.upperBound + 2
             try endHead()
         case .field: try head.readField(FieldLine(range, of: bytes), of: bytes)
-        case .chunkSize: try startChunk(size: Chunks.size(range, of: bytes))
-        case .chunkEnd:
-            guard range.isEmpty else { throw .malformedChunkEnd }
-            part = .line(.chunkSize)
-            lineByteCount = 0
-        case .trailer where range.isEmpty: part = .end
-        // Trailers are checked for their form, and otherwise ignored.
-        case .trailer:
-            bodyLineCount += 1
-            _ = try FieldLine(range, of: bytes)
+        case .chunkSize, .chunkEnd, .trailer:
+            part = try chunks.read(line, range, of: bytes, in: kind)
+            if case .data(let size) = part { try countBody(size) }
+            if line != .trailer { lineByteCount = 0 }
         }
     }
 
@@ -158,14 +151,6 @@ struct FrameGuard: Sendable {
         let length = head.length ?? 0
         if length > bodyBytesMax { throw .bodyTooLarge }
         part = length == 0 ? .end : .data(length)
-    }
-
-    private mutating func startChunk(size: Int) throws(Violation) {
-        bodyLineCount += 1
-        if kind == .request, bodyLineCount > Chunks.countMax { throw .tooManyChunks }
-        try countBody(size)
-        part = size == 0 ? .line(.trailer) : .data(size)
-        lineByteCount = 0
     }
 
     private mutating func countBody(_ count: Int) throws(Violation) {
