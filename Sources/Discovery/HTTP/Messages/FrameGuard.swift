@@ -142,8 +142,7 @@ struct FrameGuard: Sendable {
         case .reply: break
         }
         if head.isChunked {
-            if head.length != nil { throw .lengthAndTransferEncoding }
-            if !head.isHTTP11 { throw .transferEncodingBeforeHTTP11 }
+            try head.checkChunked()
             part = .line(.chunkSize)
             lineByteCount = 0
             return

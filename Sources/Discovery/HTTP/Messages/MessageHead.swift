@@ -166,6 +166,11 @@ struct MessageHead: Sendable {
         }
     }
 
+    func checkChunked() throws(Violation) {
+        if length != nil { throw .lengthAndTransferEncoding }
+        if !isHTTP11 { throw .transferEncodingBeforeHTTP11 }
+    }
+
     func checkRequest() throws(Violation) {
         if isHTTP11, !hasHost { throw .missingHost }
         // evhttp takes what follows the head for the next request, whatever the head announces
