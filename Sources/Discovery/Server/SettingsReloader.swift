@@ -94,7 +94,8 @@ final class SettingsReloader: Sendable {
         var values = Dictionary(loaded.effective.map { ($0.key, $0.value) }) { $1 }
         // `effective` does not show the secret.
         values["cluster.token"] = loaded.configuration.admission.token
-        // Its default follows the number of seeds, which is not a change that the operator made.
+        // The default of this limit follows the number of seeds, which is not a change that the
+        // operator made.
         let connections = "limits.connections_max"
         if !loaded.givenKeys.contains(connections) { values[connections] = nil }
         return values

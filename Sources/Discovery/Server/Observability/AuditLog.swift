@@ -24,7 +24,8 @@ final class AuditLog: Sendable {
 
     /// Lines about one topic and one address in a minute.
     static let linesMax = 60
-    /// Equal refusals among them. A client that retries must not use up its neighbours' lines.
+    /// How many of those lines may be equal refusals. A client that retries must not use up its
+    /// neighbours' lines.
     private static let repeatsMax = 3
     private static let sharesMax = 1_000
 
