@@ -28,10 +28,11 @@ extension SideBySideTests {
             #expect(codes.filter { $0 == 0 }.count >= 110)
         }
 
-        /// If these requests waited, each round after the tenth would take a second or more.
+        /// If these requests waited, at least every second round after the tenth would take a
+        /// second.
         @Test func `renewals, cancels and other nodes never wait`() throws {
             let end = ContinuousClock.now + .seconds(30)
-            for _ in 0..<50 {
+            for _ in 0..<100 {
                 #expect(try node.get(fetch, ["Discovery-Token: 0123456789abcdef"]).code == 0)
                 #expect(try node.get("/discovery/nodes").code == 0)
                 #expect(try node.post("/discovery/renew", Form.key("a")).code == -404)
