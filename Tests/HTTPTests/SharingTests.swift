@@ -184,6 +184,19 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(reply?.status == 503)
     }
 
+    /// Defect: with each request that was held, the loop read 64 KB further ahead.
+    @Test func `pipelined large requests do not pile up in memory`() throws {
+        let memory = MemoryBudget(bytesMax: 1 << 30)
+        let server = try TestServer(memory: memory)
+        let socket = server.connect()
+        let request = park.replacing("/park", with: "/park?" + String(repeating: ",", count: 40))
+        let writer = Thread { socket.send(String(repeating: request, count: 20_000)) }
+        for _ in 0..<40 { server.post(try #require(server.events.nextTicket()), "here") }
+        #expect(memory.bytes < 300_000)
+        server.stop()
+        writer.join()
+    }
+
     // MARK: The queue of large requests
 
     private func source(_ number: UInt8) -> SourceAddress {

@@ -126,7 +126,8 @@ internal import Glibc
         guard partial.isWhole else {
             return awaitMore(of: partial, isNew: isInBody != wasInBody)
         }
-        ahead += partial.takeSurplus()
+        let surplus = partial.takeSurplus()
+        keepAhead(surplus.span)
         state = .queued
         if loop.isSmall(partial.bytes.count, partial.frames) {
             parseQueued()
