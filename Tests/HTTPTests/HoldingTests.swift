@@ -233,6 +233,14 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
         #expect(server.events.next() == .message("no client has left"))
     }
 
+    @Test func `a large postponed request comes back once, through the queue`() throws {
+        let server = try TestServer()
+        let query = String(repeating: ",", count: 100)
+        let reply = server.connect().sendAndReceive(
+            "GET /postpone?\(query) HTTP/1.1\r\nHost: h\r\n\r\n")
+        #expect(reply?.body == "get /postpone|\(query) - ")
+    }
+
     @Test func `the deadline makes a turn, not before its time`() throws {
         let server = try TestServer()
         for _ in 0..<5 {

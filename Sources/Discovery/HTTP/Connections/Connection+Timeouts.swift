@@ -27,7 +27,7 @@ extension Connection {
             loop.statistics.slowReadersClosed &+= 1
             LimitLog.reached("a reply is read too slowly", by: source)
             close()
-        case .postponed: parseQueued()
+        case .postponed: parseOrQueue()
         // The client waits for the server.
         case .queued, .answering, .parked, .closed: break
         }

@@ -111,8 +111,7 @@ internal import Glibc
         }
     }
 
-    /// Looks for the end of the request. A whole request is parsed by evhttp, but a large one waits
-    /// in line first.
+    /// Looks for the end of the request.
     private func readRequest(_ bytes: Span<UInt8>) {
         let wasInBody = partial?.frames.isInBody
         do throws(Violation) {
@@ -129,6 +128,12 @@ internal import Glibc
         let surplus = partial.takeSurplus()
         keepAhead(surplus.span)
         state = .queued
+        parseOrQueue()
+    }
+
+    /// Parses the whole request in `partial`. A large one waits in line first.
+    func parseOrQueue() {
+        guard let partial else { return }
         if loop.isSmall(partial.bytes.count, partial.frames) {
             parseQueued()
         } else {
