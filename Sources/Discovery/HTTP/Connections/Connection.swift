@@ -333,7 +333,8 @@ internal import Glibc
     /// Closes to make room for others. A client that waits for its reply is told why.
     func giveUp(_ sentence: String) {
         if isAsked { tellDelegate() }
-        if isAsked || isWaiting { turnAway(sentence) } else { close() }
+        if isAsked || isWaiting { turnAway(sentence) }
+        close()
     }
 
     /// Tells the delegate that the request needs no reply any more.
