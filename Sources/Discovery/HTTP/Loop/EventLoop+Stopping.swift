@@ -11,7 +11,8 @@ extension EventLoop {
         for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)
         }
-        alarm?.allow(seconds: limits.stopSecondsMax)
+        let grace = UInt64(max(0, limits.stopSecondsMax)) * 1_000_000_000
+        alarm?.timeLimit = .until(nanoseconds(of: steadyClock) + grace)
         while closeQuiet(), case .until? = alarm?.timeLimit { handleEvents() }
         for case let connection? in connections { connection.close() }
         handle.publish(statistics)
