@@ -29,8 +29,9 @@ extension EventLoop {
     /// Sends a request to another host, on an idle connection or on a new one. The request may
     /// arrive twice. Loop thread only.
     ///
-    /// `completion` is called once, in this thread, and never before `call` has returned. When the
-    /// loop stops, calls under way fail as `stopped`. A call made in answer to that is dropped.
+    /// Unless the call is cancelled, `completion` is called once, in this thread, and never before
+    /// `call` has returned. When the loop stops, calls under way fail as `stopped`. A call made in
+    /// answer to that is dropped.
     @discardableResult
     package func call(
         _ request: OutgoingCall, completion: @escaping (CallOutcome) -> Void

@@ -14,10 +14,10 @@ extension Connection {
 
     func timeoutExpired() {
         switch state {
-        // The idle timer has run since the last request, but the time counts from its reply.
+        // The idle timer has run since the socket's last event, but the time counts from the reply.
         case .reading where timeLimit == .idle:
             timeLimit = .until(lastReply + UInt64(loop.limits.idleSecondsMax) * 1_000_000_000)
-            // A timer that expires takes the place of an earlier `wakeSoon`.
+            // libevent drops a pending `wakeSoon` when the timer expires.
             if !ahead.isEmpty { wakeSoon() }
         case .reading where isIdle, .lingering: close()
         case .reading: refuse(isInBody ? .bodyNotInTime : .headNotInTime)

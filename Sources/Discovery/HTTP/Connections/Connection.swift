@@ -159,7 +159,7 @@ internal import Glibc
         }
     }
 
-    /// Parses the request that has waited. Returns its weight: 0 if its client has gone.
+    /// Parses the request in `partial` now. Returns its weight: 0 if its client has gone.
     @discardableResult
     func parseQueued() -> Int {
         guard isWaiting, let request = partial.take() else { return 0 }

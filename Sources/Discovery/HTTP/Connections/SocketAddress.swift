@@ -33,7 +33,7 @@ struct SocketAddress: Sendable {
         guard case .success(let all) = lookUp(host, port: port, flags: AI_NUMERICHOST) else {
             return nil
         }
-        // getaddrinfo also takes `0` and `127.1`, which the rest of the program would take for
+        // getaddrinfo also accepts `0` and `127.1`, which the rest of the program treats as
         // names.
         return all.first { $0.family == AF_INET6 || $0.host == host }
     }

@@ -1,7 +1,7 @@
 internal import Synchronization
 
 /// Charges the memory that the connections of a loop keep, and closes some when the budget has run
-/// out. The time limit is the pause between two searches. Loop thread only.
+/// out. A `Socket` only for its timer, which keeps the searches apart. Loop thread only.
 @safe final class ConnectionMemory: Socket {
     /// All threads share the budget, so it is charged only once per turn.
     private var unchargedCount = 0

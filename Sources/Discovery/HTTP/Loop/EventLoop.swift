@@ -43,8 +43,9 @@ internal import Glibc
     private(set) var lastNumber: UInt32 = 0
 
     package internal(set) var statistics = LoopStatistics()
-    /// Whether this turn is the last one, and whether that turn is over.
+    /// Whether this turn is the last one.
     var isStopping = false
+    /// Whether the last turn is over.
     var hasStopped = false
 
     private var turnStart = (

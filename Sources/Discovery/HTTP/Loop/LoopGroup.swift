@@ -84,7 +84,7 @@ package struct LoopGroup: Sendable {
     package func join() { for thread in threads { pthread_join(thread, nil) } }
 }
 
-/// Everything that the loops of a group share.
+/// The state that the loops of a group share, besides the `MemoryBudget`.
 final class GroupState: Sendable {
     let handles: [LoopHandle]
     /// The open connections of all loops. The loops share one limit, because the kernel spreads new

@@ -1,8 +1,8 @@
 /// Follows a chunked body for `FrameGuard`: sizes, ends of chunks, and trailers. evhttp joins the
 /// chunks of a request, and `CallReply` those of a reply.
 struct Chunks: Sendable {
-    /// The most chunks in a request. evhttp needs some milliseconds for that many, while all other
-    /// clients of the loop wait.
+    /// The most chunks in a request, with the empty one at the end. evhttp needs some milliseconds
+    /// for that many, while all other clients of the loop wait.
     static let countMax = 4096
 
     /// How many chunks and trailers have begun.

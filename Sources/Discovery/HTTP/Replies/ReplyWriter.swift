@@ -61,6 +61,7 @@ struct ReplyWriter {
 
     mutating func send(_ head: ReplyHead, _ body: SharedBody, to client: Connection) -> Socket.Sent
     {
+        // Over TLS, one write takes one record.
         let countMax = client.isEncrypted ? TLSSession.recordBytesMax : Self.copiedBytesMax
         let (options, count) = (client.replyOptions, min(body.count, countMax))
         if last?.body !== body || last?.head !== head || last?.options != options

@@ -1,4 +1,4 @@
-/// A request that is not with the delegate yet: its end has not come, or it waits for its turn.
+/// A request that is not with the delegate: its end has not come, or it is queued or postponed.
 final class PartialRequest {
     private(set) var bytes: [UInt8] = []
     var frames: FrameGuard

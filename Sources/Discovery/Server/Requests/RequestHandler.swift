@@ -258,8 +258,8 @@ final class RequestHandler: LoopDelegate {
         }
     }
 
-    /// Counts what was answered. The time of a request is that of its turn: from the first callback
-    /// to the last reply.
+    /// Counts the turn's replies. The time of a request is that of its turn: from the first
+    /// callback to the last reply.
     private func count(since start: UInt64) {
         let took = Int64(clamping: Clocks.monotonic &- start)
         counts.record { table in
