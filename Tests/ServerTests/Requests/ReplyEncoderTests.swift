@@ -43,6 +43,25 @@ import Testing
         #expect(try reply(&turn).code == .exchanged)
     }
 
+    /// Defect: a poll for twenty instances got -503 while a greedy client had all the memory.
+    @Test(arguments: [
+        (8_000, 1_610_000, false), (100_000, 1_610_000, true), (8_000, 1_710_000, true),
+    ])
+    func `only small answers may use the reserve of memory`(
+        _ byteCount: Int, _ charged: Int, _ isRefused: Bool
+    ) throws {
+        let memory = MemoryBudget(bytesMax: 1_600_000)
+        memory.charge(charged)
+        let key = try #require(AppKey(env: Array("dev".utf8), appid: Array("a".utf8)))
+        let view = AppView(
+            app: key, latest: 1, zones: [], env: nil, schedule: nil, filter: nil, statuses: 1,
+            made: 0, byteCount: byteCount)
+        var turn = Turn(loop: 0, loopCount: 1)
+        Self.makeEncoder(memory).encode(
+            .polledMany([view], missing: []), to: RequestID(1), in: &turn)
+        #expect((turn.overloads.count, turn.replies.count) == (isRefused ? (1, 0) : (0, 1)))
+    }
+
     @Test func `a limit of the node is reported, but its stop is no limit`() {
         var turn = Turn(loop: 0, loopCount: 1)
         encoder.encode(.refused(.overloaded, "full"), to: RequestID(1), in: &turn)

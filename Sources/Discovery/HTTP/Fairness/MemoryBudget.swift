@@ -23,4 +23,7 @@ package final class MemoryBudget: Sendable {
     /// Whether three quarters are used. Then cached answers go, which can be made again.
     package var isTight: Bool { bytes > bytesMax / 4 * 3 }
     package var isExhausted: Bool { bytes > bytesMax }
+    /// Small answers may take a sixteenth more. Otherwise they would be refused whenever a greedy
+    /// client has just exhausted the budget, until its connections are closed.
+    package var isReserveExhausted: Bool { bytes - bytesMax / 16 > bytesMax }
 }

@@ -29,6 +29,7 @@ struct AnswerBodies: Sendable {
             return byteCount
         case .balanced(let view, let zone):
             return view.bodies[.balance(view.decision(for: zone))] == nil ? view.byteCount : 0
+        case .fetchedAll: return .max
         case .renewed(let instance, _), .senderIsOlder(let instance, _),
             .senderIsNewer(let instance, _):
             return instance.content.packed.count
@@ -66,11 +67,11 @@ struct AnswerBodies: Sendable {
     {
         switch answer {
         case .balanced(let view, let zone):
-            return try write { out, spill throws(MemoryShortage) in
+            return try write(isSmall: isSmall(answer, shape)) { out, spill throws(MemoryShortage) in
                 try BalanceWriter.append(view, zone: zone, to: &out, spill)
             }
         case .fetchedAll(let view):
-            return try write { out, spill throws(MemoryShortage) in
+            return try write(isSmall: isSmall(answer, shape)) { out, spill throws(MemoryShortage) in
                 try AnswerWriter.append(view, shape, to: &out, spill)
             }
         case .renewed, .senderIsOlder, .senderIsNewer, .drains:
@@ -86,13 +87,14 @@ struct AnswerBodies: Sendable {
         _ answer: Answer, _ shape: InstancesShape
     ) throws(MemoryShortage) -> SharedBody {
         var bodies: [SharedBody] = []
+        let isSmall = isSmall(answer, shape)
         for part in AnswerWriter.parts(of: answer, shape: shape) {
             switch part {
             case .bytes(let bytes): bodies.append(SharedBody(bytes, in: memory))
             case .fragment(let view, let shape):
                 bodies.append(
                     try view.bodies.body(.part(shape)) { () throws(MemoryShortage) in
-                        try write { out, spill throws(MemoryShortage) in
+                        try write(isSmall: isSmall) { out, spill throws(MemoryShortage) in
                             try ViewWriter.appendFragment(of: view, shape: shape, to: &out, spill)
                         }
                     })
@@ -101,14 +103,19 @@ struct AnswerBodies: Sendable {
         return SharedBody(joining: bodies)
     }
 
+    private func isSmall(_ answer: Answer, _ shape: InstancesShape) -> Bool {
+        unwrittenCount(answer, shape) <= Turn.copiedBytesMax
+    }
+
     /// Collects a body piece by piece, so that a large one takes no more memory than its size.
-    /// Throws as soon as the memory is exhausted.
+    /// Throws as soon as the memory is exhausted; for a small answer, as soon as the reserve is.
     private func write(
+        isSmall: Bool,
         _ write: (inout [UInt8], ViewWriter.Spill<MemoryShortage>) throws(MemoryShortage) -> Void
     ) throws(MemoryShortage) -> SharedBody {
         var pieces: [SharedBody] = []
         func take(_ bytes: inout [UInt8]) throws(MemoryShortage) {
-            if memory.isExhausted { throw MemoryShortage() }
+            if isSmall ? memory.isReserveExhausted : memory.isExhausted { throw MemoryShortage() }
             pieces.append(SharedBody(bytes, in: memory))
             bytes.removeAll(keepingCapacity: true)
         }
