@@ -18,6 +18,7 @@ struct ReplyEncoder: Sendable {
         case .done: put(.shared(ReplyEncoder.done), answer, ticket, in: &turn)
         case .notModified: put(.shared(ReplyEncoder.notModified), answer, ticket, in: &turn)
         case .polled, .polledMany: putBody(of: answer, .byZone, ticket, in: &turn)
+        // A kept body may have the wrong shape: only the loop knows which one was asked for.
         case .fetchedAll:
             turn.large.append(
                 LargeAnswer(ticket: ticket, answer: answer, shape: shape(of: id, in: turn)))
