@@ -32,8 +32,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         // Log lines with levels and fields.
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        // TOML: the configuration file of bilibili/discovery is TOML.
-        .package(url: "https://github.com/LebJe/TOMLKit", from: "0.6.0"),
         // The network of the client library; the server links none of it.
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
@@ -76,14 +74,15 @@ let package = Package(
         .target(
             name: "DiscoveryHTTP", dependencies: ["CLibevent", "COpenSSL"],
             path: "Sources/Discovery/HTTP", swiftSettings: strict),
+        // TOML, with the headers of toml++ (libtomlplusplus-dev).
+        .target(name: "CTOML"),
         // A node: configuration, the serial queue, wiring, log and metrics.
         .target(
             name: "DiscoveryServer",
             dependencies: [
                 "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
-                "DashboardFiles", "DiscoveryStore", "COpenSSL",
+                "DashboardFiles", "DiscoveryStore", "COpenSSL", "CTOML",
                 .product(name: "Logging", package: "swift-log"),
-                .product(name: "TOMLKit", package: "TOMLKit"),
             ],
             path: "Sources/Discovery/Server", swiftSettings: strict),
         // The program: `discovery serve`, and the commands that ask nodes.
@@ -190,5 +189,6 @@ let package = Package(
 
         // The repository's own rules, as tests.
         .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
-    ]
+    ],
+    cxxLanguageStandard: .cxx17
 )

@@ -200,6 +200,17 @@ extension SideBySideTests {
             #expect(checked.code == 1 && checked.errors.contains("others.write"))
         }
 
+        @Test func `a typo in the watched file of rights ends no node`() throws {
+            let guarded = try GuardedNode()
+            let table = GuardedNode.table("shop", token: GuardedNode.token)
+            try guarded.folder.write("auth.toml", table + "expires = 2027-06-01 9\n")
+            let node = guarded.node
+            #expect(try eventually { try node.metric("discovery_auth_problem") == 1 })
+            #expect(eventually { node.child.errors.text.contains("auth.toml: line 4, column") })
+            let header = ["Discovery-Token: \(GuardedNode.token)"]
+            #expect(try node.post("/discovery/register", Form.register("a"), header).code == 0)
+        }
+
         @Test func `report refuses nothing, and says what enforce would refuse`() throws {
             let folder = try TemporaryFolder()
             try folder.write("auth.toml", Self.demo)

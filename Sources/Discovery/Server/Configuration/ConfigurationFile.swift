@@ -1,5 +1,3 @@
-import TOMLKit
-
 /// A TOML file as a flat list of keys, before they are checked.
 struct ConfigurationFile: Sendable, Equatable {
     /// The path of the file as the user gave it. Every error about the file begins with it.
@@ -28,52 +26,29 @@ struct ConfigurationFile: Sendable, Equatable {
     /// Parses text as though it were the content of the file.
     init(path: String, text: String) throws(ConfigurationProblems) {
         self.path = path
-        // The parser takes a C string, so it would ignore everything after a zero byte.
         guard !text.utf8.contains(0) else {
             throw ConfigurationProblems(
                 all: [.unreadable(path: path, reason: "it has a zero byte, so it is not text")])
         }
-        if let trap = ParserTraps.find(in: text) {
-            throw ConfigurationProblems(
-                all: [
-                    .notTOML(
-                        path: path, line: trap.line, column: trap.column, reason: trap.reason)
-                ])
-        }
-        let root: TOMLTable
+        let document: TOMLDocument
         do {
-            root = try TOMLTable(string: text)
-        } catch let error as TOMLParseError {
-            let place = error.source.begin
-            throw ConfigurationProblems(
-                all: [
-                    .notTOML(
-                        path: path, line: place.line, column: place.column,
-                        reason: error.description)
-                ])
+            document = try TOMLDocument(text)
         } catch {
-            throw ConfigurationProblems(all: [.unreadable(path: path, reason: "\(error)")])
+            let problem: ConfigurationError =
+                error.line == 0
+                ? .unreadable(path: path, reason: error.message)
+                : .notTOML(
+                    path: path, line: error.line, column: error.column, reason: error.message)
+            throw ConfigurationProblems(all: [problem])
         }
-        flatten(root)
-    }
-
-    /// Tables inside of tables are left whole, because no setting is nested that deep.
-    private mutating func flatten(_ root: TOMLTable) {
-        for key in root.keys {
-            guard let value = root[key] else {
-                // The key has a zero byte in it. TOMLKit 0.6.0 lists such a key cut short, so it
-                // has no value.
-                add(table: "", key: key, value: .other("key with a zero byte"))
+        for member in document.members {
+            guard member.value == .table else {
+                add(table: "", key: member.key, value: member.value)
                 continue
             }
-            if let table = value.table {
-                tables.append(key)
-                for inner in table.keys {
-                    let value = table[inner].map(SettingValue.init(toml:))
-                    add(table: key, key: inner, value: value ?? .other("key with a zero byte"))
-                }
-            } else {
-                add(table: "", key: key, value: SettingValue(toml: value))
+            tables.append(member.key)
+            for inner in member.members {
+                add(table: member.key, key: inner.key, value: inner.value)
             }
         }
     }
@@ -83,25 +58,5 @@ struct ConfigurationFile: Sendable, Equatable {
             SettingEntry(
                 origin: path, spelling: table.isEmpty ? key : "\(table).\(key)", table: table,
                 key: key, value: value))
-    }
-}
-
-extension SettingValue {
-    fileprivate init(toml value: any TOMLValueConvertible) {
-        switch value.type {
-        case .string: self = value.string.map { .string($0) } ?? .other("string")
-        case .int: self = value.int.map { .integer($0) } ?? .other("integer")
-        case .bool: self = value.bool.map { .boolean($0) } ?? .other("boolean")
-        case .array:
-            let items = value.array.map { array in array.map { SettingValue(toml: $0) } }
-            self = .list(items ?? [])
-        case .table: self = .table
-        case .date:
-            let day = value.date.flatMap {
-                CalendarDay(year: $0.year, month: $0.month, day: $0.day)
-            }
-            self = day.map { .day($0) } ?? .other("date")
-        case .double, .time, .dateTime: self = .other(value.type.description)
-        }
     }
 }
