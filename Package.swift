@@ -117,7 +117,8 @@ let package = Package(
 
         // Whole clusters of Core's nodes in one thread, with network and clients, from a seed.
         .target(
-            name: "Simulator", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
+            name: "Simulator",
+            dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire"],
             path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(
             name: "simulate",
@@ -138,7 +139,7 @@ let package = Package(
             swiftSettings: strict),
         .testTarget(
             name: "WireTests",
-            dependencies: ["DiscoveryWire", "DiscoveryCore", "DiscoveryGoNodes"],
+            dependencies: ["DiscoveryWire", "DiscoveryCore", "DiscoveryGoNodes", "Simulator"],
             swiftSettings: strict),
         .testTarget(
             name: "HTTPTests",

@@ -227,7 +227,8 @@ final class TestNode {
 
     /// What the node answers to another one.
     func answer(_ exchange: Exchange) -> ExchangeReply? {
-        guard case .exchanged(let reply)? = take(send { id, _ in .exchanged(id, exchange) }) else {
+        guard case .exchanged(let reply, _)? = take(send { id, _ in .exchanged(id, exchange) })
+        else {
             return nil
         }
         return reply

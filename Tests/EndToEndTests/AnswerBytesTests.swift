@@ -118,10 +118,11 @@ extension SideBySideTests {
             try expect(
                 node.get("/discovery/fetch/all"), code: "0",
                 all + #"{"demo.app":[\#(c),\#(a),\#(b)],"infra.discovery":[\#(own)]}}"#)
-            // The one answer with a header more than a Go node's: how nodes know each other.
+            // The one answer with more headers than a Go node's: how nodes know each other.
             var nodes = try node.get("/discovery/nodes")
             let mark = try #require(
-                nodes.head.firstMatch(of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}/))
+                nodes.head.firstMatch(
+                    of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 1, 2/))
             nodes.head.removeSubrange(mark.range)
             try expect(
                 nodes, code: "0",

@@ -40,7 +40,7 @@ struct GoHoldingsTests {
         var effects: [Effect] = []
         node.step(batch, at: now, effects: &effects)
         let sums = effects.compactMap { effect -> [UInt64]? in
-            guard case .answer(RequestID(2), .exchanged(.sums(let sums, _))) = effect else {
+            guard case .answer(RequestID(2), .exchanged(.sums(let sums, _), _)) = effect else {
                 return nil
             }
             // A Go node has no drains, which are the last part.

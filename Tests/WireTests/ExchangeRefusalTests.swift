@@ -26,8 +26,8 @@ import Testing
     @Test(arguments: [
         ("", "the exchange ends too early, after 0 bytes"),
         ("01", "the exchange ends too early, after 1 bytes"),
-        ("00 02", "this node understands only exchanges of version 1, got version 0"),
-        ("02 02", "this node understands only exchanges of version 1, got version 2"),
+        ("00 02", "this node speaks the exchange versions 1, 2, got version 0"),
+        ("03 02", "this node speaks the exchange versions 1, 2, got version 3"),
         ("01 00", "there is no exchange of kind 0"),
         ("01 05", "there is no exchange of kind 5"),
         ("01 82", "an exchange of kind 130 is an answer"),

@@ -21,15 +21,15 @@ import Testing
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 
-    static func written(_ exchange: Exchange) -> [UInt8] {
+    static func written(_ exchange: Exchange, in version: ExchangeVersion = .v1) -> [UInt8] {
         var out: [UInt8] = []
-        ExchangeWriter.append(exchange, to: &out)
+        ExchangeWriter.append(exchange, in: version, to: &out)
         return out
     }
 
-    static func written(_ reply: ExchangeReply) -> [UInt8] {
+    static func written(_ reply: ExchangeReply, in version: ExchangeVersion = .v1) -> [UInt8] {
         var out: [UInt8] = []
-        ExchangeWriter.append(reply, to: &out)
+        ExchangeWriter.append(reply, in: version, to: &out)
         return out
     }
 
@@ -129,14 +129,16 @@ import Testing
 
     // MARK: Round trips
 
-    @Test func `random exchanges come back as they were`() throws {
+    @Test(arguments: ExchangeVersion.allCases)
+    func `random exchanges come back as they were`(version: ExchangeVersion) throws {
         FuzzTests.tellSeed()
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<2_000 {
             let exchange = values.exchange()
-            #expect(try ExchangeReader.exchange(Self.written(exchange).span) == exchange)
+            #expect(
+                try ExchangeReader.exchange(Self.written(exchange, in: version).span) == exchange)
             let reply = values.reply()
-            #expect(try ExchangeReader.reply(Self.written(reply).span) == reply)
+            #expect(try ExchangeReader.reply(Self.written(reply, in: version).span) == reply)
         }
     }
 
@@ -150,14 +152,14 @@ import Testing
                 route: .exchange, id: RequestID(9), query: bytes("a=b&zone=%zz").span,
                 body: body.span, contentType: bytes(type).span, holdHeader: nil, into: &batch)
             #expect(shape == .byZone)
-            guard case .exchanged(RequestID(9), .compare(sum: 3)) = batch.inputs.last else {
+            guard case .exchanged(RequestID(9), .compare(sum: 3), .v1) = batch.inputs.last else {
                 Issue.record("not read: \(batch.inputs)")
                 continue
             }
         }
         var request = Request(.exchange)
-        request.body = Self.hex("02 02", Self.int(3))
-        #expect(refusal(request)?.contains("version 2") == true)
+        request.body = Self.hex("03 02", Self.int(3))
+        #expect(refusal(request)?.contains("got version 3") == true)
     }
 
     // MARK: Durations

@@ -136,7 +136,7 @@ import Testing
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
         case .fetchedAll, .askedForNodes, .askedForDrains: break
-        case .exchanged(_, let exchange): check(exchange)
+        case .exchanged(_, let exchange, _): check(exchange)
         case .clientLeft, .ticked, .stopping, .peerReplied, .peerHungUp, .restored, .saved,
             .started, .announced, .scheduled, .reconfigured:
             Issue.record("no request means that")

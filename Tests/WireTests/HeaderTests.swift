@@ -16,12 +16,26 @@ import Testing
     }
 
     @Test(arguments: [
-        "", "1", "1 ", "2 0000000000c0ffee", "10000000000c0ffee00", "1 0000000000c0ffe",
+        "", "1", "1 ", "x 0000000000c0ffee", "10000000000c0ffee00", "1 0000000000c0ffe",
         "1 0000000000c0ffee0", "1 0000000000c0ffeg", "1  000000000c0ffee0", "1 -00000000000c0ff",
         "é 000000000000000", "01 000000000c0ffee",
     ])
-    func `another version, or garbage, names nobody`(value: String) {
+    func `garbage names nobody`(value: String) {
         #expect(NodeHeader.read(bytes(value).span) == nil)
+    }
+
+    /// A Go node is sent no drains.
+    @Test func `a node with another digit is not taken for a Go node`() {
+        #expect(NodeHeader.read(bytes("2 0000000000c0ffee").span) == NodeID(0xC0FFEE))
+    }
+
+    @Test(
+        arguments: [
+            (nil, .v1), ("1", .v1), ("1, 2", .v2), ("3,2", .v2), ("1, 2, 3, 1000, x", .v2),
+            ("3, 4", .v1), ("", .v1), (VersionsHeader.value, .v2),
+        ] as [(String?, ExchangeVersion)])
+    func `the highest common version is chosen`(listed: String?, version: ExchangeVersion) {
+        #expect(VersionsHeader.read(listed) == version)
     }
 
     @Test func `no header names nobody`() {

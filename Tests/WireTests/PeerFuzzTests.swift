@@ -28,13 +28,14 @@ import Testing
         }
     }
 
-    @Test func `every part of an exchange is refused`() {
+    @Test(arguments: ExchangeVersion.allCases)
+    func `every part of an exchange is refused`(version: ExchangeVersion) {
         FuzzTests.tellSeed()
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<20 {
-            let question = ExchangeTests.written(values.exchange())
+            let question = ExchangeTests.written(values.exchange(), in: version)
             for count in 0..<question.count { #expect(exchange(Array(question[..<count])) == nil) }
-            let answer = ExchangeTests.written(values.reply())
+            let answer = ExchangeTests.written(values.reply(), in: version)
             for count in 0..<answer.count { #expect(reply(Array(answer[..<count])) == nil) }
         }
     }
@@ -63,20 +64,21 @@ import Testing
         return .entries(differences)
     }
 
-    @Test func `no exchange traps, and what is accepted is sound`() throws {
+    @Test(arguments: ExchangeVersion.allCases)
+    func `no exchange traps, and what is accepted is sound`(version: ExchangeVersion) throws {
         var accepted = 0
         Self.untilEnd { values in
-            let question = mutated(ExchangeTests.written(values.exchange()), &values)
+            let question = mutated(ExchangeTests.written(values.exchange(), in: version), &values)
             if let read = exchange(question).map(Self.written) {
                 accepted += 1
                 FuzzTests().check(read)
-                #expect(exchange(ExchangeTests.written(read)) == read)
+                #expect(exchange(ExchangeTests.written(read, in: version)) == read)
             }
-            let answer = mutated(ExchangeTests.written(values.reply()), &values)
+            let answer = mutated(ExchangeTests.written(values.reply(), in: version), &values)
             if let read = reply(answer).map(Self.written) {
                 accepted += 1
                 FuzzTests().check(read)
-                #expect(reply(ExchangeTests.written(read)) == read)
+                #expect(reply(ExchangeTests.written(read, in: version)) == read)
             }
             _ = (exchange(answer), reply(question))
         }
@@ -127,7 +129,7 @@ import Testing
         Self.untilEnd { values in
             let value = mutated(bytes("1 0000000000c0ffee"), &values)
             if let node = NodeHeader.read(value.span) {
-                #expect(NodeHeader.value(node) == text(value).lowercased())
+                #expect(NodeHeader.value(node).dropFirst() == text(value).lowercased().dropFirst())
             }
         }
     }

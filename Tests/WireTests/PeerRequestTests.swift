@@ -147,7 +147,8 @@ import Testing
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<100 {
             let exchange = values.exchange()
-            guard case .exchanged(_, exchange) = try reread(.exchange(exchange)).input else {
+            guard case .exchanged(_, exchange, .v2) = try reread(.exchange(exchange, .v2)).input
+            else {
                 Issue.record("not read back: \(exchange)")
                 continue
             }

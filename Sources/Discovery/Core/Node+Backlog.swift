@@ -31,10 +31,10 @@ extension Node {
             byteCount += set(id, setting, at: now)
         }
         byteCount = 0
-        while byteCount < Node.backlogBytesPerStep, let (id, entries, _) = comparisons.next() {
-            let differences = differences(from: entries, at: now)
-            effects.append(.answer(id, .exchanged(.entries(differences))))
-            byteCount += entries.instances.count * Node.bytesPerLookUp
+        while byteCount < Node.backlogBytesPerStep, let (id, asked, _) = comparisons.next() {
+            let differences = differences(from: asked.entries, at: now)
+            effects.append(.answer(id, .exchanged(.entries(differences), asked.version)))
+            byteCount += asked.entries.instances.count * Node.bytesPerLookUp
             byteCount += differences.records.reduce(0) { $0 + $1.sizeEstimate }
         }
         byteCount = 0

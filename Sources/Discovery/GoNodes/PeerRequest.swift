@@ -7,7 +7,7 @@ package struct PeerRequest: Equatable, Sendable {
         /// of node it is.
         case nodes
         /// POST exchange: only to nodes of this project.
-        case exchange(Exchange)
+        case exchange(Exchange, ExchangeVersion = .v1)
         /// GET fetch/all: only to Go nodes.
         case fetchAll
         /// POST register, renew or cancel, as Go nodes send each other.
@@ -82,9 +82,14 @@ package struct PeerAnswer: Equatable, Sendable {
     package var node: NodeID?
     /// The wall time that the answer tells, nanoseconds.
     package var wall: Int64?
+    /// The highest version that both nodes speak. Means nothing without `node`.
+    package var version: ExchangeVersion
     package var outcome: Outcome
 
-    package init(node: NodeID? = nil, wall: Int64? = nil, outcome: Outcome) {
+    package init(
+        node: NodeID? = nil, wall: Int64? = nil, version: ExchangeVersion = .v1, outcome: Outcome
+    ) {
+        self.version = version
         self.node = node
         self.wall = wall
         self.outcome = outcome

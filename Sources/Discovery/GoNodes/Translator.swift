@@ -1,8 +1,9 @@
 package import DiscoveryCore
 
 /// Carries out the calls that Core makes to other nodes. A node of this project is sent the message
-/// as it is. A Go node (bilibili/discovery) is sent requests with the same meaning, and its answers
-/// are translated back. So Core sends only one kind of message.
+/// as it is, in the highest version that both speak. A Go node (bilibili/discovery) is sent
+/// requests with the same meaning, and its answers are translated back. So Core sends only one kind
+/// of message.
 ///
 /// A pure state machine, like Core: calls and answers go in, requests and replies come out.
 package struct Translator {
@@ -20,6 +21,8 @@ package struct Translator {
         var kind = Kind.unknown
         /// The process that answered last, if it is a node of this project.
         var node: NodeID?
+        /// The highest version that both nodes speak, by the last response.
+        var version = ExchangeVersion.v1
         /// When everything was last fetched from the Go node, monotonic.
         var fetched: Int64?
         var nextFetch = Int64.min
@@ -36,7 +39,7 @@ package struct Translator {
         enum Stage {
             /// Asks which kind of node answers at the address.
             case identifying
-            case exchanging
+            case exchanging(ExchangeVersion)
             /// Asks a Go node whether it is reachable. If it is, Core is given this reply.
             case greeting(ExchangeReply)
             case fetching
@@ -97,7 +100,9 @@ package struct Translator {
     private mutating func begin(_ call: PeerCall, at now: Int64) {
         switch nodes[call.address]?.kind ?? .unknown {
         case .unknown: send(.nodes, for: call, .identifying, settings.callTimeout)
-        case .own: send(.exchange(call.exchange), for: call, .exchanging, call.timeout)
+        case .own:
+            let version = nodes[call.address]?.version ?? .v1
+            send(.exchange(call.exchange, version), for: call, .exchanging(version), call.timeout)
         case .go: translate(call, at: now)
         }
     }
@@ -156,12 +161,19 @@ package struct Translator {
             }
             nodes[call.address, default: KnownNode()].kind = isOwn ? .own : .go
             nodes[call.address]?.node = answer.node
+            nodes[call.address]?.version = answer.version
             begin(call, at: now)
         case .exchanging where isOwn:
             nodes[call.address]?.node = answer.node
+            nodes[call.address]?.version = answer.version
             finish(call, reply(answer))
+        // The node may have gone back to release 1.0. Its next response says what it speaks.
+        case .exchanging(let version) where version != .v1 && answer.outcome.isRefused:
+            nodes[call.address]?.version = .v1
+            begin(call, at: now)
         case .exchanging where Translator.isRefusal(answer.outcome):
             var answer = answer
+            answer.version = nodes[call.address]?.version ?? .v1
             answer.node = nodes[call.address]?.node
             finish(call, reply(answer))
         case .greeting where isOwn, .exchanging: identifyAgain(job, at: now)
@@ -301,6 +313,11 @@ package struct Translator {
             case .noAnswer(let reason), .unable(let reason): .failed(reason)
             case .answered, .all: .failed("the answer does not fit the question")
             }
-        return PeerReply(node: answer.node, wall: answer.wall, outcome: outcome)
+        return PeerReply(
+            node: answer.node, wall: answer.wall, version: answer.version, outcome: outcome)
     }
+}
+
+extension PeerAnswer.Outcome {
+    fileprivate var isRefused: Bool { if case .refused = self { true } else { false } }
 }

@@ -5,12 +5,13 @@ import DiscoveryGoNodes
 enum Delivery {
     /// Puts a request into the batch as the receiving node reads it.
     static func put(
-        _ content: Message.Content, _ id: RequestID, isFromGo: Bool, into batch: inout Batch
+        _ content: Message.Content, _ id: RequestID, isFromGo: Bool,
+        in version: ExchangeVersion = .v1, into batch: inout Batch
     ) {
         switch content {
         case .left: batch.inputs.append(.clientLeft(id))
         case .client(let request): put(request, id, into: &batch)
-        case .peer(let request): put(request, id, isFromGo: isFromGo, into: &batch)
+        case .peer(let request): put(request, id, isFromGo: isFromGo, in: version, into: &batch)
         }
     }
 
@@ -35,12 +36,13 @@ enum Delivery {
     }
 
     private static func put(
-        _ request: NodeRequest, _ id: RequestID, isFromGo: Bool, into batch: inout Batch
+        _ request: NodeRequest, _ id: RequestID, isFromGo: Bool, in version: ExchangeVersion,
+        into batch: inout Batch
     ) {
         switch request {
         case .nodes: batch.inputs.append(.askedForNodes(id))
         case .fetchAll: batch.inputs.append(.fetchedAll(id))
-        case .exchange(let exchange): batch.inputs.append(.exchanged(id, exchange))
+        case .exchange(let exchange): batch.inputs.append(.exchanged(id, exchange, version))
         case .set(let changes, let version, let isSameZone):
             let setting = SetRequest(
                 changes: changes, sender: isSameZone ? .ownZone : .otherZone, version: version)
@@ -94,7 +96,7 @@ enum Delivery {
         _ answer: Answer, _ request: NodeRequest, _ wall: Int64
     ) -> PeerAnswer.Outcome {
         switch answer {
-        case .exchanged(let reply): return .exchanged(reply)
+        case .exchanged(let reply, _): return .exchanged(reply)
         case .fetchedAll(let view):
             return all(view.rows.map { record($0.instance, renewed: $0.renewed, wall) })
         case .renewed(let instance, let renewed), .senderIsOlder(let instance, let renewed),

@@ -52,6 +52,8 @@ struct Peer {
     var target: Target?
     /// The process that answered last; nil for a Go node, which does not send a `NodeID`.
     private(set) var node: NodeID?
+    /// The highest exchange version that both nodes speak. Means nothing without `node`.
+    var version = ExchangeVersion.v1
     /// Failed calls in a row.
     private(set) var failures = 0
     /// When the peer answered last, monotonic.

@@ -40,9 +40,14 @@ package struct PeerReply: Equatable, Sendable {
     package var node: NodeID?
     /// The wall time of the answering node, nanoseconds; nil if it did not tell.
     package var wall: Int64?
+    /// The highest version that both nodes speak. Means nothing without `node`.
+    package var version: ExchangeVersion
     package var outcome: Outcome
 
-    package init(node: NodeID? = nil, wall: Int64? = nil, outcome: Outcome) {
+    package init(
+        node: NodeID? = nil, wall: Int64? = nil, version: ExchangeVersion = .v1, outcome: Outcome
+    ) {
+        self.version = version
         self.node = node
         self.wall = wall
         self.outcome = outcome

@@ -39,6 +39,7 @@ extension Node {
                 nextTry: nextTry(of: peer, at: now), at: now.monotonic)
             giveUp(peer, transition, reason, at: now)
         case .notAdmitted, .refused, .answered:
+            cluster.peers[peer].version = reply.version
             let transition = cluster.peers[peer].answered(
                 as: reply.node, own: cluster.id, at: now.monotonic)
             follow(transition, of: peer, "", at: now)

@@ -63,6 +63,7 @@ extension Node {
             report.statistics = peer.statistics
             report.silence = peer.lastAnswered.map { max(0, now.monotonic - $0) }
             report.kind = peer.isGoNode ? .go : peer.node == nil ? .unknown : .own
+            report.version = peer.node == nil ? nil : peer.version
             guard peer.target != nil else { return report }
             let underWay = peer.delivery?.writes ?? []
             let oldest = underWay.map { now.monotonic - $0.write.since }.max() ?? 0
@@ -89,6 +90,8 @@ package struct PeerReport: Equatable, Sendable {
     package var zone: String
     package var isReachable = false
     package var kind = Kind.unknown
+    /// The exchange version in use; nil unless `kind` is `own`.
+    package var version: ExchangeVersion?
     package var isConfigured = false
     /// Whether the node is told of writes made here: it is in this zone, or the contact of its own.
     package var isTarget = false

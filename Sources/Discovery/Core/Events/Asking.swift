@@ -41,8 +41,9 @@ struct EventSurvey {
 /// A question about events that has not been looked up yet.
 struct EventQuestion {
     let query: EventQuery
-    /// Whether another node asks. Such a question is not passed on.
-    let isFromNode: Bool
+    /// The version in which another node asks; nil for a client. Only a client's question is passed
+    /// on.
+    let version: ExchangeVersion?
 }
 
 extension Node {
@@ -50,8 +51,8 @@ extension Node {
         _ id: RequestID, _ question: EventQuestion, _ place: (any Sendable)?, at now: Moment
     ) {
         let events = events(question.query)
-        if question.isFromNode {
-            effects.append(.answer(id, .exchanged(.events(events))))
+        if let version = question.version {
+            effects.append(.answer(id, .exchanged(.events(events), version)))
             return
         }
         var survey = EventSurvey(request: id, query: question.query, events: events)

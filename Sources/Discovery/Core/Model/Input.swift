@@ -61,7 +61,7 @@ package enum Input: Sendable {
     /// The time `nextDeadline` has come.
     case ticked
     /// A message from another node of this project. Go nodes never send one.
-    case exchanged(RequestID, Exchange)
+    case exchanged(RequestID, Exchange, ExchangeVersion = .v1)
     /// The outcome of an `Effect.call`. The number is the `id` of the call.
     case peerReplied(UInt64, PeerReply)
     /// The node at this host:port has closed an idle connection, so it may have stopped.

@@ -1,5 +1,8 @@
 /// The parts in which two nodes compare what they hold. The drains are a part of their own, the
 /// last one. A Go node has no drains, so that part is missing in its answer.
+///
+/// Two nodes compare the buckets that both have. A further kind of record gets buckets behind
+/// these, and stays out of `total`: otherwise anti-entropy with an earlier release would never end.
 extension Registry {
     /// The sum of everything.
     var total: UInt64 { sums.total ^ drains.sum }
@@ -7,14 +10,14 @@ extension Registry {
     private var drainPart: Int { sums.parts.count }
 
     func canCompare(_ other: [UInt64]) -> Bool {
-        other.count == drainPart || other.count == drainPart + 1
+        other.count >= drainPart
     }
 
     /// The parts that differ. The next one to settle is at the end: first the drains, so that a
     /// drained instance is never shown without its drain.
     func parts(differingFrom other: [UInt64]) -> [UInt16] {
         let own = partSums
-        var parts = other.indices.reversed().filter { other[$0] != own[$0] }
+        var parts = other.indices.prefix(own.count).reversed().filter { other[$0] != own[$0] }
         if parts.first == drainPart { parts.append(parts.removeFirst()) }
         return parts.map { UInt16($0) }
     }

@@ -126,7 +126,8 @@ final class PeerCaller {
         let outcome = PeerReplyReader.read(
             question, status: status, contentType: type.utf8.span, body: body.span, now: wall,
             limits: limits)
-        answered(id, PeerAnswer(node: node, wall: date, outcome: outcome))
+        let version = VersionsHeader.read(reply.header("Discovery-Exchange"))
+        answered(id, PeerAnswer(node: node, wall: date, version: version, outcome: outcome))
     }
 
     private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: Int64) {

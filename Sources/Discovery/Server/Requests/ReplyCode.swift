@@ -67,6 +67,7 @@ final class ReplyHeads: Sendable {
         let trace = (name: "Kratos-Trace-Id", value: "")
         let status = (name: "Kratos-Status-Code", value: code.label)
         let node = (name: NodeHeader.name, value: NodeHeader.value(node))
+        let versions = (name: VersionsHeader.name, value: VersionsHeader.value)
         let json = "application/json; charset=utf-8"
         switch code {
         case .unknownRoute:
@@ -81,11 +82,12 @@ final class ReplyHeads: Sendable {
             return ReplyHead(status: 200, reason: "OK", contentType: json, headers: [trace])
         case .nodes:
             return ReplyHead(
-                status: 200, reason: "OK", contentType: json, headers: [status, trace, node])
+                status: 200, reason: "OK", contentType: json,
+                headers: [status, trace, node, versions])
         case .exchanged:
             return ReplyHead(
                 status: 200, reason: "OK", contentType: PeerRequestWriter.exchangeType,
-                headers: [status, node])
+                headers: [status, node, versions])
         case .ok, .notModified, .forbidden, .notFound, .conflict, .protected, .overloaded:
             return ReplyHead(
                 status: 200, reason: "OK", contentType: json, headers: [status, trace])

@@ -73,8 +73,8 @@ struct BacklogRooms: Sendable {
     func room(for input: Input?) -> WaitingRoom? {
         switch input {
         case .set?: sets
-        case .exchanged(_, .entries)?: comparisons
-        case .askedWhy?, .exchanged(_, .events)?: questions
+        case .exchanged(_, .entries, _)?: comparisons
+        case .askedWhy?, .exchanged(_, .events, _)?: questions
         default: nil
         }
     }

@@ -43,7 +43,7 @@ package enum AnswerWriter {
         case .drained(let report): DrainWriter.append(report, to: &out)
         case .drains(let drains): DrainWriter.append(drains, to: &out)
         case .events(let report): EventWriter.append(report, to: &out)
-        case .exchanged(let reply): ExchangeWriter.append(reply, to: &out)
+        case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
         }
     }

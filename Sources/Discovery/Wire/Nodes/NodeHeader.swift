@@ -1,13 +1,13 @@
 package import DiscoveryCore
 
 /// The header by which nodes of this project recognise each other, in requests and in answers:
-/// `Discovery-Node: 1 00c0ffee00c0ffee`, the version of the exchanges and the `NodeID`.
+/// `Discovery-Node: 1 00c0ffee00c0ffee`, a digit and the `NodeID`.
 ///
-/// A node with another version is treated as a Go node, because all nodes speak the protocol of Go
-/// nodes.
+/// Release 1.0 takes a node with another digit than 1 for a Go node, and then sends it no drains.
+/// So the digit is always written as 1, and never decides anything here: `VersionsHeader` does.
 package enum NodeHeader {
     package static let name = "Discovery-Node"
-    private static let prefix = "\(ExchangeWriter.version) "
+    private static let prefix = "1 "
     private static let digits = 16
 
     package static func value(_ node: NodeID) -> String {
@@ -15,10 +15,11 @@ package enum NodeHeader {
         return prefix + String(repeating: "0", count: digits - text.utf8.count) + text
     }
 
-    /// Nil if there is no header, or if this version of the protocol does not write such a value.
+    /// Nil if there is no header, or if its value is malformed.
     package static func read(_ value: Span<UInt8>?) -> NodeID? {
         guard let value, value.count == prefix.utf8.count + digits,
-            value.extracting(first: prefix.utf8.count).holds(prefix)
+            (UInt8(ascii: "1")...UInt8(ascii: "9")).contains(value[0]),
+            value[1] == UInt8(ascii: " ")
         else { return nil }
         var number: UInt64 = 0
         for index in prefix.utf8.count..<value.count {

@@ -87,7 +87,8 @@ package struct RequestReader: ~Copyable {
             return .targets(query)
         case .why: batch.inputs.append(.askedWhy(id, try eventQuery()))
         case .exchange:
-            batch.inputs.append(.exchanged(id, try ExchangeReader.exchange(body, limits)))
+            let version = try ExchangeReader.version(of: body)
+            batch.inputs.append(.exchanged(id, try ExchangeReader.exchange(body, limits), version))
         }
         return .byZone
     }

@@ -1,4 +1,4 @@
-package import DiscoveryCore
+import DiscoveryCore
 
 /// Which message the bytes hold. Questions and answers have different numbers, so neither is taken
 /// for the other.
@@ -16,19 +16,18 @@ enum RecordKind {
     static let drained: UInt8 = 4
 }
 
-/// Writes the messages between nodes of this project.
+/// Writes exchange version 1. Release 1.0 refuses a message with one byte more, so this layout is
+/// frozen: kinds of records and events that it lacks must be left out.
 ///
-/// A message is a version byte, a kind byte, and the fields of the case in their order. Numbers are
+/// Behind the version come a kind byte, and the fields of the case in their order. Numbers are
 /// big-endian and have a fixed width, as in the packed keys and contents that make up most of the
 /// bytes. A message is a few dozen KB, so variable widths would save little, and each value has
 /// only one form this way. A list begins with its count (4 bytes), an origin with its length (1
 /// byte), a content with its length (4 bytes). Keys are written as they are packed, which tells
 /// where they end. The key of a drain is that of its instance behind a zero, with which no other
 /// key begins. Bytes after the last field are an error.
-package enum ExchangeWriter {
-    static let version: UInt8 = 1
-
-    package static func append(_ exchange: Exchange, to out: inout [UInt8]) {
+enum Version1Writer {
+    static func append(_ exchange: Exchange, to out: inout [UInt8]) {
         switch exchange {
         case .changes(let changes):
             begin(.changes, &out)
@@ -47,7 +46,7 @@ package enum ExchangeWriter {
         }
     }
 
-    package static func append(_ reply: ExchangeReply, to out: inout [UInt8]) {
+    static func append(_ reply: ExchangeReply, to out: inout [UInt8]) {
         switch reply {
         case .changes(let reply):
             begin(.changesReply, &out)
@@ -73,7 +72,6 @@ package enum ExchangeWriter {
     }
 
     private static func begin(_ kind: ExchangeKind, _ out: inout [UInt8]) {
-        out.append(version)
         out.append(kind.rawValue)
     }
 
@@ -86,7 +84,7 @@ package enum ExchangeWriter {
         for renewal in changes.renewals {
             out.append(contentsOf: changes.bytes[renewal.key.range])
             out.append(bigEndian: renewal.version)
-            out.append(bigEndian: milliseconds(renewal.silence))
+            out.append(bigEndian: ExchangeWriter.milliseconds(renewal.silence))
         }
         append(changes.records, &out)
     }
@@ -94,20 +92,12 @@ package enum ExchangeWriter {
     /// The bytes of a renewal after its key: the version and the silence.
     private static let renewalBytes = 12
 
-    /// Rounds up, so that a lease never ends later on the receiving node. The most that fits is 49
-    /// days, and any lease is over by then.
-    private static func milliseconds(_ silence: Int64) -> UInt32 {
-        let whole = max(0, silence)
-        let (count, rest) = whole.quotientAndRemainder(dividingBy: Duration.millisecond)
-        return UInt32(clamping: rest > 0 ? count + 1 : count)
-    }
-
     private static func append(_ reply: ChangesReply, _ out: inout [UInt8]) {
         append(reply.wanted, &out)
         out.append(count: reply.heard.count)
         for heard in reply.heard {
             out.append(bigEndian: heard.renewal)
-            out.append(bigEndian: milliseconds(heard.silence))
+            out.append(bigEndian: ExchangeWriter.milliseconds(heard.silence))
         }
         append(reply.newer, &out)
         append(reply.refused, &out)
@@ -168,10 +158,10 @@ package enum ExchangeWriter {
         for text in [event.origin, event.author, event.text] { append(text: text, &out) }
     }
 
-    /// Only the first 255 bytes of a longer text.
     private static func append(text: [UInt8], _ out: inout [UInt8]) {
-        out.append(UInt8(clamping: text.count))
-        out.append(contentsOf: text.prefix(Int(UInt8.max)))
+        let short = text.shortText
+        out.append(UInt8(short.count))
+        out.append(contentsOf: short)
     }
 
     private static func append<Number: FixedWidthInteger>(

@@ -1,11 +1,7 @@
-package import DiscoveryCore
+import DiscoveryCore
 
-/// Reads what another node has written with `ExchangeWriter`. The bytes are checked as strictly as
-/// `RequestReader` checks a request.
-///
-/// An instance whose content breaks this node's limits is left out and reported, because the other
-/// node may have other limits. Any other error refuses the whole message, with a sentence.
-package struct ExchangeReader {
+/// Reads what `Version1Writer` has written.
+struct Version1Reader {
     private let limits: WireLimits
     /// Keys of the records that were left out.
     private var unreadable: [InstanceKey] = []
@@ -13,20 +9,20 @@ package struct ExchangeReader {
 
     init(_ limits: WireLimits) { self.limits = limits }
 
-    package static func exchange(
-        _ bytes: Span<UInt8>, _ limits: WireLimits = WireLimits()
+    static func exchange(
+        _ bytes: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> Exchange {
-        var reader = ExchangeReader(limits)
+        var reader = Version1Reader(limits)
         let kind = try reader.kind(bytes)
         let exchange = try reader.exchange(kind, bytes)
         try reader.place.end(bytes)
         return exchange
     }
 
-    package static func reply(
-        _ bytes: Span<UInt8>, _ limits: WireLimits = WireLimits()
+    static func reply(
+        _ bytes: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> ExchangeReply {
-        var reader = ExchangeReader(limits)
+        var reader = Version1Reader(limits)
         let kind = try reader.kind(bytes)
         let reply = try reader.reply(kind, bytes)
         try reader.place.end(bytes)
@@ -34,12 +30,8 @@ package struct ExchangeReader {
     }
 
     private mutating func kind(_ bytes: Span<UInt8>) throws(Rejection) -> ExchangeKind {
-        let version = try place.number(UInt8.self, bytes)
-        guard version == ExchangeWriter.version else {
-            throw Rejection(
-                "this node understands only exchanges of version \(ExchangeWriter.version), got "
-                    + "version \(version)")
-        }
+        // `ExchangeReader` has checked the version.
+        _ = try place.skip(1, bytes)
         let byte = try place.number(UInt8.self, bytes)
         guard let kind = ExchangeKind(rawValue: byte) else {
             throw Rejection("there is no exchange of kind \(byte)")
@@ -56,7 +48,7 @@ package struct ExchangeReader {
         case .entries: return .entries(try entries(bytes))
         case .events:
             let since = try place.number(Int64.self, bytes)
-            let app = AppKey(packed: Self.copy(try place.key(2, bytes), bytes))
+            let app = AppKey(packed: bytes.copy(try place.key(2, bytes)))
             return .events(EventQuery(app: app, hostname: try text(bytes), since: since))
         case .changesReply, .sameReply, .sumsReply, .entriesReply, .laterReply, .eventsReply:
             throw Rejection("an exchange of kind \(kind.rawValue) is an answer")
@@ -92,7 +84,7 @@ package struct ExchangeReader {
             throw Rejection("the record is damaged")
         }
         let version = try place.number(UInt8.self, bytes)
-        guard version == ExchangeWriter.version else {
+        guard version == ExchangeVersion.v1.rawValue else {
             throw Rejection("the record has version \(version)")
         }
         guard let record = try record(bytes) else {
@@ -166,10 +158,6 @@ package struct ExchangeReader {
 
     private mutating func entries(_ bytes: Span<UInt8>) throws(Rejection) -> Entries {
         let parts = try numbers(UInt16.self, bytes)
-        // A part that is named many times would be searched as many times.
-        guard Set(parts).count == parts.count else {
-            throw Rejection("the exchange names a part twice")
-        }
         let count = try place.count(of: "entries", bytesMin: Size.entry, bytes)
         var instances: [Entries.Entry] = []
         instances.reserveCapacity(count)
@@ -257,7 +245,7 @@ package struct ExchangeReader {
     /// A short text, which may be empty.
     private mutating func text(_ bytes: Span<UInt8>) throws(Rejection) -> [UInt8] {
         let length = Int(try place.number(UInt8.self, bytes))
-        let text = Self.copy(try place.skip(length, bytes), bytes)
+        let text = bytes.copy(try place.skip(length, bytes))
         guard text.isEmpty || KeyField.isSound(text.span) else {
             throw Rejection("a text in a record is not UTF-8 or not printable")
         }
@@ -270,7 +258,7 @@ package struct ExchangeReader {
         let registered = try place.number(Int64.self, bytes)
         let upSince = try place.number(Int64.self, bytes)
         let length = Int(try place.number(UInt32.self, bytes))
-        let packed = Self.copy(try place.skip(length, bytes), bytes)
+        let packed = bytes.copy(try place.skip(length, bytes))
         return HeldContent.read(packed, limits).map { content in
             Record.State(content: content, status: status, registered: registered, upSince: upSince)
         }
@@ -278,7 +266,7 @@ package struct ExchangeReader {
 
     private mutating func instanceKey(_ bytes: Span<UInt8>) throws(Rejection) -> InstanceKey {
         let isDrain = place.skipsZero(bytes)
-        let key = InstanceKey(packed: Self.copy(try place.key(4, bytes), bytes))
+        let key = InstanceKey(packed: bytes.copy(try place.key(4, bytes)))
         return isDrain ? key.drain : key
     }
 
@@ -298,13 +286,6 @@ package struct ExchangeReader {
         numbers.reserveCapacity(count)
         for _ in 0..<count { numbers.append(try place.number(type, bytes)) }
         return numbers
-    }
-
-    /// Allocates an array, which an `InstanceKey` needs anyway. Renewals avoid this: their keys
-    /// share one array.
-    private static func copy(_ range: Range<Int>, _ bytes: Span<UInt8>) -> [UInt8] {
-        let part = bytes.extracting(range)
-        return [UInt8](capacity: part.count) { out in out.write(part) }
     }
 
     /// The fewest bytes that each item may have. A field of a key has a length byte and at least

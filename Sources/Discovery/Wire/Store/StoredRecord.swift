@@ -3,8 +3,8 @@ package import DiscoveryCore
 /// A record as the bytes of a file: a checksum, then the record as nodes send it to each other.
 package enum StoredRecord {
     package static func bytes(of record: Record) -> [UInt8] {
-        var content: [UInt8] = [ExchangeWriter.version]
-        ExchangeWriter.append(record, &content)
+        var content: [UInt8] = [ExchangeVersion.v1.rawValue]
+        Version1Writer.append(record, &content)
         var bytes: [UInt8] = []
         bytes.append(bigEndian: ByteHash.common.wide(content.span))
         return bytes + content
@@ -15,7 +15,7 @@ package enum StoredRecord {
     package static func record(
         _ bytes: [UInt8], _ limits: WireLimits
     ) throws(Rejection) -> Record {
-        var reader = ExchangeReader(limits)
+        var reader = Version1Reader(limits)
         return try reader.storedRecord(bytes.span)
     }
 }
@@ -24,12 +24,12 @@ package enum StoredRecord {
 package enum StoredEvent {
     package static func bytes(of event: Event) -> [UInt8] {
         var bytes: [UInt8] = []
-        ExchangeWriter.append(event, &bytes)
+        Version1Writer.append(event, &bytes)
         return bytes
     }
 
     package static func event(_ bytes: [UInt8]) throws(Rejection) -> Event {
-        var reader = ExchangeReader(WireLimits())
+        var reader = Version1Reader(WireLimits())
         return try reader.storedEvent(bytes.span)
     }
 }

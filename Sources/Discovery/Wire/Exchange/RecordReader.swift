@@ -1,0 +1,143 @@
+import DiscoveryCore
+
+/// Reads what `RecordWriter` has written, as strictly as `RequestReader` checks a request.
+enum RecordReader {
+    enum Outcome {
+        case record(Record)
+        /// The content breaks a limit of this node. The writer may have had other limits.
+        case overLimits(InstanceKey)
+        /// A later release has added this kind of record.
+        case unknownKind
+    }
+
+    static func record(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
+    ) throws(Rejection) -> Outcome {
+        var message = message
+        var (packed, origin) = (0..<0, 0..<0)
+        var (version, silence): (Int64, Int64) = (0, 0)
+        var kind: Record.Kind?
+        var isOverLimits = false
+        while let (field, value) = try message.next(Schema.Record.self, bytes) {
+            switch field {
+            case .key: packed = try value.range()
+            case .version: version = try value.fixed64(Int64.self)
+            case .silence: silence = try value.varint(Int64.self)
+            case .origin: origin = try value.range()
+            case .instance:
+                let state = try state(value.reader(), bytes, limits)
+                (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
+            case .cancelled: kind = .cancelled
+            case .evicted: kind = .evicted
+            case .drain: kind = .drained(try drain(value.reader(), bytes))
+            }
+        }
+        guard let kind else {
+            return isOverLimits ? .overLimits(try key(packed, bytes)) : .unknownKind
+        }
+        var record = Record(
+            key: try key(packed, bytes), version: version, kind: kind,
+            origin: try text(origin, bytes), silence: silence)
+        if record.drain != nil { record.key = record.key.drain }
+        return .record(record)
+    }
+
+    /// Nil if a later release has added this kind of event.
+    static func event(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Event? {
+        var message = message
+        var kind: Event.Kind?
+        var (packed, origin, author, detail) = (0..<0, 0..<0, 0..<0, 0..<0)
+        var (version, time, silence): (Int64, Int64, Int64) = (0, 0, 0)
+        while let (field, value) = try message.next(Schema.Event.self, bytes) {
+            switch field {
+            case .kind:
+                kind = UInt8(exactly: try value.varint(UInt64.self)).flatMap(Event.Kind.init)
+            case .key: packed = try value.range()
+            case .version: version = try value.fixed64(Int64.self)
+            case .time: time = try value.fixed64(Int64.self)
+            case .silence: silence = try value.varint(Int64.self)
+            case .origin: origin = try value.range()
+            case .author: author = try value.range()
+            case .text: detail = try value.range()
+            }
+        }
+        guard let kind else { return nil }
+        return Event(
+            kind: kind, key: try key(packed, bytes), version: version, time: time,
+            origin: try text(origin, bytes), author: try text(author, bytes), silence: silence,
+            text: try text(detail, bytes))
+    }
+
+    /// Nil if the content breaks a limit.
+    private static func state(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
+    ) throws(Rejection) -> Record.State? {
+        var message = message
+        var (number, packed) = (0 as UInt8, 0..<0)
+        var (registered, upSince): (Int64, Int64) = (0, 0)
+        while let (field, value) = try message.next(Schema.Instance.self, bytes) {
+            switch field {
+            case .status: number = try value.varint(UInt8.self)
+            case .registered: registered = try value.fixed64(Int64.self)
+            case .upSince: upSince = try value.fixed64(Int64.self)
+            case .content: packed = try value.range()
+            }
+        }
+        guard let status = InstanceStatus(rawValue: number), !packed.isEmpty,
+            let content = HeldContent.read(bytes.copy(packed), limits)
+        else { return nil }
+        return Record.State(
+            content: content, status: status, registered: registered, upSince: upSince)
+    }
+
+    private static func drain(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Drain {
+        var message = message
+        var (length, remembered): (Int64, Int64) = (0, 0)
+        var (reason, author) = (0..<0, 0..<0)
+        while let (field, value) = try message.next(Schema.Drain.self, bytes) {
+            switch field {
+            case .length: length = try value.varint(Int64.self)
+            case .remembered: remembered = try value.varint(Int64.self)
+            case .reason: reason = try value.range()
+            case .author: author = try value.range()
+            }
+        }
+        return Drain(
+            length: min(length, Drain.lengthMax), remembered: min(remembered, Drain.lengthMax),
+            reason: try text(reason, bytes), author: try text(author, bytes))
+    }
+
+    static func key(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> InstanceKey {
+        try checkKey(range, fields: 4, bytes)
+        return InstanceKey(packed: bytes.copy(range))
+    }
+
+    /// Throws unless the range is exactly one packed key with that many sound fields.
+    static func checkKey(
+        _ range: Range<Int>, fields: Int, _ bytes: Span<UInt8>
+    ) throws(Rejection) {
+        let packed = bytes.extracting(range)
+        var reader = BinaryReader()
+        _ = try reader.key(fields, packed)
+        try reader.end(packed)
+    }
+
+    /// A short text, which may be empty.
+    static func text(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> [UInt8] {
+        if range.isEmpty { return [] }
+        guard range.count <= PackedKey.fieldBytesMax, KeyField.isSound(bytes.extracting(range))
+        else { throw Rejection("a text in a record is too long, not UTF-8 or not printable") }
+        return bytes.copy(range)
+    }
+}
+
+extension Span<UInt8> {
+    func copy(_ range: Range<Int>) -> [UInt8] {
+        let part = extracting(range)
+        return [UInt8](capacity: part.count) { out in out.write(part) }
+    }
+}

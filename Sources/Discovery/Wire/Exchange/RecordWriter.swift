@@ -1,0 +1,64 @@
+import DiscoveryCore
+
+/// Writes the fields of records and events, for exchange version 2 and for store format 2.
+enum RecordWriter {
+    static func append(_ record: Record, to out: inout [UInt8]) {
+        typealias Field = Schema.Record
+        out.append(Field.key, bytes: record.key.instance.packed)
+        out.append(Field.version, fixed64: record.version)
+        out.append(Field.silence, duration: record.silence)
+        out.append(Field.origin, text: record.origin)
+        switch record.kind {
+        case .instance(let state): out.append(Field.instance) { append(state, to: &$0) }
+        case .cancelled: out.append(Field.cancelled) { _ in }
+        case .evicted: out.append(Field.evicted) { _ in }
+        case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
+        }
+    }
+
+    static func append(_ event: Event, to out: inout [UInt8]) {
+        typealias Field = Schema.Event
+        out.append(Field.kind, varint: UInt64(event.kind.rawValue))
+        out.append(Field.key, bytes: event.key.instance.packed)
+        out.append(Field.version, fixed64: event.version)
+        out.append(Field.time, fixed64: event.time)
+        out.append(Field.silence, duration: event.silence)
+        out.append(Field.origin, text: event.origin)
+        out.append(Field.author, text: event.author)
+        out.append(Field.text, text: event.text)
+    }
+
+    private static func append(_ state: Record.State, to out: inout [UInt8]) {
+        typealias Field = Schema.Instance
+        out.append(Field.status, varint: UInt64(state.status.rawValue))
+        out.append(Field.registered, fixed64: state.registered)
+        out.append(Field.upSince, fixed64: state.upSince)
+        out.append(Field.content, bytes: state.content.packed)
+    }
+
+    private static func append(_ drain: Drain, to out: inout [UInt8]) {
+        typealias Field = Schema.Drain
+        out.append(Field.length, duration: drain.length)
+        out.append(Field.remembered, duration: drain.remembered)
+        out.append(Field.reason, text: drain.reason)
+        out.append(Field.author, text: drain.author)
+    }
+}
+
+extension [UInt8] {
+    /// Nanoseconds. A negative duration counts as 0, because it would make a lease longer.
+    fileprivate mutating func append(_ field: some ProtobufField, duration: Int64) {
+        if duration > 0 { append(field, varint: UInt64(duration)) }
+    }
+
+    mutating func append(_ field: some ProtobufField, text: [UInt8]) {
+        append(field, bytes: text.shortText)
+    }
+
+    /// The text as far as it fits into 255 bytes, without a part of a character at its end.
+    var shortText: ArraySlice<UInt8> {
+        var end = Swift.min(count, PackedKey.fieldBytesMax)
+        while end > 0, end < count, self[end] & 0xC0 == 0x80 { end -= 1 }
+        return self[..<end]
+    }
+}

@@ -1,0 +1,120 @@
+/// The field numbers of exchange version 2 and of store format 2.
+///
+/// Released nodes and their files depend on these numbers: add fields, but never change one or use
+/// its number again. docs/reference/exchange.md has the types, and the rules for adding.
+enum Schema {
+    enum Request: UInt8, ProtobufField {
+        case changes = 1
+        case compare = 2
+        case entries = 3
+        case events = 4
+    }
+
+    enum Response: UInt8, ProtobufField {
+        case changes = 1
+        case same = 2
+        case digests = 3
+        case differences = 4
+        case later = 5
+        case events = 6
+    }
+
+    enum Changes: UInt8, ProtobufField {
+        case isSameZone = 1
+        case renewals = 2
+        case records = 3
+    }
+
+    enum Renewal: UInt8, ProtobufField {
+        case key = 1
+        case version = 2
+        case silence = 3
+    }
+
+    enum Compare: UInt8, ProtobufField {
+        case digest = 1
+    }
+
+    enum Entries: UInt8, ProtobufField {
+        case buckets = 1
+        case entries = 2
+    }
+
+    enum Entry: UInt8, ProtobufField {
+        case key = 1
+        case kind = 2
+        case version = 3
+        case digest = 4
+    }
+
+    enum EventQuery: UInt8, ProtobufField {
+        case app = 1
+        case hostname = 2
+        case since = 3
+    }
+
+    enum ChangesResponse: UInt8, ProtobufField {
+        case wanted = 1
+        case heard = 2
+        case newer = 3
+        case refused = 4
+    }
+
+    enum Heard: UInt8, ProtobufField {
+        case renewal = 1
+        case silence = 2
+    }
+
+    /// The content of `Response.same` too, without `buckets`.
+    enum Digests: UInt8, ProtobufField {
+        case isComplete = 1
+        case buckets = 2
+    }
+
+    enum Differences: UInt8, ProtobufField {
+        case bucketCount = 1
+        case wanted = 2
+        case records = 3
+    }
+
+    enum Events: UInt8, ProtobufField {
+        case events = 1
+    }
+
+    /// A record has one of the fields from `instance` on, which is its kind.
+    enum Record: UInt8, ProtobufField {
+        case key = 1
+        case version = 2
+        case silence = 3
+        case origin = 4
+        case instance = 5
+        case cancelled = 6
+        case evicted = 7
+        case drain = 8
+    }
+
+    enum Instance: UInt8, ProtobufField {
+        case status = 1
+        case registered = 2
+        case upSince = 3
+        case content = 4
+    }
+
+    enum Drain: UInt8, ProtobufField {
+        case length = 1
+        case remembered = 2
+        case reason = 3
+        case author = 4
+    }
+
+    enum Event: UInt8, ProtobufField {
+        case kind = 1
+        case key = 2
+        case version = 3
+        case time = 4
+        case silence = 5
+        case origin = 6
+        case author = 7
+        case text = 8
+    }
+}

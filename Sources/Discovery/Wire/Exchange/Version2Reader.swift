@@ -1,0 +1,244 @@
+import DiscoveryCore
+
+/// Reads what `Version2Writer` has written, in this release or a later one. Fields and kinds of
+/// records, keys and events that this release does not know are skipped.
+struct Version2Reader {
+    private let limits: WireLimits
+    /// Keys of the records that break the limits of this node.
+    private var overLimits: [InstanceKey] = []
+
+    init(_ limits: WireLimits) { self.limits = limits }
+
+    /// An unknown request counts as one without changes, which only asks whether the node is
+    /// there. The response lacks the field that the sender waits for, and so tells it.
+    mutating func exchange(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Exchange {
+        var message = message
+        var exchange = Exchange.changes(Changes(isSameZone: true))
+        while let (field, value) = try message.next(Schema.Request.self, bytes) {
+            exchange =
+                switch field {
+                case .changes: .changes(try changes(value.reader(), bytes))
+                case .compare: try compare(value.reader(), bytes)
+                case .entries: .entries(try entries(value.reader(), bytes))
+                case .events: .events(try eventQuery(value.reader(), bytes))
+                }
+        }
+        return exchange
+    }
+
+    /// An unknown response counts as "not now".
+    mutating func reply(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> ExchangeReply {
+        var message = message
+        var reply = ExchangeReply.later
+        while let (field, value) = try message.next(Schema.Response.self, bytes) {
+            switch field {
+            case .changes: reply = .changes(try changesReply(value.reader(), bytes))
+            case .same: reply = .same(isComplete: try digests(value.reader(), bytes).isComplete)
+            case .digests:
+                let (buckets, isComplete) = try digests(value.reader(), bytes)
+                reply = .sums(buckets, isComplete: isComplete)
+            case .differences: reply = .entries(try differences(value.reader(), bytes))
+            case .later: reply = .later
+            case .events: reply = .events(try events(value.reader(), bytes))
+            }
+        }
+        return reply
+    }
+
+    // MARK: Requests
+
+    private mutating func changes(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Changes {
+        var (message, changes) = (message, Changes(isSameZone: false))
+        while let (field, value) = try message.next(Schema.Changes.self, bytes) {
+            switch field {
+            case .isSameZone: changes.isSameZone = try value.flag()
+            case .renewals: try readRenewal(value.reader(), bytes, into: &changes)
+            case .records: try readRecord(value.reader(), bytes, into: &changes.records)
+            }
+        }
+        changes.unreadable = overLimits
+        return changes
+    }
+
+    /// The keys of all renewals share one array, so a renewal allocates nothing of its own.
+    private func readRenewal(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, into changes: inout Changes
+    ) throws(Rejection) {
+        var (message, key) = (message, 0..<0)
+        var (version, silence): (Int64, Int64) = (0, 0)
+        while let (field, value) = try message.next(Schema.Renewal.self, bytes) {
+            switch field {
+            case .key: key = try value.range()
+            case .version: version = try value.fixed64(Int64.self)
+            case .silence: silence = try milliseconds(value)
+            }
+        }
+        try RecordReader.checkKey(key, fields: 4, bytes)
+        let place = ByteRange(start: changes.bytes.count, count: key.count)
+        changes.bytes.append(addingCapacity: key.count) { out in out.write(bytes.extracting(key)) }
+        changes.renewals.append(Changes.Renewal(key: place, version: version, silence: silence))
+    }
+
+    private func compare(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Exchange {
+        var (message, digest) = (message, 0 as UInt64)
+        while let (field, value) = try message.next(Schema.Compare.self, bytes) {
+            switch field {
+            case .digest: digest = try value.fixed64(UInt64.self)
+            }
+        }
+        return .compare(sum: digest)
+    }
+
+    private func entries(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Entries {
+        var (message, entries) = (message, Entries())
+        while let (field, value) = try message.next(Schema.Entries.self, bytes) {
+            switch field {
+            case .buckets: entries.parts += try value.packedVarints(UInt16.self, bytes)
+            case .entries:
+                if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
+            }
+        }
+        return entries
+    }
+
+    private func eventQuery(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> EventQuery {
+        var message = message
+        var (app, hostname, since) = (0..<0, 0..<0, 0 as Int64)
+        while let (field, value) = try message.next(Schema.EventQuery.self, bytes) {
+            switch field {
+            case .app: app = try value.range()
+            case .hostname: hostname = try value.range()
+            case .since: since = try value.fixed64(Int64.self)
+            }
+        }
+        try RecordReader.checkKey(app, fields: 2, bytes)
+        return EventQuery(
+            app: AppKey(packed: bytes.copy(app)), hostname: try RecordReader.text(hostname, bytes),
+            since: since)
+    }
+
+    // MARK: Responses
+
+    private mutating func changesReply(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> ChangesReply {
+        var (message, reply) = (message, ChangesReply())
+        while let (field, value) = try message.next(Schema.ChangesResponse.self, bytes) {
+            switch field {
+            case .wanted: reply.wanted += try value.packedVarints(UInt32.self, bytes)
+            case .heard: reply.heard.append(try heard(value.reader(), bytes))
+            case .newer: try readRecord(value.reader(), bytes, into: &reply.newer)
+            case .refused:
+                if let entry = try entry(value.reader(), bytes) { reply.refused.append(entry.key) }
+            }
+        }
+        return reply
+    }
+
+    private func heard(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> ChangesReply.Heard {
+        var (message, heard) = (message, ChangesReply.Heard(renewal: 0, silence: 0))
+        while let (field, value) = try message.next(Schema.Heard.self, bytes) {
+            switch field {
+            case .renewal: heard.renewal = try value.varint(UInt32.self)
+            case .silence: heard.silence = try milliseconds(value)
+            }
+        }
+        return heard
+    }
+
+    private func digests(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> (buckets: [UInt64], isComplete: Bool) {
+        var (message, buckets, isComplete) = (message, [UInt64](), false)
+        while let (field, value) = try message.next(Schema.Digests.self, bytes) {
+            switch field {
+            case .isComplete: isComplete = try value.flag()
+            case .buckets:
+                var list = try value.reader()
+                while !list.isAtEnd { buckets.append(try list.fixed64(bytes)) }
+            }
+        }
+        return (buckets, isComplete)
+    }
+
+    private mutating func differences(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Differences {
+        var (message, differences) = (message, Differences())
+        while let (field, value) = try message.next(Schema.Differences.self, bytes) {
+            switch field {
+            case .bucketCount: differences.partCount = Int(try value.varint(UInt32.self))
+            case .wanted:
+                guard let entry = try entry(value.reader(), bytes) else { continue }
+                differences.wanted.append(entry.key)
+            case .records: try readRecord(value.reader(), bytes, into: &differences.records)
+            }
+        }
+        differences.skipped = overLimits.count
+        return differences
+    }
+
+    private func events(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> [Event] {
+        var (message, events) = (message, [Event]())
+        while let (field, value) = try message.next(Schema.Events.self, bytes) {
+            switch field {
+            case .events:
+                if let event = try RecordReader.event(value.reader(), bytes) {
+                    events.append(event)
+                }
+            }
+        }
+        return events
+    }
+
+    // MARK: Shared messages
+
+    private mutating func readRecord(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, into records: inout [Record]
+    ) throws(Rejection) {
+        switch try RecordReader.record(message, bytes, limits) {
+        case .record(let record): records.append(record)
+        case .overLimits(let key): overLimits.append(key)
+        case .unknownKind: break
+        }
+    }
+
+    /// Nil if a later release has added this kind of key.
+    private func entry(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Entries.Entry? {
+        var (message, packed, kind) = (message, 0..<0, KeyKind?.some(.instance))
+        var (version, digest): (Int64, UInt64) = (0, 0)
+        while let (field, value) = try message.next(Schema.Entry.self, bytes) {
+            switch field {
+            case .key: packed = try value.range()
+            case .kind: kind = KeyKind(rawValue: try value.varint(UInt64.self))
+            case .version: version = try value.fixed64(Int64.self)
+            case .digest: digest = try value.fixed64(UInt64.self)
+            }
+        }
+        guard let kind else { return nil }
+        let key = kind.key(beside: try RecordReader.key(packed, bytes))
+        return Entries.Entry(key: key, version: version, digest: digest)
+    }
+
+    private func milliseconds(_ value: ProtobufValue) throws(Rejection) -> Int64 {
+        Int64(try value.varint(UInt32.self)) * Duration.millisecond
+    }
+}

@@ -1,0 +1,120 @@
+import DiscoveryCore
+
+/// Writes exchange version 2: one message of Protocol Buffers, with the fields of `Schema`.
+enum Version2Writer {
+    static func append(_ exchange: Exchange, to out: inout [UInt8]) {
+        typealias Field = Schema.Request
+        switch exchange {
+        case .changes(let changes): out.append(Field.changes) { append(changes, to: &$0) }
+        case .compare(let digest):
+            out.append(Field.compare) { $0.append(Schema.Compare.digest, fixed64: digest) }
+        case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
+        case .events(let query):
+            out.append(Field.events) { out in
+                out.append(Schema.EventQuery.app, bytes: query.app.packed)
+                out.append(Schema.EventQuery.hostname, text: query.hostname)
+                out.append(Schema.EventQuery.since, fixed64: query.since)
+            }
+        }
+    }
+
+    static func append(_ reply: ExchangeReply, to out: inout [UInt8]) {
+        typealias Field = Schema.Response
+        switch reply {
+        case .changes(let reply): out.append(Field.changes) { append(reply, to: &$0) }
+        case .same(let isComplete):
+            out.append(Field.same) { $0.append(Schema.Digests.isComplete, flag: isComplete) }
+        case .sums(let digests, let isComplete):
+            out.append(Field.digests) { out in
+                out.append(Schema.Digests.isComplete, flag: isComplete)
+                out.append(Schema.Digests.buckets) {
+                    for one in digests { $0.append(fixed64: one) }
+                }
+            }
+        case .entries(let differences):
+            out.append(Field.differences) { out in
+                out.append(Schema.Differences.bucketCount, varint: UInt64(differences.partCount))
+                append(Schema.Differences.wanted, differences.wanted, to: &out)
+                append(Schema.Differences.records, differences.records, to: &out)
+            }
+        case .later: out.append(Field.later) { _ in }
+        case .events(let events):
+            out.append(Field.events) { out in
+                for event in events {
+                    out.append(Schema.Events.events) { RecordWriter.append(event, to: &$0) }
+                }
+            }
+        }
+    }
+
+    /// The most bytes of a renewal besides its key.
+    private static let renewalBytesMax = 21
+
+    private static func append(_ changes: Changes, to out: inout [UInt8]) {
+        // Room for all renewals at once: most messages hold nothing else.
+        out.reserveCapacity(
+            out.count + changes.bytes.count + (changes.renewals.count + 1) * renewalBytesMax)
+        out.append(Schema.Changes.isSameZone, flag: changes.isSameZone)
+        for renewal in changes.renewals {
+            out.append(Schema.Changes.renewals) { out in
+                out.append(Schema.Renewal.key, bytes: changes.bytes[renewal.key.range])
+                out.append(Schema.Renewal.version, fixed64: renewal.version)
+                out.append(Schema.Renewal.silence, varint: milliseconds(renewal.silence))
+            }
+        }
+        append(Schema.Changes.records, changes.records, to: &out)
+    }
+
+    private static func append(_ entries: Entries, to out: inout [UInt8]) {
+        out.append(Schema.Entries.buckets) { out in
+            for bucket in entries.parts { out.append(varint: UInt64(bucket)) }
+        }
+        for entry in entries.instances {
+            out.append(Schema.Entries.entries) { out in
+                append(entry.key, to: &out)
+                out.append(Schema.Entry.version, fixed64: entry.version)
+                out.append(Schema.Entry.digest, fixed64: entry.digest)
+            }
+        }
+    }
+
+    private static func append(_ reply: ChangesReply, to out: inout [UInt8]) {
+        typealias Field = Schema.ChangesResponse
+        if !reply.wanted.isEmpty {
+            out.append(Field.wanted) {
+                for index in reply.wanted { $0.append(varint: UInt64(index)) }
+            }
+        }
+        for heard in reply.heard {
+            out.append(Field.heard) { out in
+                out.append(Schema.Heard.renewal, varint: UInt64(heard.renewal))
+                out.append(Schema.Heard.silence, varint: milliseconds(heard.silence))
+            }
+        }
+        append(Field.newer, reply.newer, to: &out)
+        append(Field.refused, reply.refused, to: &out)
+    }
+
+    private static func append(
+        _ field: some ProtobufField, _ records: [Record], to out: inout [UInt8]
+    ) {
+        for record in records { out.append(field) { RecordWriter.append(record, to: &$0) } }
+    }
+
+    /// A key is an entry without version and digest.
+    private static func append(
+        _ field: some ProtobufField, _ keys: [InstanceKey], to out: inout [UInt8]
+    ) {
+        for key in keys { out.append(field) { append(key, to: &$0) } }
+    }
+
+    private static func append(_ key: InstanceKey, to out: inout [UInt8]) {
+        out.append(Schema.Entry.key, bytes: key.instance.packed)
+        let kind = KeyKind(of: key)
+        if kind != .instance { out.append(Schema.Entry.kind, varint: kind.rawValue) }
+    }
+
+    private static func milliseconds(_ silence: Int64) -> UInt64 {
+        UInt64(ExchangeWriter.milliseconds(silence))
+    }
+}

@@ -1,0 +1,48 @@
+import DiscoveryCore
+import DiscoveryGoNodes
+import Testing
+
+/// Which version of the exchange a node of this project is sent.
+struct NegotiationTests {
+    private let question = Exchange.compare(sum: 5)
+    private let same = PeerAnswer.Outcome.exchanged(.same(isComplete: true))
+
+    /// A line to a node that has listed its versions, and has been sent the question.
+    private func line(to version: ExchangeVersion) -> (TestLine, call: UInt64) {
+        let line = TestLine()
+        let call = line.call(question)
+        line.answer(.answered(code: 0, nil), by: 2, speaking: version)
+        return (line, call)
+    }
+
+    @Test(arguments: ExchangeVersion.allCases)
+    func `a node is sent the highest version that it lists`(version: ExchangeVersion) {
+        let (line, call) = line(to: version)
+        #expect(line.contents == [.exchange(question, version)])
+        line.answer(same, by: 2, speaking: version)
+        #expect(line.take(call)?.version == version)
+    }
+
+    @Test func `an upgraded node is sent version 2 after its first response`() {
+        let (line, _) = line(to: .v1)
+        line.answer(same, by: 3, speaking: .v2)
+        _ = line.call(question)
+        #expect(line.contents == [.exchange(question, .v2)])
+    }
+
+    @Test func `a node that went back gets the refused message again in version 1`() {
+        let (line, call) = line(to: .v2)
+        line.answer(.refused("only version 1"))
+        #expect(line.take(call) == nil && line.contents == [.exchange(question, .v1)])
+        line.answer(same, by: 3)
+        #expect(line.take(call)?.outcome == .answered(.same(isComplete: true)))
+        _ = line.call(question)
+        #expect(line.contents == [.exchange(question, .v1)])
+    }
+
+    @Test func `a message that is refused in both versions is not sent a third time`() {
+        let (line, call) = line(to: .v2)
+        for _ in 0..<2 { line.answer(.refused("no")) }
+        #expect(line.take(call)?.outcome == .refused("no") && line.requests.isEmpty)
+    }
+}
