@@ -33,7 +33,7 @@ struct PeerTests {
             case .answered(let node):
                 peer.answered(as: node.map { NodeID($0) }, own: PeerTests.own, at: now)
             case .failed: peer.failed(nextTry: now + 1)
-            case .notAdmitted: peer.notAdmitted(nextTry: now + 1, at: now)
+            case .notAdmitted: peer.refusedAll(.notAdmitted, nextTry: now + 1, at: now)
             }
         }
     }
@@ -46,7 +46,9 @@ struct PeerTests {
         Case(past: [], event: .failed, state: .unknown, transition: .lost),
         Case(past: [.failed], event: .failed, state: .unknown, transition: nil),
         Case(past: [.failed], event: .answered(2), state: .reachable, transition: .found),
-        Case(past: [], event: .notAdmitted, state: .notAdmitted, transition: .notAdmitted),
+        Case(
+            past: [], event: .notAdmitted, state: .refusing(.notAdmitted),
+            transition: .refusing(.notAdmitted)),
         // The node answers.
         Case(past: [.answered(2)], event: .answered(2), state: .reachable, transition: nil),
         Case(past: [.answered(nil)], event: .answered(nil), state: .reachable, transition: nil),
@@ -59,7 +61,8 @@ struct PeerTests {
         ),
         Case(past: [.answered(2)], event: .failed, state: .unreachable, transition: .lost),
         Case(
-            past: [.answered(2)], event: .notAdmitted, state: .notAdmitted, transition: .notAdmitted
+            past: [.answered(2)], event: .notAdmitted, state: .refusing(.notAdmitted),
+            transition: .refusing(.notAdmitted)
         ),
         // The node does not answer any more.
         Case(
@@ -70,13 +73,15 @@ struct PeerTests {
             transition: .recovered),
         Case(past: [.answered(2), .failed], event: .failed, state: .unreachable, transition: nil),
         Case(
-            past: [.answered(2), .failed], event: .notAdmitted, state: .notAdmitted,
-            transition: .notAdmitted),
+            past: [.answered(2), .failed], event: .notAdmitted, state: .refusing(.notAdmitted),
+            transition: .refusing(.notAdmitted)),
         Case(
             past: [.answered(2), .failed], event: .answered(1), state: .thisNode,
             transition: .recognisedItself),
         // The node takes this one for none of its cluster.
-        Case(past: [.notAdmitted], event: .notAdmitted, state: .notAdmitted, transition: nil),
+        Case(
+            past: [.notAdmitted], event: .notAdmitted, state: .refusing(.notAdmitted),
+            transition: nil),
         Case(past: [.notAdmitted], event: .answered(2), state: .reachable, transition: .recovered),
         Case(past: [.notAdmitted], event: .failed, state: .unreachable, transition: nil),
         Case(
@@ -87,7 +92,8 @@ struct PeerTests {
         Case(past: [.answered(1)], event: .answered(2), state: .reachable, transition: .restarted),
         Case(past: [.answered(1)], event: .failed, state: .unknown, transition: nil),
         Case(
-            past: [.answered(1)], event: .notAdmitted, state: .notAdmitted, transition: .notAdmitted
+            past: [.answered(1)], event: .notAdmitted, state: .refusing(.notAdmitted),
+            transition: .refusing(.notAdmitted)
         ),
     ]
 

@@ -156,6 +156,31 @@ struct ReachabilityTests {
         #expect((20...41).contains(other.exchanges.count))
     }
 
+    @Test func `a node that refuses everything is reported, and later gets what it missed`() throws
+    {
+        let cluster = TestCluster()
+        let other = cluster.record("d2")
+        let node = cluster.start("d1", seeds: ["d2"])
+        cluster.wait(Duration.second)
+        other.answer = { _ in .refused("version 3 only") }
+        cluster.wait(11 * Duration.second)
+        _ = node.register("h1")
+        cluster.wait(30 * Duration.second)
+        let report = try #require(node.node.peerReports(at: node.now).first)
+        #expect(report.isRefusing && !report.isReachable && report.writesQueued == 1)
+        #expect(node.node.nodes.map(\.status) == [0, 1])
+        let reasons = node.notes.compactMap {
+            if case .notUnderstood(_, _, let reason) = $0 { reason } else { nil }
+        }
+        #expect(reasons == ["version 3 only"])
+
+        other.forget()
+        other.answer = Recorder.agree
+        cluster.wait(4 * Duration.second)
+        #expect(other.hosts == ["h1"])
+        #expect(node.node.peerReports(at: node.now).map(\.isRefusing) == [false])
+    }
+
     @Test func `an answer to a message that was given up changes nothing`() {
         let cluster = TestCluster()
         let other = cluster.record("d2")

@@ -101,13 +101,22 @@ groups:
         annotations:
           summary: "nodes have different scheduler files"
       - alert: DiscoveryNodeLost
-        expr: discovery_peer_up{job="discovery"} == 0
+        expr: >-
+          discovery_peer_up{job="discovery"} == 0 unless ignoring(kind) discovery_peer_refusing == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: >-
             {{ $labels.instance }}: node {{ $labels.peer }} of {{ $labels.zone }} does not
             answer
+      - alert: DiscoveryNodeRefuses
+        expr: discovery_peer_refusing == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: node {{ $labels.peer }} refuses every message, and serves
+            lists that are out of date
       - alert: DiscoveryNodeAlone
         expr: >-
           count by (instance) (discovery_peer_up) > 0 and sum by (instance) (discovery_peer_up)

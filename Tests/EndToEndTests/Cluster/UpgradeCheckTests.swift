@@ -20,6 +20,29 @@ extension SideBySideTests {
             #expect(bad.text.contains("\(group.seats[1].address) does not answer"), "\(bad.text)")
         }
 
+        @Test(arguments: ["sh001", "sh002"])
+        func `a node that refuses every exchange shows everywhere`(zone: String) throws {
+            let port = try ReservedPort()
+            let peer = try GoNodePeer(
+                headers: ["Discovery-Node: 1 00c0ffee00c0ffee", "Discovery-Exchange: 3"])
+            peer.answer { $0.route == "exchange" ? #"{"code":-400,"message":"only 3"}"# : nil }
+            let seats = [
+                NodeGroup.Seat(name: "node1", zone: "sh001", port: port, address: port.address),
+                NodeGroup.Seat(name: "node2", zone: zone, port: port, address: peer.address),
+            ]
+            let node = try NodeGroup(seats, starts: false) {
+                NodeGroup.settings(of: $0, among: seats)
+            }
+            .start(0)
+            #expect(try eventually { try node.peerMetric("refusing", seats[1]) == 1 })
+            #expect(try node.peerMetric("up", seats[1]) == 0)
+            #expect(eventually { node.child.errors.text.contains("refuses every message") })
+            #expect(node.child.errors.text.contains("only 3"))
+            let bad = try check(node)
+            #expect(bad.code == 1)
+            #expect(bad.text.contains("\(peer.address) refuses every message of \(port.address)"))
+        }
+
         @Test func `a single node may not be restarted without an outage`() throws {
             let alone = try check(try NodeProcess())
             #expect(alone.code == 1 && alone.text.contains("there is only one node"))

@@ -40,8 +40,9 @@ final class GoNodePeer {
     let port: UInt16
     private let shared: Shared
 
-    /// Holds `all`, the JSON of what fetch/all answers, and accepts every write.
-    init(all: String = nothing) throws {
+    /// Holds `all`, the JSON of what fetch/all answers, and accepts every write. `headers`: further
+    /// lines of each response.
+    init(all: String = nothing, headers: [String] = []) throws {
         let (listener, port) = try LoopbackSocket.listen()
         self.port = port
         let shared = Shared { request in
@@ -53,7 +54,7 @@ final class GoNodePeer {
         }
         self.shared = shared
         Thread.detachNewThread {
-            let server = Server(listener: listener) { request in
+            let server = Server(listener: listener, headers: headers) { request in
                 shared.requests.withLock { $0.append(request) }
                 return shared.answer.withLock { $0 }(request)
             }
@@ -101,10 +102,12 @@ final class GoNodePeer {
     /// Thread of the peer only.
     private final class Server {
         private let listener: Int32
+        private let headers: [String]
         private let serve: (Request) -> String
         private var connections: [(descriptor: Int32, received: [UInt8])] = []
 
-        init(listener: Int32, serve: @escaping (Request) -> String) {
+        init(listener: Int32, headers: [String], serve: @escaping (Request) -> String) {
+            self.headers = headers
             self.listener = listener
             self.serve = serve
         }
@@ -144,6 +147,7 @@ final class GoNodePeer {
                 let head =
                     "HTTP/1.1 \(isKnown ? "200 OK" : "404 Not Found")\r\n"
                     + "Content-Type: application/json; charset=utf-8\r\n"
+                    + headers.map { $0 + "\r\n" }.joined()
                     + "Content-Length: \(body.utf8.count)\r\n\r\n"
                 let reply = Array((head + body).utf8)
                 let sent = unsafe send(

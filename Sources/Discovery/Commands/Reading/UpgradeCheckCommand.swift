@@ -10,8 +10,8 @@ struct UpgradeCheckCommand: ClientCommand {
         discussion: """
             Use this command between two restarts, when you upgrade the nodes of a cluster one \
             after the other. It asks every node whether it answers reads, which nodes it knows, \
-            and which others of its zone it reaches. The next node may be restarted if all of them \
-            are healthy.
+            which others of its zone it reaches, and whether a node of any zone refuses its \
+            messages. The next node may be restarted if all of them are healthy.
 
             A node that has been stopped is not registered, so give the size of the cluster with \
             --count.
@@ -56,10 +56,20 @@ struct UpgradeCheckCommand: ClientCommand {
                     problems.append(
                         "\(member.address) refuses reads with \(answer.code): \(answer.message)")
                 }
-                let entries = try node.get(.nodes, [], seconds: 3).checked("no nodes").data.items
-                for entry in entries where entry["status"].integer != 0 {
-                    problems.append("\(member.address) does not reach \(entry["addr"].text)")
+                // Release 1.0 and Go nodes list only their own zone.
+                let all = try node.get(.nodes, [("all_zones", "true")], seconds: 3)
+                    .checked("no nodes").data.items
+                for entry in all where entry["status"].integer != 0 {
+                    let other = entry["addr"].text
+                    if entry["refusing"] == .boolean(true) {
+                        problems.append(
+                            "\(other) refuses every message of \(member.address), whose log says why"
+                        )
+                    } else if entry["zone"].text == member.zone {
+                        problems.append("\(member.address) does not reach \(other)")
+                    }
                 }
+                let entries = all.filter { $0["zone"].text == member.zone }
                 let same = members.count { $0.zone == member.zone }
                 if entries.count < same {
                     problems.append(

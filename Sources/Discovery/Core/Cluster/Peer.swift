@@ -1,6 +1,6 @@
 /// Another node of the cluster as this node sees it, or an address that has never answered.
 ///
-/// `Node` reports events to the peer (`answered`, `failed`, `notAdmitted`, `hungUp`). The peer
+/// `Node` reports events to the peer (`answered`, `failed`, `refusedAll`, `hungUp`). The peer
 /// derives its state from them, and the time of the next question. Two calls to a peer may be under
 /// way, one that tells changes and one that asks a question. So a long answer delays no write.
 struct Peer {
@@ -11,10 +11,17 @@ struct Peer {
         /// The node has answered before, but the last call failed. Changes for it wait in the
         /// outbox.
         case unreachable
-        /// The peer answers that this node is not in its cluster.
-        case notAdmitted
+        /// The peer answers, but takes no message of this node. Changes wait in the outbox.
+        case refusing(Objection)
         /// The address is this node's own.
         case thisNode
+    }
+
+    enum Objection {
+        /// This node is not in the peer's cluster.
+        case notAdmitted
+        /// The peer, or a proxy before it, does not understand this node's exchanges.
+        case notUnderstood
     }
 
     /// Why the peer is told of every write made here.
@@ -26,14 +33,14 @@ struct Peer {
     }
 
     /// What an answer or a failure changed.
-    enum Transition {
+    enum Transition: Equatable {
         /// The node answered for the first time.
         case found
         /// A different process answers at the address than before.
         case restarted
         case recovered
         case lost
-        case notAdmitted
+        case refusing(Objection)
         case recognisedItself
     }
 
@@ -86,6 +93,8 @@ struct Peer {
 
     var isReachable: Bool { state == .reachable }
 
+    var isRefusing: Bool { if case .refusing = state { true } else { false } }
+
     /// Whether the peer still belongs to the cluster.
     var isMember: Bool { isConfigured || announced != nil }
 
@@ -94,13 +103,13 @@ struct Peer {
     var isWorthTelling: Bool {
         switch state {
         case .unknown: isMember && failures == 0
-        case .reachable, .unreachable, .notAdmitted: isMember
+        case .reachable, .unreachable, .refusing: isMember
         case .thisNode: false
         }
     }
 
     /// False as long as it is not known, as for a node that does not admit this one.
-    var isGoNode: Bool { node == nil && lastAnswered != nil && state != .notAdmitted }
+    var isGoNode: Bool { node == nil && lastAnswered != nil && !isRefusing }
 
     /// Whether the peer has not acknowledged what it was to be told of the key.
     func isOwed(_ key: InstanceKey) -> Bool {
@@ -138,7 +147,7 @@ struct Peer {
         case .unknown: return .found
         // Behind a load balancer, this node and others may answer at the same address in turn.
         case .thisNode: return .restarted
-        case .unreachable, .notAdmitted: return .recovered
+        case .unreachable, .refusing: return .recovered
         case .reachable: return node == oldNode ? nil : .restarted
         }
     }
@@ -154,13 +163,13 @@ struct Peer {
         return isNews ? .lost : nil
     }
 
-    /// The peer answered that this node is not in its cluster.
-    mutating func notAdmitted(nextTry: Int64, at now: Int64) -> Transition? {
-        let isNews = state != .notAdmitted
+    /// The peer has answered with a refusal that holds for every message.
+    mutating func refusedAll(_ objection: Objection, nextTry: Int64, at now: Int64) -> Transition? {
+        let isNews = state != .refusing(objection)
         _ = failed(nextTry: nextTry)
         lastAnswered = now
-        state = .notAdmitted
-        return isNews ? .notAdmitted : nil
+        state = .refusing(objection)
+        return isNews ? .refusing(objection) : nil
     }
 
     /// The peer closed a connection: it may be gone, so it is asked at once.

@@ -35,9 +35,12 @@ extension Node {
             let transition = cluster.peers[peer].failed(nextTry: nextTry(of: peer, at: now))
             giveUp(peer, transition, reason, at: now)
         case .notAdmitted(let reason) where reply.node != cluster.id:
-            let transition = cluster.peers[peer].notAdmitted(
-                nextTry: nextTry(of: peer, at: now), at: now.monotonic)
-            giveUp(peer, transition, reason, at: now)
+            refusedAll(by: peer, .notAdmitted, reason, at: now)
+        // A ping or a digest has no content that the peer could object to.
+        case .refused(let reason)
+        where reply.node != cluster.id && cluster.peers[peer].question?.call == call
+            && !isComparing(with: peer, by: call):
+            refusedAll(by: peer, .notUnderstood, reason, at: now)
         case .notAdmitted, .refused, .answered:
             cluster.peers[peer].version = reply.version
             let transition = cluster.peers[peer].answered(
@@ -45,6 +48,14 @@ extension Node {
             follow(transition, of: peer, "", at: now)
             conclude(call, to: peer, reply.outcome, at: now)
         }
+    }
+
+    private mutating func refusedAll(
+        by peer: Int, _ objection: Peer.Objection, _ reason: String, at now: Moment
+    ) {
+        let transition = cluster.peers[peer].refusedAll(
+            objection, nextTry: nextTry(of: peer, at: now), at: now.monotonic)
+        giveUp(peer, transition, reason, at: now)
     }
 
     private func isComparing(with peer: Int, by call: UInt64) -> Bool {
@@ -119,7 +130,10 @@ extension Node {
         case .found: effects.append(.note(.peerFound(address, zone: zone)))
         case .recovered: effects.append(.note(.peerRecovered(address, zone: zone)))
         case .lost: effects.append(.note(.peerLost(address, zone: zone, reason: reason)))
-        case .notAdmitted: effects.append(.note(.notAdmitted(address, zone: zone, reason: reason)))
+        case .refusing(.notAdmitted):
+            effects.append(.note(.notAdmitted(address, zone: zone, reason: reason)))
+        case .refusing(.notUnderstood):
+            effects.append(.note(.notUnderstood(address, zone: zone, reason: reason)))
         // The comparison was begun with another process. The new one may not know everything yet.
         case .restarted, .recognisedItself: cluster.peers[index].comparison = nil
         }

@@ -1,17 +1,23 @@
 /// What a node reports about its cluster to clients, operators and tests.
 extension Node {
     /// `/nodes`: this node and the others of its zone, and whether they are reachable.
-    package var nodes: [NodeEntry] {
+    package var nodes: [NodeEntry] { nodes(ofAllZones: false) }
+
+    func nodes(ofAllZones: Bool) -> [NodeEntry] {
         var entries = [NodeEntry(address: address, status: 0, zone: settings.zone)]
         for index in cluster.peers.indices {
             let peer = cluster.peers[index]
-            guard peer.zone == settings.zone, peer.state != .thisNode, !cluster.isAlias(index)
+            guard ofAllZones || peer.zone == settings.zone, peer.state != .thisNode,
+                !cluster.isAlias(index)
             else {
                 continue
             }
             // A node that has not been called yet counts as reachable.
             let status = peer.isReachable || peer.failures == 0 ? 0 : 1
-            entries.append(NodeEntry(address: peer.address, status: status, zone: peer.zone))
+            entries.append(
+                NodeEntry(
+                    address: peer.address, status: status, zone: peer.zone,
+                    isRefusing: ofAllZones && peer.isRefusing))
         }
         return entries
     }
@@ -59,6 +65,7 @@ extension Node {
             let peer = cluster.peers[index]
             var report = PeerReport(address: peer.address, zone: peer.zone)
             report.isReachable = peer.isReachable
+            report.isRefusing = peer.isRefusing
             report.isConfigured = peer.isConfigured
             report.statistics = peer.statistics
             report.silence = peer.lastAnswered.map { max(0, now.monotonic - $0) }
@@ -79,7 +86,7 @@ extension Node {
 /// What a node knows of one other node, at one moment.
 package struct PeerReport: Equatable, Sendable {
     package enum Kind: Sendable {
-        /// The node has not answered yet, or does not admit this one.
+        /// The node has not answered yet, or refuses every message.
         case unknown
         case own
         /// A node of bilibili/discovery.
@@ -89,6 +96,8 @@ package struct PeerReport: Equatable, Sendable {
     package var address: String
     package var zone: String
     package var isReachable = false
+    /// Whether the node answers, but refuses every message.
+    package var isRefusing = false
     package var kind = Kind.unknown
     /// The exchange version in use; nil unless `kind` is `own`.
     package var version: ExchangeVersion?

@@ -51,7 +51,7 @@ package enum Input: Sendable {
     case fetchedAll(RequestID)
     case polled(RequestID, Poll)
     case balanced(RequestID, Balance)
-    case askedForNodes(RequestID)
+    case askedForNodes(RequestID, ofAllZones: Bool = false)
     case drained(RequestID, DrainRequest)
     case askedForDrains(RequestID)
     /// What do all nodes remember of an application or an instance?

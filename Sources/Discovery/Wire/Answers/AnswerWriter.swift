@@ -121,7 +121,7 @@ package enum AnswerWriter {
             out.append(number: Int64(node.status))
             out.append(#","zone":"#)
             out.append(quoted: node.zone.utf8.span)
-            out.append("}")
+            out.append(node.isRefusing ? #","refusing":true}"# : "}")
         }
         out.append("]}")
     }

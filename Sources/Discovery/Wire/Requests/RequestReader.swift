@@ -77,7 +77,7 @@ package struct RequestReader: ~Copyable {
         case .poll: batch.inputs.append(.polled(id, try poll(holdHeader, &batch)))
         case .polls: batch.inputs.append(.polled(id, try polls(holdHeader, &batch)))
         case .balance: batch.inputs.append(.balanced(id, try balance(&batch)))
-        case .nodes: batch.inputs.append(.askedForNodes(id))
+        case .nodes: batch.inputs.append(.askedForNodes(id, ofAllZones: fields.flag(.allZones)))
         case .drain: batch.inputs.append(.drained(id, try drainRequest()))
         case .undrain: batch.inputs.append(.drained(id, try undrainRequest()))
         case .drains: batch.inputs.append(.askedForDrains(id))
