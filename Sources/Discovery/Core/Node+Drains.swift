@@ -223,7 +223,7 @@ extension Node {
             cluster.peers[peer].outbox.append(
                 key, waiting: cluster.peers[peer].isReachable ? waiting : [], since: now)
         }
-        if saving.isOn { saving.outbox.append(key, waiting: waiting, since: now) }
+        if saving.isOn { saving.append(key, waiting: waiting, since: now) }
         if missing == 0 { effects.append(.answer(id, .drained(completed(report)))) }
     }
 

@@ -56,7 +56,7 @@ struct Daemon {
         logger.notice("stopping", metadata: ["signal": "\(signal)"])
         services.audit.note("stopping", ["signal": signal])
         services.store.hurry()
-        stop(group, context)
+        stop(group, context, services.store)
         services.store.close()
         services.audit.flush()
         logger.notice("stopped")
@@ -212,7 +212,7 @@ struct Daemon {
         }
     }
 
-    private func stop(_ group: LoopGroup, _ context: HandlerContext) {
+    private func stop(_ group: LoopGroup, _ context: HandlerContext, _ store: StoreWriter) {
         let start = Clocks.now.monotonic
         tellNode(.stopping, context)
         while true {
@@ -225,7 +225,7 @@ struct Daemon {
         group.stop()
         group.join()
         // Nothing changes any more, so the store catches up.
-        while context.queue.report(at: Clocks.now).unsaved > 0,
+        while context.queue.report(at: Clocks.now).unsaved > 0, store.isWorking,
             Clocks.now.monotonic - start < Daemon.save
         {
             usleep(Daemon.flushCheckMicroseconds)

@@ -1,23 +1,33 @@
 internal import CSQLite
+internal import Glibc
 
 /// A connection to an SQLite database, as far as the store needs one. One thread at a time.
 @safe final class Database {
     private let handle: OpaquePointer
 
-    /// What SQLite says went wrong.
-    struct Failure: Error, CustomStringConvertible {
-        let description: String
-        /// Whether the file can never be used: it is broken, or no database, or too new.
-        let isForGood: Bool
+    /// Creates the file if need be.
+    convenience init(writing path: String) throws(StoreError) {
+        // SQLite would make a file that everybody may read, and would fall back to reading.
+        close(try Files.open(path))
+        try self.init(path, parameters: "mode=rw")
     }
 
-    init(path: String) throws(Failure) {
+    /// Takes no lock and creates no file, so no other process may write meanwhile.
+    convenience init(reading path: String) throws(StoreError) {
+        // An immutable file is read without its log, which a killed node leaves behind.
+        let hasLog = Files.status("\(path)-wal")?.st_size ?? 0 > 0
+        try self.init(path, parameters: hasLog ? "mode=ro&vfs=unix-none" : "mode=ro&immutable=1")
+        try run("PRAGMA locking_mode = EXCLUSIVE")
+    }
+
+    private init(_ path: String, parameters: String) throws(StoreError) {
+        // Every byte is escaped, so that no part of the path is taken for a parameter.
+        let name = (path.hasPrefix("/") ? path : "./" + path).utf8
+            .map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
         var handle: OpaquePointer?
-        let flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX
-        let code = unsafe sqlite3_open_v2(path, &handle, flags, nil)
-        guard let opened = unsafe handle else {
-            throw Failure(description: "SQLite has no memory", isForGood: false)
-        }
+        let flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX
+        let code = unsafe sqlite3_open_v2("file:\(name)?\(parameters)", &handle, flags, nil)
+        guard let opened = unsafe handle else { throw StoreError("SQLite has no memory") }
         unsafe self.handle = opened
         if code != SQLITE_OK { throw failure(code) }
     }
@@ -25,12 +35,12 @@ internal import CSQLite
     deinit { unsafe sqlite3_close(handle) }
 
     /// Runs statements that answer nothing.
-    func run(_ sql: String) throws(Failure) {
+    func run(_ sql: String) throws(StoreError) {
         let code = unsafe sqlite3_exec(handle, sql, nil, nil, nil)
         if code != SQLITE_OK { throw failure(code) }
     }
 
-    func prepare(_ sql: String) throws(Failure) -> Statement {
+    func prepare(_ sql: String) throws(StoreError) -> Statement {
         var statement: OpaquePointer?
         let code = unsafe sqlite3_prepare_v2(handle, sql, -1, &statement, nil)
         guard code == SQLITE_OK, let prepared = unsafe statement else { throw failure(code) }
@@ -38,9 +48,9 @@ internal import CSQLite
     }
 
     /// Carries `body` out as one transaction: all of it is written, or nothing.
-    func transaction(_ body: () throws(Failure) -> Void) throws(Failure) {
+    func transaction(_ body: () throws(StoreError) -> Void) throws(StoreError) {
         try run("BEGIN IMMEDIATE")
-        do throws(Failure) {
+        do throws(StoreError) {
             try body()
             try run("COMMIT")
         } catch {
@@ -50,11 +60,11 @@ internal import CSQLite
         }
     }
 
-    fileprivate func failure(_ code: Int32) -> Failure {
+    fileprivate func failure(_ code: Int32) -> StoreError {
         let text = unsafe sqlite3_errmsg(handle)
-        return unsafe Failure(
-            description: text.map { unsafe String(cString: $0) } ?? "error \(code) of SQLite",
-            isForGood: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
+        return unsafe StoreError(
+            text.map { unsafe String(cString: $0) } ?? "error \(code) of SQLite",
+            isCorruption: [SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xFF))
     }
 }
 
@@ -85,7 +95,7 @@ internal import CSQLite
     }
 
     /// Returns whether there is a row.
-    func step() throws(Database.Failure) -> Bool {
+    func step() throws(StoreError) -> Bool {
         switch unsafe sqlite3_step(handle) {
         case SQLITE_ROW: return true
         case SQLITE_DONE: return false
@@ -94,7 +104,7 @@ internal import CSQLite
     }
 
     /// Runs a statement that answers nothing, and makes it ready for the next values.
-    func run() throws(Database.Failure) {
+    func run() throws(StoreError) {
         defer { unsafe sqlite3_reset(handle) }
         while try step() {}
     }

@@ -4,206 +4,147 @@ internal import Glibc
 
 /// The file in which a node keeps its records between two starts. One thread at a time.
 ///
-/// A start never fails because of the file. A file that cannot be used is set aside, and a new one
-/// begins. Only a folder that another process uses stops a start, because two nodes would write
-/// over each other.
+/// Only corruption sets the file aside. After any other error it stays as it is, and the next call
+/// tries again.
 package final class Store {
-    private let folder: String
-    private let lock: FolderLock
+    private let path: String
     private let limits: WireLimits
-    private var database: Database?
-    private var insertion: Statement?
-    private var deletion: Statement?
-    private var eventInsertion: Statement?
-    /// Rows that could not be read. The next transaction deletes them.
-    private var unreadable: [[UInt8]] = []
+    private let report: (Note) -> Void
+    /// Nil until the folder could be locked.
+    private var folder: StoreFolder?
+    /// Nil while the file is closed.
+    private var tables: Tables?
+    /// The next transaction moves these rows to their own table.
+    private var unreadable: [UnreadableRow] = []
 
-    /// The form of the tables. A file with a higher number is from a later version of this program.
-    private static let version: Int64 = 1
-
-    package enum OpenError: Error, Equatable, CustomStringConvertible {
-        /// `process`: its id, if it has written one.
-        case inUse(folder: String, process: String)
-        case unusable(folder: String, reason: String)
-
-        package var description: String {
-            switch self {
-            case .inUse(let folder, let process):
-                "the folder \(folder) is in use by process \(process): end that process, or give "
-                    + "this node a store.folder of its own"
-            case .unusable(let folder, let reason):
-                "the folder \(folder) cannot be used: \(reason)"
-            }
-        }
+    /// What an operator has to know of a call that has succeeded.
+    package enum Note: Equatable {
+        case migrated(from: StoreFormat, keptAs: String)
+        case problem(String)
     }
 
-    package struct Failure: Error, CustomStringConvertible {
-        package let description: String
-        /// Whether the file is broken. It has been set aside, and the store is empty now.
-        package let isEmptied: Bool
-    }
-
-    /// Makes the folder if it does not exist, and keeps other processes out of it.
-    package init(folder: String, limits: WireLimits) throws(OpenError) {
-        self.folder = folder
-        self.limits = limits
-        lock = try FolderLock(folder)
-        // For example a shell of SQLite that somebody has left open.
-        if let process = FolderLock.userOfFile("\(folder)/registry.db") {
-            throw .inUse(folder: folder, process: "\(process)")
-        }
+    /// Throws only if another process uses the folder: two nodes would write over each other.
+    package init(
+        folder path: String, limits: WireLimits, report: @escaping (Note) -> Void
+    ) throws(StoreInUse) {
+        (self.path, self.limits, self.report) = (path, limits, report)
         // A file that may not grow any more is an error like a full disk, and not the end.
         signal(SIGXFSZ, SIG_IGN)
-    }
-
-    // MARK: Reading
-
-    /// Everything that was written last, and what was wrong with it, if anything was.
-    package func load() -> (stored: Transaction?, problem: String?) {
-        do throws(Database.Failure) {
-            return try read(open())
+        do {
+            folder = try StoreFolder(path)
+        } catch let error as StoreInUse {
+            throw error
         } catch {
-            // The node begins anew, and would delete what is in a file that can be read later.
-            return (nil, failure(after: error, setsAside: true).description)
+            // `load` tries again, and reports the cause.
         }
     }
 
-    private var path: String { "\(folder)/registry.db" }
+    /// Everything that was written last; nil if that is nothing. Must succeed before the first
+    /// `write`, which would replace records that the node has never seen.
+    package func load() throws(StoreError) -> Transaction? {
+        let contents: Contents
+        do throws(StoreError) {
+            contents = try open().read(limits)
+            unreadable = contents.unreadable
+        } catch {
+            if try setsAside(after: error) { return nil }
+            contents = try readWithoutWriting(after: error)
+        }
+        if let last = contents.unreadable.last {
+            let count = contents.unreadable.count
+            report(.problem("records left out: \(count), the last one because \(last.reason)"))
+        }
+        return contents.stored
+    }
 
-    private func open() throws(Database.Failure) -> Database {
-        // SQLite would make a file that everybody may read.
-        let file = unsafe Glibc.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
-        if file >= 0 { close(file) }
-        let database = try Database(path: path)
-        // With synchronous = NORMAL a killed process loses nothing, a power cut the last seconds.
-        // In exclusive mode a file can be read while the disk is full.
+    /// The transaction is synced when this returns true. False: the file was corrupt, and the store
+    /// is empty now.
+    package func write(_ transaction: Transaction) throws(StoreError) -> Bool {
+        do throws(StoreError) {
+            try open().write(transaction, moving: unreadable)
+            unreadable = []
+            return true
+        } catch {
+            if try setsAside(after: error) { return false }
+            throw error
+        }
+    }
+
+    /// A node whose disk is full or whose file is read-only still starts with its records.
+    private func readWithoutWriting(after failure: StoreError) throws(StoreError) -> Contents {
+        do throws(StoreError) {
+            let (contents, format) = try StoreFile.read(StoreFolder.file(in: path), limits)
+            // A migration sees to the unreadable rows of an earlier format.
+            if format == .current { unreadable = contents.unreadable }
+            return contents
+        } catch {
+            throw failure
+        }
+    }
+
+    /// Closes the file, and sets it aside if it is corrupt.
+    private func setsAside(after error: StoreError) throws(StoreError) -> Bool {
+        tables = nil
+        guard error.isCorruption, let name = try folder?.keep(as: "broken") else { return false }
+        unreadable = []
+        report(.problem("\(error). The file is kept as \(name), and a new one begins"))
+        return true
+    }
+
+    private func open() throws(StoreError) -> Tables {
+        if let tables { return tables }
+        let folder = try lockedFolder()
+        try folder.recover()
+        if let (contents, format) = try earlierContents(of: folder) {
+            let kept = try folder.replace(
+                with: contents, in: .current, keepingAs: "format\(format.rawValue)")
+            report(.migrated(from: format, keptAs: kept ?? ""))
+            if let last = contents.unreadable.last {
+                let count = contents.unreadable.count
+                report(
+                    .problem("records not migrated: \(count), the last one because \(last.reason)"))
+            }
+        }
+        let database = try connect(folder)
+        let existing = try Tables(existingIn: database)
+        let opened =
+            if let existing { existing } else { try Tables(creating: .current, in: database) }
+        tables = opened
+        return opened
+    }
+
+    private func lockedFolder() throws(StoreError) -> StoreFolder {
+        do {
+            let locked = try folder ?? StoreFolder(path)
+            folder = locked
+            return locked
+        } catch {
+            throw StoreError("\(error)")
+        }
+    }
+
+    /// Nil unless the file has an earlier format. Then the file is closed and without a log
+    /// afterwards, so that it can be renamed in one step.
+    private func earlierContents(
+        of folder: StoreFolder
+    ) throws(StoreError) -> (Contents, StoreFormat)? {
+        guard let tables = try Tables(existingIn: connect(folder)), tables.format != .current else {
+            return nil
+        }
+        try tables.database.run("PRAGMA wal_checkpoint(TRUNCATE)")
+        return (try tables.read(.widest), tables.format)
+    }
+
+    private func connect(_ folder: StoreFolder) throws(StoreError) -> Database {
+        let database = try Database(writing: folder.file)
+        // FULL syncs the log at each commit. In exclusive mode SQLite needs no file of shared
+        // memory, so it can read while the disk is full.
         try database.run(
             """
             PRAGMA locking_mode = EXCLUSIVE;
             PRAGMA journal_mode = WAL;
-            PRAGMA synchronous = NORMAL
+            PRAGMA synchronous = FULL
             """)
-        let version = try database.prepare("PRAGMA user_version")
-        let found = try version.step() ? version.integer(at: 0) ?? 0 : 0
-        if found > Self.version {
-            throw Database.Failure(
-                description: "the file was written by a later version of this program",
-                isForGood: true)
-        }
-        if found < Self.version {
-            // All or nothing: a file with half of the tables could never be used again.
-            try database.transaction { () throws(Database.Failure) in
-                try database.run(
-                    """
-                    CREATE TABLE records
-                        (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL) WITHOUT ROWID;
-                    CREATE TABLE events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
-                    CREATE TABLE last_write
-                        (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
-                    PRAGMA user_version = \(Self.version)
-                    """)
-            }
-        }
-        insertion = try database.prepare("INSERT OR REPLACE INTO records VALUES (?, ?, ?)")
-        eventInsertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
-        deletion = try database.prepare("DELETE FROM records WHERE key = ?")
-        self.database = database
         return database
-    }
-
-    private func read(
-        _ database: Database
-    ) throws(Database.Failure) -> (stored: Transaction?, problem: String?) {
-        let last = try database.prepare("SELECT time, missing FROM last_write")
-        guard try last.step(), let time = last.integer(at: 0), let missing = last.integer(at: 1)
-        else { return (nil, nil) }
-        var stored = Transaction(time: time)
-        stored.missing = Int(missing)
-        var problem: String?
-        let rows = try database.prepare("SELECT key, heard, record FROM records")
-        while try rows.step() {
-            do throws(Rejection) {
-                let record = try StoredRecord.record(rows.bytes(at: 2), limits)
-                stored.rows.append(
-                    Transaction.Row(key: record.key, record: record, heard: rows.integer(at: 1)))
-            } catch {
-                unreadable.append(rows.bytes(at: 0))
-                problem = "records left out: \(unreadable.count), the last one because \(error)"
-            }
-        }
-        let events = try database.prepare("SELECT event FROM events ORDER BY id")
-        while try events.step() {
-            // An event that cannot be read was written by another version. It is only left out.
-            do throws(Rejection) {
-                stored.events.append(try StoredEvent.event(events.bytes(at: 0)))
-            } catch {}
-        }
-        return (stored, problem)
-    }
-
-    // MARK: Writing
-
-    package func write(_ transaction: Transaction) throws(Failure) {
-        do throws(Database.Failure) {
-            let database = if let database { database } else { try open() }
-            try database.transaction { () throws(Database.Failure) in
-                if transaction.startsOver {
-                    try database.run("DELETE FROM records; DELETE FROM events")
-                }
-                for key in unreadable { try delete(key) }
-                for row in transaction.rows { try write(row) }
-                try write(transaction.events, to: database)
-                let (time, missing) = (transaction.time, transaction.missing)
-                try database.run("REPLACE INTO last_write VALUES (1, \(time), \(missing))")
-            }
-            unreadable = []
-        } catch {
-            throw failure(after: error, setsAside: error.isForGood)
-        }
-    }
-
-    private func write(_ row: Transaction.Row) throws(Database.Failure) {
-        guard let record = row.record else { return try delete(row.key.packed) }
-        insertion?.bind(row.key.packed, at: 1)
-        insertion?.bind(row.heard, at: 2)
-        insertion?.bind(StoredRecord.bytes(of: record), at: 3)
-        try insertion?.run()
-    }
-
-    /// Adds the events, and drops the oldest ones if there are too many.
-    private func write(_ events: [Event], to database: Database) throws(Database.Failure) {
-        if events.isEmpty { return }
-        for event in events {
-            eventInsertion?.bind(StoredEvent.bytes(of: event), at: 1)
-            try eventInsertion?.run()
-        }
-        let surplus = "(SELECT max(id) FROM events) - \(Event.countMax)"
-        try database.run("DELETE FROM events WHERE id <= \(surplus)")
-    }
-
-    private func delete(_ key: [UInt8]) throws(Database.Failure) {
-        deletion?.bind(key, at: 1)
-        try deletion?.run()
-    }
-
-    /// Closes the file. `setsAside`: gives it another name, so that somebody can look at it. One
-    /// that was set aside earlier is replaced.
-    private func failure(after error: Database.Failure, setsAside: Bool) -> Failure {
-        insertion = nil
-        deletion = nil
-        eventInsertion = nil
-        database = nil
-        unreadable = []
-        if !setsAside { return Failure(description: "\(error)", isEmptied: false) }
-        let name = "registry.broken.db"
-        guard unsafe rename(path, "\(folder)/\(name)") == 0 else {
-            return Failure(
-                description: "\(error). The file cannot be renamed: \(FolderLock.lastError)",
-                isEmptied: false)
-        }
-        _ = unsafe rename("\(path)-wal", "\(folder)/\(name)-wal")
-        return Failure(
-            description: "\(error). The file is kept as \(name), and a new one begins",
-            isEmptied: true)
     }
 }

@@ -63,7 +63,7 @@ struct UpgradeCheckCommand: ClientCommand {
                     let other = entry["addr"].text
                     if entry["refusing"] == .boolean(true) {
                         problems.append(
-                            "\(other) refuses every message of \(member.address), whose log says why"
+                            "\(other) refuses every message of \(member.address)"
                         )
                     } else if entry["zone"].text == member.zone {
                         problems.append("\(member.address) does not reach \(other)")

@@ -56,6 +56,8 @@ struct Outbox {
 
     /// The key of the write that `popWrite` takes next; nil if only large ones are left.
     var nextKey: InstanceKey? { order.first }
+    /// When the oldest change in the write of `nextKey` was made, monotonic.
+    var nextSince: Int64? { nextKey.flatMap { writes[$0]?.since } }
     var nextLargeKey: InstanceKey? { large.first }
 
     /// The next write turned out to have a large record, so the small ones go before it.

@@ -71,10 +71,12 @@ package enum Input: Sendable {
     /// The settings were read again. The node takes those that can change while it runs.
     /// Indirect, so that the other inputs stay small.
     indirect case reconfigured(NodeSettings)
-    /// What the node's store holds; nil if that is nothing, or cannot be read. Before `started`.
+    /// What the node's store holds; nil if that is nothing. Before `started`, unless the store
+    /// could not be read then. In that case it writes nothing until it has sent this.
     case restored(Transaction?)
-    /// The store has written the last `Effect.save`. `isEmpty`: it had to begin with a new file.
-    case saved(isEmpty: Bool)
+    /// The store has synced the last `Effect.save`. `isEmpty`: it had to begin with a new file.
+    /// `pause`: how long it would like to rest, nanoseconds.
+    case saved(isEmpty: Bool, pause: Int64 = 0)
     /// The node starts. It fetches from the other nodes what they hold, until `Effect.joined`.
     case started
     /// The node listens, and is reached at this host:port. It announces itself to the other nodes.

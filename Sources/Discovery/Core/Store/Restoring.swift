@@ -10,12 +10,14 @@ extension Node {
     /// Takes in the rows of the store. Nil: whatever it may hold is replaced.
     mutating func restore(_ stored: Transaction?, at now: Moment) {
         guard let stored else { return saving.startsOver = true }
-        for event in stored.events { events.append(event) }
-        saving.eventCount = events.total
+        restore(stored.events)
         // A start with a hundred thousand instances is no event.
         isLearning = true
         defer { isLearning = false }
         let away = now.wall.subtractingSaturated(stored.time)
+        // A store that is read late adds only dead instances to a node that knows all living ones.
+        let isComplete = hasStarted && cluster.completeFrom <= now.monotonic
+        let takesInstances = away <= Node.awayMax && !isComplete
         var restored = 0
         // Drains come first, so that a drained instance is never shown without its drain. Removed
         // instances come last: if there are too many to remember, the node takes no old instance.
@@ -26,25 +28,37 @@ extension Node {
             .sorted { $0.heard ?? .min < $1.heard ?? .min }
         for row in drains + instances + removed {
             guard let record = record(of: row, away: away, at: now) else { continue }
-            if record.state != nil, away > Node.awayMax { continue }
+            if record.state != nil, !takesInstances { continue }
             // Merging an eviction is about an instance that is here.
             if record.kind == .evicted {
+                if registry.holds(record.key) { continue }
                 evictions.bury(
                     record.key, version: record.version, age: record.silence, at: now.monotonic)
             } else if case .taken = merge(record, at: now), record.state != nil {
                 restored += 1
             }
         }
-        // The store has these records, but for those that were left out.
-        _ = registry.drains.changes.take() + registry.changes.take()
-        _ = cancels.changes.take() + evictions.changes.take()
+        // The store has these records, but for those that were left out. After the start the
+        // transaction under way may replace some of them by older ones, so they are written again.
+        if !hasStarted {
+            _ = registry.drains.changes.take() + registry.changes.take()
+            _ = cancels.changes.take() + evictions.changes.take()
+        }
         for row in stored.rows where self.row(of: row.key, at: now).record == nil {
-            saving.outbox.append(row.key, since: now.monotonic)
+            saving.append(row.key, since: now.monotonic)
         }
         // A store that was killed while it was filled holds too little to answer from.
         saving.hasRestoredAll = restored > 0 && stored.missing <= restored / 20
         if saving.hasRestoredAll { protectedUntil = nil }
         effects.append(.note(.restored(instances: restored, away: away)))
+    }
+
+    /// Puts the stored events before those that have happened since the start.
+    private mutating func restore(_ stored: [Event]) {
+        let (own, unsaved) = (events.events(from: 0), events.total - saving.eventCount)
+        events = EventRing()
+        for event in stored + own { events.append(event) }
+        saving.eventCount = max(0, events.total - unsaved)
     }
 
     /// The record of a row, with the time since its client was heard of.

@@ -5,7 +5,11 @@
 /// meanwhile go with the next one. Renewals are never written.
 struct Saving {
     let isOn: Bool
-    var outbox = Outbox()
+    private var outbox = Outbox()
+    /// Drains go before all other keys, because an operator waits for them.
+    private var drains = Outbox()
+    /// Until when the store would like to rest, monotonic.
+    var pausedUntil = Int64.min
     /// The last transaction, while the store is still writing it.
     var underWay: [(key: InstanceKey, write: Outbox.Write)]?
     /// When the store is told the time again, monotonic.
@@ -21,13 +25,45 @@ struct Saving {
     /// Since when something has been waiting without a break, monotonic.
     var behindSince: Int64?
 
+    init(isOn: Bool, nextTime: Int64) { (self.isOn, self.nextTime) = (isOn, nextTime) }
+
     var isWriting: Bool { underWay != nil }
     /// Whether the key is still to be written.
     func isOwed(_ key: InstanceKey) -> Bool {
-        startsOver || outbox.holds(key) || underWay?.contains { $0.key == key } == true
+        startsOver || outbox.holds(key) || drains.holds(key)
+            || underWay?.contains { $0.key == key } == true
     }
-    var isDone: Bool { !isWriting && !startsOver && outbox.isEmpty && nextSlot == nil }
+    var isDone: Bool { !isWriting && !startsOver && keyCount == 0 && nextSlot == nil }
+    var keyCount: Int { outbox.writeCount + drains.writeCount }
 
+    /// When a pause of the store ends, monotonic: in time to sync every change within 2 s.
+    var pauseEnd: Int64 {
+        if startsOver || nextSlot != nil || !drains.isEmpty { return .min }
+        return min(pausedUntil, outbox.nextSince?.addingSaturated(Saving.delayMax) ?? .max)
+    }
+
+    mutating func append(_ key: InstanceKey, waiting: [UInt64] = [], since: Int64) {
+        if key.isDrain {
+            drains.append(key, waiting: waiting, since: since)
+        } else {
+            outbox.append(key, waiting: waiting, since: since)
+        }
+    }
+
+    mutating func popWrite() -> (key: InstanceKey, write: Outbox.Write)? {
+        drains.popWrite() ?? outbox.popWrite()
+    }
+
+    /// Forgets the waiting keys, because everything is written again. Operators go on waiting.
+    mutating func startOver() {
+        startsOver = true
+        eventCount = 0
+        outbox = Outbox()
+        nextSlot = nil
+    }
+
+    /// How long a change may wait for a store that rests. Leaves a second for writing it.
+    static let delayMax = Duration.second
     /// A start knows how long the node was away to within this time.
     static let timeInterval = 10 * Duration.second
     /// About a millisecond of work for the node.
@@ -40,7 +76,8 @@ extension Node {
     /// store writes, and until the node has started, because the start reads the store first.
     var saveDue: Int64? {
         if !saving.isOn || saving.isWriting || !hasStarted { return nil }
-        return saving.isDone && saving.eventCount == events.total ? saving.nextTime : .min
+        if saving.isDone, saving.eventCount == events.total { return saving.nextTime }
+        return isStopping ? .min : saving.pauseEnd
     }
 
     /// Hands the store the next transaction if it is due.
@@ -54,7 +91,7 @@ extension Node {
             saving.startsOver = false
             saving.nextSlot = 0
             for key in registry.drains.keys + cancels.keys + evictions.keys {
-                saving.outbox.append(key, since: now.monotonic)
+                saving.append(key, since: now.monotonic)
             }
         }
         var size = 0
@@ -85,23 +122,17 @@ extension Node {
         if saving.isOn { registry.changes.append(registry.instance(at: slot).key) }
     }
 
-    /// The store has written the last transaction. `isEmpty`: it had to begin with a new file.
-    mutating func saved(isEmpty: Bool, at now: Moment) {
+    /// The store has synced the last transaction; see `Input.saved`.
+    mutating func saved(isEmpty: Bool, pause: Int64, at now: Moment) {
+        saving.pausedUntil = now.monotonic.addingSaturated(min(pause, Saving.delayMax))
         let writes = saving.underWay ?? []
         saving.underWay = nil
         if isEmpty {
-            startOver()
+            saving.startOver()
         } else {
             acknowledge(writes.flatMap(\.write.waiting))
         }
         if saving.isDone { saving.behindSince = nil }
-    }
-
-    private mutating func startOver() {
-        saving.startsOver = true
-        saving.eventCount = 0
-        saving.outbox = Outbox()
-        saving.nextSlot = nil
     }
 
     private mutating func collectChanges(at now: Int64) {
@@ -110,8 +141,8 @@ extension Node {
             + evictions.changes.take()
         if saving.startsOver || keys.isEmpty { return }
         if saving.behindSince == nil { saving.behindSince = now }
-        for key in keys { saving.outbox.append(key, since: now) }
-        if saving.outbox.writeCount > savingCountMax { startOver() }
+        for key in keys { saving.append(key, since: now) }
+        if saving.keyCount > savingCountMax { saving.startOver() }
     }
 
     /// How many keys may wait. With more of them, most are of instances that the node itself has
@@ -119,7 +150,7 @@ extension Node {
     private var savingCountMax: Int { registry.instanceCount + 2 * settings.tombstonesMax }
 
     private mutating func nextToSave(at now: Int64) -> (key: InstanceKey, write: Outbox.Write)? {
-        if let write = saving.outbox.popWrite() { return write }
+        if let write = saving.popWrite() { return write }
         guard let next = saving.nextSlot else { return nil }
         let slot = registry.slots[next...].firstIndex { $0.instance != nil }
         saving.nextSlot = slot.map { $0 + 1 }
@@ -166,7 +197,7 @@ extension Node {
     /// Roughly how many records have not been handed to the store yet.
     private var waitingCount: Int {
         let next = saving.startsOver ? 0 : saving.nextSlot ?? registry.slots.count
-        return saving.outbox.writeCount + registry.slots.count - next
+        return saving.keyCount + registry.slots.count - next
     }
 
     /// How long the store has been behind without a break, nanoseconds.

@@ -2,128 +2,123 @@ internal import DiscoveryCore
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Dispatch
-internal import Glibc
 internal import Logging
 internal import Synchronization
 
 /// Writes the transactions of a node to its store, one after the other, on a queue of its own. No
-/// request waits for the disk. Does nothing without a folder.
+/// request but a drain waits for the disk. Does nothing without a folder.
 final class StoreWriter: Sendable {
-    /// Nil without a folder, or if the folder cannot be used.
-    private let store: Mutex<Store?>
+    private struct State {
+        /// Nil without a folder, and after `close`.
+        var store: Store?
+        /// Whether the node has been given what the store holds.
+        var isLoaded = false
+        /// The transaction that is still to be written.
+        var pending: Transaction?
+    }
+
     /// Whether there is a store.
     let isOpen: Bool
-    private let logger: Logger
+    private let state: Mutex<State>
+    private let health: StoreHealth
     private let queue = DispatchQueue(label: "discovery.store")
     private let tell = Mutex<(@Sendable (Input) -> Void)?>(nil)
-    private let failures = Atomic<UInt64>(0)
-    private let hasFailed = Atomic(false)
     private let isStopping = Atomic(false)
 
     /// A full disk is tried again this often.
     private static let retryPause = DispatchTimeInterval.seconds(10)
-    /// Beside a busy node, the store pauses for 19 times as long as it has written, so it takes a
-    /// twentieth of a core.
+    /// Beside a busy node, the store asks for a pause of 19 times its processor time, so it takes a
+    /// twentieth of a core as long as that is enough.
     private static let pauseFactor: Int64 = 19
-    private static let stopCheckMicroseconds: UInt32 = 10_000
 
     /// Throws only if another process uses the folder.
-    init(
-        settings: StoreSettings, limits: WireLimits, logger: Logger
-    ) throws(Store.OpenError) {
-        self.logger = logger
-        if settings.folder.isEmpty {
-            store = Mutex(nil)
-            isOpen = false
-            return
-        }
-        do {
-            store = Mutex(try Store(folder: settings.folder, limits: limits))
-            isOpen = true
-        } catch .unusable(let folder, let reason) {
-            store = Mutex(nil)
-            isOpen = false
-            failures.add(1, ordering: .relaxed)
-            hasFailed.store(true, ordering: .relaxed)
-            logger.error(
-                "the store cannot be used: this node keeps its records in memory only",
-                metadata: ["folder": "\(folder)", "reason": "\(reason)"])
-        }
+    init(settings: StoreSettings, limits: WireLimits, logger: Logger) throws(StoreInUse) {
+        let health = StoreHealth(folder: settings.folder, logger: logger)
+        self.health = health
+        isOpen = !settings.folder.isEmpty
+        let store =
+            isOpen ? try Store(folder: settings.folder, limits: limits) { health.note($0) } : nil
+        state = Mutex(State(store: store))
     }
 
-    var failuresTotal: UInt64 { failures.load(ordering: .relaxed) }
-    /// Whether the last attempt to write, or to use the folder, has succeeded.
-    var isWorking: Bool { !hasFailed.load(ordering: .relaxed) }
+    var failuresTotal: UInt64 { health.failuresTotal }
+    /// Whether the last attempt to read or write has succeeded.
+    var isWorking: Bool { health.isWorking }
 
     /// Hands the node what the store holds, and later says when a transaction is written. `tell` is
     /// called on the caller's thread, and then on the queue.
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return }
-        let (stored, problem) = store.withLock { $0?.load() ?? (nil, nil) }
-        if let problem { note(problem) }
         self.tell.withLock { $0 = tell }
-        tell(.restored(stored))
+        do { try load() } catch { health.cannotStart(error) }
     }
 
     func write(_ transaction: Transaction) {
-        queue.async { [self] in attempt(transaction) }
+        queue.async { [self] in
+            state.withLock { $0.pending = transaction }
+            attempt()
+        }
     }
 
-    /// From now on the store does not pause, and a transaction that fails is given up.
-    func hurry() { isStopping.store(true, ordering: .relaxed) }
+    /// Tries a failed transaction once more, and waits for that. No later one is retried.
+    func hurry() {
+        isStopping.store(true, ordering: .relaxed)
+        if !isWorking { queue.sync { attempt() } }
+    }
 
     /// Waits for the transaction under way, and leaves one tidy file behind.
-    func close() { store.withLock { $0 = nil } }
+    func close() { state.withLock { $0.store = nil } }
 
-    private func attempt(_ transaction: Transaction) {
-        let start = ProcessorUse.now
-        do throws(Store.Failure) {
-            try store.withLock { store throws(Store.Failure) in try store?.write(transaction) }
-            hasFailed.store(false, ordering: .relaxed)
-            let use = ProcessorUse.now - start
-            say(.saved(isEmpty: false))
-            pause(after: use)
-        } catch {
-            note(error.description)
-            hasFailed.store(true, ordering: .relaxed)
-            if error.isEmptied { return say(.saved(isEmpty: true)) }
-            if isStopping.load(ordering: .relaxed) { return }
-            queue.asyncAfter(deadline: .now() + StoreWriter.retryPause) { [self] in
-                attempt(transaction)
+    private func load() throws(StoreError) {
+        let input = try state.withLock { state throws(StoreError) -> Input? in
+            guard !state.isLoaded, let store = state.store else { return nil }
+            let stored = try store.load()
+            state.isLoaded = true
+            return .restored(stored)
+        }
+        if let input { say(input) }
+    }
+
+    private func attempt() {
+        do throws(StoreError) {
+            try load()
+            let start = ProcessorUse.now
+            let isWritten = try state.withLock { state throws(StoreError) -> Bool? in
+                guard let pending = state.pending else { return nil }
+                let isWritten = try state.store?.write(pending)
+                state.pending = nil
+                return isWritten
             }
+            guard let isWritten else { return }
+            health.succeeded()
+            let use = ProcessorUse.now - start
+            let pause = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
+            say(.saved(isEmpty: !isWritten, pause: pause))
+        } catch {
+            health.failed(error)
+            if isStopping.load(ordering: .relaxed) { return }
+            queue.asyncAfter(deadline: .now() + StoreWriter.retryPause) { [self] in attempt() }
         }
     }
 
     private func say(_ input: Input) { tell.withLock { $0 }?(input) }
-
-    private func note(_ problem: String) {
-        failures.add(1, ordering: .relaxed)
-        logger.error(
-            "the store has a problem: the node keeps serving, and retries failed writes",
-            metadata: ["reason": "\(problem)"])
-    }
-
-    private func pause(after use: ProcessorUse) {
-        if use.others <= use.wall / 2 { return }
-        let end = Clocks.now.monotonic.addingSaturated(use.wall * StoreWriter.pauseFactor)
-        while !isStopping.load(ordering: .relaxed), Clocks.now.monotonic < end {
-            usleep(StoreWriter.stopCheckMicroseconds)
-        }
-    }
 }
 
-/// How much time has passed, and for how much of it the other threads of the process have run.
+/// How much time has passed, and for how much of it this thread and the others have run.
 private struct ProcessorUse {
     var wall: Int64
+    var own: Int64
     var others: Int64
 
     static var now: ProcessorUse {
-        ProcessorUse(
-            wall: Clocks.now.monotonic,
-            others: Clocks.processorTimeOfProcess - Clocks.processorTimeOfThread)
+        let own = Clocks.processorTimeOfThread
+        return ProcessorUse(
+            wall: Clocks.now.monotonic, own: own, others: Clocks.processorTimeOfProcess - own)
     }
 
     static func - (end: ProcessorUse, start: ProcessorUse) -> ProcessorUse {
-        ProcessorUse(wall: end.wall - start.wall, others: end.others - start.others)
+        ProcessorUse(
+            wall: end.wall - start.wall, own: end.own - start.own, others: end.others - start.others
+        )
     }
 }

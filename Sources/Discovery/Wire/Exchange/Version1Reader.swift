@@ -76,28 +76,23 @@ struct Version1Reader {
         }
     }
 
-    /// What `StoredRecord` has written.
-    mutating func storedRecord(_ bytes: Span<UInt8>) throws(Rejection) -> Record {
-        let sum = try place.number(UInt64.self, bytes)
-        let content = bytes.extracting(place.position...)
-        guard sum == ByteHash.common.wide(content) else {
-            throw Rejection("the record is damaged")
-        }
-        let version = try place.number(UInt8.self, bytes)
-        guard version == ExchangeVersion.v1.rawValue else {
-            throw Rejection("the record has version \(version)")
-        }
-        guard let record = try record(bytes) else {
-            throw Rejection("the record breaks the limits of this node")
-        }
-        try place.end(bytes)
-        return record
+    /// A record of store format 1, behind its checksum.
+    static func storedRecord(
+        _ bytes: Span<UInt8>, _ limits: WireLimits
+    ) throws(Rejection) -> RecordReader.Outcome {
+        var reader = Version1Reader(limits)
+        let version = try reader.place.number(UInt8.self, bytes)
+        guard version == 1 else { throw Rejection("the record has version \(version)") }
+        let record = try reader.record(bytes)
+        try reader.place.end(bytes)
+        return record.map { .record($0) } ?? .overLimits(reader.unreadable[0])
     }
 
-    /// What `StoredEvent` has written.
-    mutating func storedEvent(_ bytes: Span<UInt8>) throws(Rejection) -> Event {
-        let event = try event(bytes)
-        try place.end(bytes)
+    /// An event of store format 1.
+    static func storedEvent(_ bytes: Span<UInt8>) throws(Rejection) -> Event {
+        var reader = Version1Reader(WireLimits())
+        let event = try reader.event(bytes)
+        try reader.place.end(bytes)
         return event
     }
 

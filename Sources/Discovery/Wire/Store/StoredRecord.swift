@@ -1,35 +1,68 @@
 package import DiscoveryCore
 
-/// A record as the bytes of a file: a checksum, then the record as nodes send it to each other.
+/// A record as the bytes of a file: a checksum, then the record.
 package enum StoredRecord {
-    package static func bytes(of record: Record) -> [UInt8] {
-        var content: [UInt8] = [ExchangeVersion.v1.rawValue]
-        Version1Writer.append(record, &content)
+    package static func bytes(of record: Record, in format: StoreFormat) -> [UInt8] {
+        var content: [UInt8] = []
+        content.reserveCapacity(256)
+        switch format {
+        case .v1:
+            content.append(1)
+            Version1Writer.append(record, &content)
+        case .v2: RecordWriter.append(record, to: &content)
+        }
         var bytes: [UInt8] = []
         bytes.append(bigEndian: ByteHash.common.wide(content.span))
         return bytes + content
     }
 
-    /// Throws if the bytes are not what `bytes(of:)` has written, or if the record breaks the
+    /// Throws if the bytes are not what `bytes(of:in:)` has written, or if the record breaks the
     /// limits of this node, which may have been others before.
     package static func record(
-        _ bytes: [UInt8], _ limits: WireLimits
+        _ bytes: [UInt8], in format: StoreFormat, _ limits: WireLimits
     ) throws(Rejection) -> Record {
-        var reader = Version1Reader(limits)
-        return try reader.storedRecord(bytes.span)
+        var reader = BinaryReader()
+        let checksum = try reader.number(UInt64.self, bytes.span)
+        let content = bytes.span.extracting(reader.position...)
+        guard checksum == ByteHash.common.wide(content) else {
+            throw Rejection("the record is damaged")
+        }
+        return switch format {
+        case .v1: try Version1Reader.storedRecord(content, limits).whole()
+        case .v2: try RecordReader.record(ProtobufReader(content.indices), content, limits).whole()
+        }
     }
 }
 
 /// An event as the bytes of a file.
 package enum StoredEvent {
-    package static func bytes(of event: Event) -> [UInt8] {
+    package static func bytes(of event: Event, in format: StoreFormat) -> [UInt8] {
         var bytes: [UInt8] = []
-        Version1Writer.append(event, &bytes)
+        switch format {
+        case .v1: Version1Writer.append(event, &bytes)
+        case .v2: RecordWriter.append(event, to: &bytes)
+        }
         return bytes
     }
 
-    package static func event(_ bytes: [UInt8]) throws(Rejection) -> Event {
-        var reader = Version1Reader(WireLimits())
-        return try reader.storedEvent(bytes.span)
+    /// Nil if a later release has added this kind of event.
+    package static func event(
+        _ bytes: [UInt8], in format: StoreFormat
+    ) throws(Rejection) -> Event? {
+        switch format {
+        case .v1: try Version1Reader.storedEvent(bytes.span)
+        case .v2: try RecordReader.event(ProtobufReader(bytes.indices), bytes.span)
+        }
+    }
+}
+
+extension RecordReader.Outcome {
+    /// The record, for readers that must not skip one in silence.
+    func whole() throws(Rejection) -> Record {
+        switch self {
+        case .record(let record): return record
+        case .overLimits: throw Rejection("the record breaks the limits of this node")
+        case .unknownKind: throw Rejection("the record is of a kind that a later release has added")
+        }
     }
 }

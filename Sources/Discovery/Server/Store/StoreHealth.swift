@@ -1,0 +1,49 @@
+internal import DiscoveryStore
+internal import DiscoveryWire
+internal import Logging
+internal import Synchronization
+
+/// Logs and counts what happens to the store. Callable from any thread.
+final class StoreHealth: Sendable {
+    private let folder: String
+    private let logger: Logger
+    private let failures = Atomic<UInt64>(0)
+    private let hasFailed = Atomic(false)
+
+    init(folder: String, logger: Logger) { (self.folder, self.logger) = (folder, logger) }
+
+    var failuresTotal: UInt64 { failures.load(ordering: .relaxed) }
+    var isWorking: Bool { !hasFailed.load(ordering: .relaxed) }
+
+    func succeeded() { hasFailed.store(false, ordering: .relaxed) }
+
+    func failed(_ error: StoreError) {
+        note(.problem(error.description))
+        hasFailed.store(true, ordering: .relaxed)
+    }
+
+    func cannotStart(_ error: StoreError) {
+        failures.add(1, ordering: .relaxed)
+        hasFailed.store(true, ordering: .relaxed)
+        logger.error(
+            "the store cannot be used: this node starts without its records, and keeps trying",
+            metadata: ["folder": "\(folder)", "reason": "\(error)"])
+    }
+
+    func note(_ note: Store.Note) {
+        switch note {
+        case .migrated(let format, let kept):
+            logger.notice(
+                "the store is migrated, and the former file is kept",
+                metadata: [
+                    "from": "\(format.rawValue)", "to": "\(StoreFormat.current.rawValue)",
+                    "kept": "\(folder)/\(kept)",
+                ])
+        case .problem(let reason):
+            failures.add(1, ordering: .relaxed)
+            logger.error(
+                "the store has a problem: the node keeps serving, and retries failed writes",
+                metadata: ["reason": "\(reason)"])
+        }
+    }
+}

@@ -1,0 +1,199 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// All that a store's file holds for this release.
+struct Contents {
+    /// Nil if nothing was ever written.
+    var stored: Transaction?
+    var unreadable: [UnreadableRow] = []
+}
+
+/// A row that is damaged, or over the limits of this node. Kept in the table `unreadable`.
+struct UnreadableRow {
+    enum Place {
+        case record(key: [UInt8], heard: Int64?)
+        case event(id: Int64)
+    }
+
+    let place: Place
+    let format: StoreFormat
+    let bytes: [UInt8]
+    let reason: String
+}
+
+/// Reads and writes the tables of one file, in the format that the file has.
+struct Tables {
+    let database: Database
+    let format: StoreFormat
+
+    /// Nil for a file without tables. Throws for a format of a later release.
+    init?(existingIn database: Database) throws(StoreError) {
+        let query = try database.prepare("PRAGMA user_version")
+        let number = try query.step() ? query.integer(at: 0) ?? 0 : 0
+        if number == 0 { return nil }
+        guard let format = StoreFormat(rawValue: number) else {
+            throw StoreError(
+                "the file has store format \(number), and this release reads up to format "
+                    + "\(StoreFormat.current.rawValue): run discovery downgrade-store of the "
+                    + "release that wrote it")
+        }
+        (self.database, self.format) = (database, format)
+    }
+
+    init(creating format: StoreFormat, in database: Database) throws(StoreError) {
+        (self.database, self.format) = (database, format)
+        let kind = format == .v1 ? "" : ", kind INTEGER NOT NULL"
+        // All or nothing: a file with half of the tables could never be used again.
+        try database.transaction { () throws(StoreError) in
+            try database.run(
+                """
+                CREATE TABLE records
+                    (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL\(kind))
+                    WITHOUT ROWID;
+                CREATE TABLE events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
+                CREATE TABLE last_write
+                    (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
+                CREATE TABLE unreadable
+                    (key BLOB, heard INTEGER, format INTEGER, bytes BLOB, reason TEXT);
+                PRAGMA user_version = \(format.rawValue)
+                """)
+        }
+    }
+
+    /// The rows of kinds that this release knows. Other rows are neither read nor changed, so the
+    /// later release that wrote them finds them again.
+    private var knownRecords: String {
+        let kinds = KeyKind.allCases.map { "\($0.rawValue)" }.joined(separator: ", ")
+        return format == .v1 ? "records" : "records WHERE kind IN (\(kinds))"
+    }
+
+    // MARK: Reading
+
+    func read(_ limits: WireLimits) throws(StoreError) -> Contents {
+        var contents = Contents()
+        // Without a time the instances count as old, but drains and tombstones are not lost.
+        var stored = Transaction(time: 0)
+        let last = try database.prepare("SELECT time, missing FROM last_write")
+        let isWritten = try last.step()
+        if isWritten {
+            (stored.time, stored.missing) = (
+                last.integer(at: 0) ?? 0, Int(last.integer(at: 1) ?? 0)
+            )
+        }
+        stored.rows = try records(limits, unreadable: &contents.unreadable)
+        stored.events = try events(unreadable: &contents.unreadable)
+        if isWritten || !stored.rows.isEmpty { contents.stored = stored }
+        return contents
+    }
+
+    private func records(
+        _ limits: WireLimits, unreadable: inout [UnreadableRow]
+    ) throws(StoreError) -> [Transaction.Row] {
+        var rows: [Transaction.Row] = []
+        let query = try database.prepare("SELECT key, heard, record FROM \(knownRecords)")
+        while try query.step() {
+            let (heard, bytes) = (query.integer(at: 1), query.bytes(at: 2))
+            do throws(Rejection) {
+                let record = try StoredRecord.record(bytes, in: format, limits)
+                rows.append(Transaction.Row(key: record.key, record: record, heard: heard))
+            } catch {
+                let place = UnreadableRow.Place.record(key: query.bytes(at: 0), heard: heard)
+                unreadable.append(
+                    UnreadableRow(place: place, format: format, bytes: bytes, reason: error.message)
+                )
+            }
+        }
+        return rows
+    }
+
+    private func events(unreadable: inout [UnreadableRow]) throws(StoreError) -> [Event] {
+        var events: [Event] = []
+        let query = try database.prepare("SELECT id, event FROM events ORDER BY id")
+        while try query.step() {
+            let bytes = query.bytes(at: 1)
+            do throws(Rejection) {
+                if let event = try StoredEvent.event(bytes, in: format) { events.append(event) }
+            } catch {
+                let place = UnreadableRow.Place.event(id: query.integer(at: 0) ?? 0)
+                unreadable.append(
+                    UnreadableRow(place: place, format: format, bytes: bytes, reason: error.message)
+                )
+            }
+        }
+        return events
+    }
+
+    // MARK: Writing
+
+    /// Writes all or nothing. The unreadable rows move to their own table first, so that no write
+    /// replaces one.
+    func write(_ transaction: Transaction?, moving unreadable: [UnreadableRow]) throws(StoreError) {
+        try database.transaction { () throws(StoreError) in
+            for row in unreadable { try move(row) }
+            guard let transaction else { return }
+            if transaction.startsOver {
+                try database.run("DELETE FROM \(knownRecords); DELETE FROM events")
+            }
+            try write(transaction.rows)
+            try write(transaction.events)
+            let (time, missing) = (transaction.time, transaction.missing)
+            try database.run("REPLACE INTO last_write VALUES (1, \(time), \(missing))")
+        }
+    }
+
+    private func write(_ rows: [Transaction.Row]) throws(StoreError) {
+        if rows.isEmpty { return }
+        let insertion = try database.prepare(
+            format == .v1
+                ? "REPLACE INTO records (key, heard, record) VALUES (?, ?, ?)"
+                : "REPLACE INTO records (key, heard, record, kind) VALUES (?, ?, ?, ?)")
+        let deletion = try database.prepare(Self.recordDeletion)
+        for row in rows {
+            guard let record = row.record else {
+                deletion.bind(row.key.packed, at: 1)
+                try deletion.run()
+                continue
+            }
+            insertion.bind(row.key.packed, at: 1)
+            insertion.bind(row.heard, at: 2)
+            insertion.bind(StoredRecord.bytes(of: record, in: format), at: 3)
+            if format != .v1 { insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4) }
+            try insertion.run()
+        }
+    }
+
+    private static let recordDeletion = "DELETE FROM records WHERE key = ?"
+
+    /// Adds the events, and drops the oldest ones if there are too many.
+    private func write(_ events: [Event]) throws(StoreError) {
+        if events.isEmpty { return }
+        let insertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
+        for event in events {
+            insertion.bind(StoredEvent.bytes(of: event, in: format), at: 1)
+            try insertion.run()
+        }
+        let surplus = "(SELECT max(id) FROM events) - \(Event.countMax)"
+        try database.run("DELETE FROM events WHERE id <= \(surplus)")
+    }
+
+    private func move(_ row: UnreadableRow) throws(StoreError) {
+        let insertion = try database.prepare(
+            """
+            INSERT INTO unreadable (key, heard, format, bytes, reason)
+            VALUES (?, ?, ?, ?, CAST(? AS TEXT))
+            """)
+        switch row.place {
+        case .record(let key, let heard):
+            insertion.bind(key, at: 1)
+            insertion.bind(heard, at: 2)
+            let deletion = try database.prepare(Self.recordDeletion)
+            deletion.bind(key, at: 1)
+            try deletion.run()
+        case .event(let id): try database.run("DELETE FROM events WHERE id = \(id)")
+        }
+        insertion.bind(row.format.rawValue, at: 3)
+        insertion.bind(row.bytes, at: 4)
+        insertion.bind(Array(row.reason.utf8), at: 5)
+        try insertion.run()
+    }
+}

@@ -1,0 +1,21 @@
+/// The layout of a store's file. Counted apart from the versions of the exchange.
+///
+/// Format 2 takes further fields, kinds of records and tables without a new number, because its
+/// readers leave alone what they do not know.
+package enum StoreFormat: Int64, CaseIterable, Sendable {
+    /// Fixed fields. The only format of release 1.0.
+    case v1 = 1
+    /// Numbered fields.
+    case v2 = 2
+
+    package static let current = v2
+}
+
+extension WireLimits {
+    /// Admits every instance that a node with any configuration may hold.
+    package static var widest: WireLimits {
+        var limits = WireLimits()
+        limits.addrsMax = Int(UInt16.max)
+        return limits
+    }
+}
