@@ -90,6 +90,7 @@ let package = Package(
             name: "Discovery",
             dependencies: [
                 "DiscoveryServer", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP",
+                "DiscoveryStore",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             path: "Sources/Discovery/Commands", swiftSettings: strict),

@@ -36,7 +36,7 @@ extension SideBySideTests {
             #expect(
                 unknown.text
                     == "no such page; the pages are / (the dashboard) /metrics /livez /readyz "
-                    + "/clients\n"
+                    + "/clients /backup\n"
             )
             #expect(try node.adminPage("/livez?verbose=1").status == 200)
             // The operator's requests are not taken for the registry's traffic.

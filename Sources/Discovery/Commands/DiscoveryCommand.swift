@@ -36,5 +36,8 @@ struct DiscoveryCommand: ParsableCommand {
                     RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
                     DrainCommand.self, UndrainCommand.self, ImportCommand.self,
                 ]),
+            CommandGroup(
+                name: "Store",
+                subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),
         ])
 }

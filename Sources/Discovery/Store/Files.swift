@@ -11,6 +11,12 @@ enum Files {
         return unsafe stat(path, &status) == 0 ? status : nil
     }
 
+    /// Throws if the path names a folder, a device or a pipe.
+    static func refuseSpecial(_ path: String) throws(StoreError) {
+        guard let mode = status(path)?.st_mode, mode & S_IFMT != S_IFREG else { return }
+        throw StoreError("\(path) is not a regular file")
+    }
+
     static func folder(of path: String) -> String {
         let name = path.split(separator: "/").last
         let folder = name.map { path[..<$0.startIndex] } ?? "/"

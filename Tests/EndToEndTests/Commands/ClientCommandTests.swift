@@ -100,7 +100,7 @@ extension SideBySideTests {
             #expect(
                 admin.errors
                     == "the registry answered 404: no such page; the pages are / (the dashboard) "
-                    + "/metrics /livez /readyz /clients\n")
+                    + "/metrics /livez /readyz /clients /backup\n")
             try register(node, "h2", ["--status", "waiting"])
             #expect(try Self.run(["fetch", "demo.app", "--env", "dev"], node).code == 1)
             let lacking = try Self.run(["fetch", "a"], node)

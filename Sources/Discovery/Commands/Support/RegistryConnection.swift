@@ -137,19 +137,29 @@ final class RegistryConnection: Sendable {
     func page(
         _ path: String, at address: Endpoint, method: Method = .get
     ) throws(CommandFailure) -> String {
+        let body = try download(path, at: address, method: method, seconds: 3, bytesMax: 1 << 26)
+        return String(decoding: body, as: UTF8.self)
+    }
+
+    /// The body of a response at the admin address of a node.
+    func download(
+        _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
+    ) throws(CommandFailure) -> [UInt8] {
         let call = OutgoingCall(
             method, path, at: CallAddress(address, nil),
-            timeoutMilliseconds: 3_000, replyBytesMax: 1 << 26)
+            timeoutMilliseconds: seconds * 1000, replyBytesMax: bytesMax)
         switch carryOut(call) {
         case .failure(let failure): throw .unreachable("\(address): \(failure)")
-        case .success(let reply) where reply.status == 200:
-            return String(decoding: reply.body, as: UTF8.self)
+        case .success(let reply) where reply.status == 200: return reply.body
+        case .success(let reply) where reply.status == 503:
+            throw .unreachable(
+                "\(address): \(String(decoding: reply.body.prefix(200), as: UTF8.self))")
         case .success(let reply) where reply.status == 422:
             throw .broken(String(decoding: reply.body, as: UTF8.self))
         case .success(let reply):
             throw .unreachable(
                 "\(address): answered with HTTP status \(reply.status); "
-                    + "give the admin address of a node")
+                    + "give the admin address of a node that serves \(path)")
         }
     }
 

@@ -41,3 +41,5 @@ struct Queue<Element> {
         return elements[head]
     }
 }
+
+extension Queue: Sendable where Element: Sendable {}

@@ -55,6 +55,13 @@ struct Tombstones {
         return self[slot].version
     }
 
+    /// The tombstone as a record of that kind; nil if there is none.
+    func record(of key: InstanceKey, _ kind: Record.Kind, at now: Int64) -> Record? {
+        version(of: key, at: now).map {
+            Record(key: key, version: $0, kind: kind, silence: age(of: key, at: now))
+        }
+    }
+
     /// How long ago the instance was cancelled or evicted, nanoseconds.
     func age(of key: InstanceKey, at now: Int64) -> Int64 {
         find(key).map { max(0, lifetime - (self[$0].deadline - now)) } ?? 0

@@ -107,19 +107,15 @@ extension Node {
     func record(of key: InstanceKey, at now: Int64) -> Record? {
         if key.isDrain { return registry.drains.record(of: key, at: now) }
         if let slot = registry.find(key.packed.span) { return record(at: slot, now) }
-        return cancels.version(of: key, at: now).map { cancel(of: key, version: $0, at: now) }
+        return cancels.record(of: key, .cancelled, at: now)
     }
 
     func record(at slot: UInt32, _ now: Int64) -> Record {
         let instance = registry.instance(at: slot)
-        var state = Record.State(
-            content: instance.content, status: instance.ownStatus,
-            registered: instance.registered, upSince: instance.upSince)
-        state.isWaitingForGoNodes = instance.isDrained && upCount(beside: slot) > 0
         return Record(
-            key: instance.key, version: instance.version, kind: .instance(state),
-            origin: registry.origins[instance.origin],
-            silence: leases.silence(of: slot, at: now))
+            instance, origin: registry.origins[instance.origin],
+            silence: leases.silence(of: slot, at: now),
+            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0)
     }
 
     func cancel(of key: InstanceKey, version: Int64, at now: Int64) -> Record {

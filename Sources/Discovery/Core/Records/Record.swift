@@ -79,6 +79,16 @@ package struct Record: Equatable, Sendable {
 }
 
 extension Record {
+    init(_ instance: Instance, origin: [UInt8], silence: Int64, isWaitingForGoNodes: Bool = false) {
+        var state = State(
+            content: instance.content, status: instance.ownStatus,
+            registered: instance.registered, upSince: instance.upSince)
+        state.isWaitingForGoNodes = isWaitingForGoNodes
+        self.init(
+            key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
+            silence: silence)
+    }
+
     /// The digest that the record has on a node that holds it; 0 for a cancel or an eviction.
     package var digest: UInt64 {
         let content: UInt64

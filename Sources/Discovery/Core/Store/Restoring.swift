@@ -5,7 +5,7 @@
 extension Node {
     /// Older instances are left out: the other nodes may have forgotten by then that some of them
     /// were evicted.
-    private static let awayMax = 10 * Duration.minute
+    package static let awayMax = 10 * Duration.minute
 
     /// Takes in the rows of the store. Nil: whatever it may hold is replaced.
     mutating func restore(_ stored: Transaction?, at now: Moment) {

@@ -99,17 +99,14 @@ extension Node {
         while size < Saving.bytesMax, transaction.rows.count < Saving.rowsMax,
             let write = nextToSave(at: now.monotonic)
         {
-            if isOfRegistryItself(write.key) { continue }
+            if write.key.isOfNode { continue }
             let row = row(of: write.key, at: now)
             size += row.record?.sizeEstimate ?? write.key.packed.count
             transaction.rows.append(row)
             writes.append(write)
         }
         saving.underWay = writes
-        // A node that does not know all instances yet does not hold enough for its next start to
-        // answer from.
-        let isComplete = saving.hasRestoredAll || cluster.completeFrom <= now.monotonic
-        transaction.missing = isComplete ? waitingCount : .max
+        transaction.missing = holdsAll(at: now.monotonic) ? waitingCount : .max
         transaction.events = events.events(from: saving.eventCount)
         saving.eventCount = events.total
         saving.nextTime = now.monotonic.addingSaturated(Saving.timeInterval)
@@ -157,29 +154,21 @@ extension Node {
         return slot.map { (registry.instance(at: UInt32($0)).key, Outbox.Write(since: now)) }
     }
 
-    /// Whether the instance is a node. Nodes say themselves that they are there.
-    private func isOfRegistryItself(_ key: InstanceKey) -> Bool {
-        let appID = Node.nodesAppID
-        return appID.holdsSame(as: key.packed.span.extracting(key.appid.range))
-    }
+    /// Whether the node holds enough for a start to answer from. False while it does not know all
+    /// instances yet.
+    func holdsAll(at now: Int64) -> Bool { saving.hasRestoredAll || cluster.completeFrom <= now }
 
     func row(of key: InstanceKey, at now: Moment) -> Transaction.Row {
-        guard var record = record(of: key, at: now.monotonic) ?? tombstone(of: key, at: now) else {
+        guard let record = record(of: key, at: now.monotonic) ?? tombstone(of: key, at: now) else {
             return Transaction.Row(key: key, record: nil, heard: nil)
         }
-        let isInTime = record.state != nil && record.silence < settings.overdueAfter
-        let heard = machineTime(at: now).subtractingSaturated(record.silence)
-        record.silence = 0
-        return Transaction.Row(key: key, record: record, heard: isInTime ? nil : heard)
+        return Transaction.Row(
+            record, at: machineTime(at: now), overdueAfter: settings.overdueAfter)
     }
 
     /// The eviction of an instance, if it is remembered.
     func tombstone(of key: InstanceKey, at now: Moment) -> Record? {
-        evictions.version(of: key, at: now.monotonic).map { version in
-            Record(
-                key: key, version: version, kind: .evicted,
-                silence: evictions.age(of: key, at: now.monotonic))
-        }
+        evictions.record(of: key, .evicted, at: now.monotonic)
     }
 
     private func machineTime(at now: Moment) -> Int64 {

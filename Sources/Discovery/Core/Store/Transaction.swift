@@ -14,6 +14,15 @@ package struct Transaction: Sendable {
             self.record = record
             self.heard = heard
         }
+
+        /// The row of a record when this machine's clock shows `time`.
+        init(_ record: Record, at time: Int64, overdueAfter: Int64) {
+            let isInTime = record.state != nil && record.silence < overdueAfter
+            let heard = time.subtractingSaturated(record.silence)
+            var record = record
+            record.silence = 0
+            self.init(key: record.key, record: record, heard: isInTime ? nil : heard)
+        }
     }
 
     /// This machine's clock, wall nanoseconds. The next start sees from it how long the node was
@@ -33,6 +42,12 @@ package struct Transaction: Sendable {
         self.rows = rows
         self.startsOver = startsOver
     }
+}
+
+extension InstanceKey {
+    /// Whether the instance is a node. Nodes are not stored: they say themselves that they are
+    /// there.
+    var isOfNode: Bool { Node.nodesAppID.holdsSame(as: packed.span.extracting(appid.range)) }
 }
 
 /// Keys whose record has changed since they were taken. Kept only for a node with a store.

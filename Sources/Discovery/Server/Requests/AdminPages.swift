@@ -8,6 +8,7 @@ internal import Dispatch
 struct AdminPages: Sendable {
     let metrics: MetricsPage
     let dashboard: Dashboard
+    let backup: BackupPage
     /// Whether only this machine reaches the listener. Then no browser needs a name for it.
     let isOnLoopback: Bool
     /// Writes `/metrics`, which takes a while where there are many zones, and reads files.
@@ -32,6 +33,7 @@ struct AdminPages: Sendable {
         case live = "/livez"
         case ready = "/readyz"
         case clients = "/clients"
+        case backup = "/backup"
     }
 
     func action(_ request: borrowing Request) -> Route? {
@@ -73,6 +75,7 @@ struct AdminPages: Sendable {
         case .live: reply(request, "ok\n", AdminPages.text, loop)
         case .ready: answerReady(request, loop)
         case .clients: reply(request, busiest, AdminPages.text, loop)
+        case .backup: backup.answer(request.ticket, loop.handle)
         case nil:
             let pages = Page.allCases.map(\.rawValue).joined(separator: " ")
             reply(

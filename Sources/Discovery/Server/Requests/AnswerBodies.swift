@@ -109,7 +109,7 @@ struct AnswerBodies: Sendable {
 
     /// Collects a body piece by piece, so that a large one takes no more memory than its size.
     /// Throws as soon as the memory is exhausted; for a small answer, as soon as the reserve is.
-    private func write(
+    func write(
         isSmall: Bool,
         _ write: (inout [UInt8], ViewWriter.Spill<MemoryShortage>) throws(MemoryShortage) -> Void
     ) throws(MemoryShortage) -> SharedBody {

@@ -5,7 +5,7 @@ internal import Glibc
 package enum Clocks {
     /// Nanoseconds of the clock that deadlines are kept by.
     package static var monotonic: UInt64 { nanoseconds(steadyClock) }
-    static var wall: UInt64 { nanoseconds(CLOCK_REALTIME) }
+    package static var wall: UInt64 { nanoseconds(CLOCK_REALTIME) }
     static var now: Moment {
         Moment(wall: Int64(clamping: wall), monotonic: Int64(clamping: monotonic))
     }

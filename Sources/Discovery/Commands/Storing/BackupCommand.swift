@@ -1,0 +1,75 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+internal import DiscoveryServer
+internal import DiscoveryStore
+internal import DiscoveryWire
+
+/// `discovery backup FILE`: a consistent copy of a running node.
+struct BackupCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Copy all that a running node holds into a file.",
+        discussion: """
+            The file has the instances, drains, cancels, evictions and events of one moment. The \
+            node goes on serving, and needs no store for this. An existing file is replaced when \
+            the new one is complete. discovery restore makes the file the store of a node.
+
+            EXAMPLE
+              $ discovery backup registry-backup.db
+
+            EXIT CODES
+              0 done   3 the node does not answer   4 the file cannot be written   64 wrong usage
+            """)
+
+    @Argument(help: ArgumentHelp("File to write.", valueName: "file"))
+    var file: String
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Admin address of the node, or several separated by commas. The first one that answers \
+            is used. Default: the environment variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
+            """, valueName: "host:port"))
+    var admin: String?
+
+    /// Room for some ten million instances.
+    private static let (seconds, bytesMax) = (300, 1 << 32)
+
+    func validate() throws {
+        if file.isEmpty || file == "-" { throw ValidationError("Give the name of a file.") }
+    }
+
+    func carryOut() throws(CommandFailure) {
+        let stored = try snapshot()
+        do { try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
+        try CommandOutput.write(line: "\(file): \(stored.summary)")
+    }
+
+    private func snapshot() throws(CommandFailure) -> Transaction {
+        let caller = try RegistryConnection([])
+        var failures: [String] = []
+        for address in try NodeOptions.adminAddresses(admin) {
+            do {
+                let body = try caller.download(
+                    "/backup", at: address, seconds: Self.seconds, bytesMax: Self.bytesMax)
+                return try SnapshotCoding.read(body.span)
+            } catch let error as Rejection {
+                failures.append("\(address): \(error.message); use the program of this node")
+            } catch {
+                failures.append("\(error)")
+            }
+        }
+        throw .unreachable(failures.joined(separator: "\n"))
+    }
+}
+
+extension Transaction {
+    /// How many records of each kind there are, for people.
+    var summary: String {
+        let instances = rows.count { $0.record?.state != nil }
+        let drains = rows.count { $0.record?.drain?.isEnded == false }
+        let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
+        return "\(instances) instances, \(drains) drains, \(tombstones) tombstones, "
+            + "\(events.count) events"
+    }
+}

@@ -1,0 +1,83 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+internal import DiscoveryServer
+internal import DiscoveryStore
+
+/// `discovery restore FILE --store FOLDER`: makes a backup the store of a stopped node.
+struct RestoreCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Make a backup the store of a stopped node.",
+        discussion: """
+            Stop the node, restore, and start it. The node passes the records on to the other \
+            nodes, where newer ones win. The former store stays in the folder under another name.
+
+            The file is a backup, or the registry.db of a stopped node, of this release or an \
+            earlier one. If it is older than ten minutes, the node leaves out its instances: \
+            living providers register again by themselves.
+
+            EXAMPLE
+              $ discovery restore registry-backup.db --store /var/lib/discovery
+
+            EXIT CODES
+              0 done   4 a file is wrong, or the node runs   64 wrong usage
+            """)
+
+    @Argument(help: ArgumentHelp("File that discovery backup has written.", valueName: "file"))
+    var file: String
+
+    @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
+    var store: String
+
+    func carryOut() throws(CommandFailure) {
+        let outcome: Backup.Outcome
+        do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
+        try outcome.show("restored", in: store)
+        guard let time = outcome.stored?.time,
+            Int64(clamping: Clocks.wall).subtractingSaturated(time) > Node.awayMax
+        else { return }
+        try CommandOutput.write(
+            line: "the backup is older than ten minutes, so the node will leave out its instances")
+    }
+}
+
+/// `discovery downgrade-store --store FOLDER`: rewrites a store for the release before.
+struct DowngradeStoreCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "downgrade-store",
+        abstract: "Rewrite the store of a stopped node for release 1.0.",
+        discussion: """
+            Use this command before you go back to release 1.0, which would otherwise set the \
+            store aside and start without it. The former store stays in the folder under another \
+            name.
+
+            EXAMPLE
+              $ discovery downgrade-store --store /var/lib/discovery
+
+            EXIT CODES
+              0 done   4 a file is wrong, or the node runs   64 wrong usage
+            """)
+
+    @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
+    var store: String
+
+    func carryOut() throws(CommandFailure) {
+        let outcome: Backup.Outcome?
+        do { outcome = try Backup.downgrade(store) } catch { throw .broken("\(error)") }
+        guard let outcome else {
+            return try CommandOutput.write(line: "release 1.0 reads this store as it is")
+        }
+        try outcome.show("rewritten for release 1.0", in: store)
+    }
+}
+
+extension Backup.Outcome {
+    fileprivate func show(_ what: String, in folder: String) throws(CommandFailure) {
+        try CommandOutput.write(line: "\(what): \((stored ?? Transaction(time: 0)).summary)")
+        if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }
+        if unreadableCount > 0 {
+            try CommandOutput.write(
+                line: "\(unreadableCount) damaged rows are kept in the table unreadable")
+        }
+    }
+}

@@ -1,0 +1,49 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryWire
+internal import Dispatch
+internal import Synchronization
+
+/// `/backup` of the admin listener: a snapshot of the node, encoded away from its queue. Needs no
+/// store.
+final class BackupPage: Sendable {
+    private let queue: NodeQueue
+    private let bodies: AnswerBodies
+    private let worker = DispatchQueue(label: "discovery.backup", qos: .utility)
+    /// One snapshot at a time, because each keeps replaced instances in memory.
+    private let isBusy = Atomic(false)
+
+    private static let snapshot = ReplyHead(
+        status: 200, reason: "OK", contentType: "application/octet-stream")
+    private static let unavailable = ReplyHead(
+        status: 503, reason: "Service Unavailable", contentType: "text/plain; charset=utf-8")
+
+    init(queue: NodeQueue, bodies: AnswerBodies) { (self.queue, self.bodies) = (queue, bodies) }
+
+    func answer(_ ticket: Ticket, _ loop: LoopHandle) {
+        @Sendable func refuse(_ reason: String) {
+            loop.reply(ticket, Self.unavailable, SharedBody(Array((reason + "\n").utf8)))
+        }
+        if isBusy.exchange(true, ordering: .relaxed) {
+            return refuse("another backup is being taken: try again")
+        }
+        worker.async { [self] in
+            let body = Result { () throws(MemoryShortage) in try encodeSnapshot() }
+            isBusy.store(false, ordering: .relaxed)
+            switch body {
+            case .success(let body?): loop.reply(ticket, Self.snapshot, body)
+            case .success(nil): refuse("this node is still copying the registry: ask another node")
+            case .failure: refuse(MemoryShortage.sentence)
+            }
+        }
+    }
+
+    /// Nil while the node bootstraps.
+    private func encodeSnapshot() throws(MemoryShortage) -> SharedBody? {
+        guard let snapshot = queue.look({ $0.isJoining ? nil : $0.snapshot(at: Clocks.now) })
+        else { return nil }
+        return try bodies.write(isSmall: false) { out, spill throws(MemoryShortage) in
+            try SnapshotCoding.append(snapshot, to: &out, spill)
+        }
+    }
+}

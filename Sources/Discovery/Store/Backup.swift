@@ -1,0 +1,63 @@
+package import DiscoveryCore
+internal import DiscoveryWire
+
+/// What commands do with files while no node uses them. A backup is a store's file like any other,
+/// so later releases open it through the same migrations.
+package enum Backup {
+    package struct Outcome {
+        package let stored: Transaction?
+        /// Rows that are damaged. The new file has them in its table `unreadable`.
+        package let unreadableCount: Int
+        /// The name of the folder's former file; nil if there was none.
+        package let kept: String?
+    }
+
+    /// Replaces an earlier backup only when the new one is complete.
+    package static func write(_ stored: Transaction, to path: String) throws(StoreError) {
+        // A node's own file must not change under it, and a log would be applied to the new file.
+        if Files.user(of: path) != nil || Files.status("\(path)-wal") != nil {
+            throw StoreError("\(path) is the file of a store, or is open in another program")
+        }
+        try Files.refuseSpecial(path)
+        try StoreFile.create(path, Contents(stored: stored), in: .current)
+    }
+
+    /// Makes the file the store of the folder. Changes nothing unless the file can be read.
+    package static func restore(_ path: String, into folder: String) throws -> Outcome {
+        let contents = try read(path).contents
+        return try replace(StoreFolder(folder), with: contents, in: .current, keepingAs: "replaced")
+    }
+
+    /// Rewrites the folder's store for release 1.0. Nil if that release reads it already.
+    package static func downgrade(_ path: String) throws -> Outcome? {
+        guard Files.status(path) != nil else { throw StoreError.system(path) }
+        let folder = try StoreFolder(path)
+        try folder.recover()
+        let (contents, format) = try read(folder.file)
+        if format == .v1 { return nil }
+        return try replace(folder, with: contents, in: .v1, keepingAs: "format\(format.rawValue)")
+    }
+
+    private static func read(
+        _ path: String
+    ) throws(StoreError) -> (contents: Contents, format: StoreFormat) {
+        try Files.refuseSpecial(path)
+        let (contents, format): (Contents, StoreFormat?)
+        do {
+            (contents, format) = try StoreFile.read(path, .widest)
+        } catch {
+            throw error.description.hasPrefix(path) ? error : StoreError("\(path): \(error)")
+        }
+        guard let format else { throw StoreError("\(path) is neither a backup nor a store") }
+        return (contents, format)
+    }
+
+    private static func replace(
+        _ folder: StoreFolder, with contents: Contents, in format: StoreFormat,
+        keepingAs label: String
+    ) throws(StoreError) -> Outcome {
+        Outcome(
+            stored: contents.stored, unreadableCount: contents.unreadable.count,
+            kept: try folder.replace(with: contents, in: format, keepingAs: label))
+    }
+}
