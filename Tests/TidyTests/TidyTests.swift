@@ -32,10 +32,9 @@ import Testing
         let files = try SourceTree.files()
         let program = try #require(files.first { $0.path == "Tests/ClientExample/Shop.swift" })
         let block = ["```swift"] + program.lines + ["```"]
-        let documents = files.filter { $0.name == "CLIENTS.md" }
-        #expect(documents.count == 2)
-        for document in documents {
-            #expect(document.lines.firstRange(of: block) != nil, "\(document.path) has another one")
+        for path in ["docs/guides/swift.md", "docs/zh/clients.md"] {
+            let document = try #require(files.first { $0.path == path })
+            #expect(document.lines.firstRange(of: block) != nil, "\(path) has another one")
         }
     }
 

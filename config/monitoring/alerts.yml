@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. The job that scrapes the nodes is called discovery. The thresholds are
-# suggestions. docs/OPERATIONS.md explains each metric.
+# suggestions. docs/reference/metrics.md explains each metric.
 groups:
   - name: discovery
     rules:

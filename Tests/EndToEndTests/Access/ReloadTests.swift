@@ -139,7 +139,7 @@ extension SideBySideTests {
             #expect(try eventually { try seconds { _ = try node.get(poll) } > 1.8 })
         }
 
-        /// The steps are those of docs/OPERATIONS.md.
+        /// The steps are those of docs/guides/security.md.
         @Test func `a running cluster gets a new token without a refusal`() throws {
             let (old, new) = ("cluster.token = \"old\"\n", "cluster.token = \"new\"\n")
             let allow = "cluster.allow = [\"127.0.0.1\"]\n"
