@@ -3,8 +3,8 @@ internal import Glibc
 
 /// Parses the requests of all connections of a loop with evhttp, one whole message at a time.
 ///
-/// Why evhttp does not read the sockets: as the owner of a connection it makes eight system calls
-/// per request where two are enough, keeps 2.4 KB for a request that waits, and does not notice if
+/// Why evhttp does not read the sockets: as the owner of a connection it makes seven system calls
+/// per request where two are enough, keeps 2.7 KB for a request that waits, and does not notice if
 /// the client hangs up meanwhile. So a `Connection` owns its socket, and evhttp sees only messages
 /// that the `FrameGuard` has let pass.
 ///
