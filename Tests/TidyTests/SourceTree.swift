@@ -33,6 +33,11 @@ enum SourceTree {
     /// Every file, ordered by path; read once for all rules.
     static func files() throws -> [SourceFile] { try cached.get() }
 
+    /// Whether a file or folder is there. `path` is relative to the root.
+    static func exists(_ path: String) -> Bool {
+        FileManager.default.fileExists(atPath: root.appending(path: path).path)
+    }
+
     private static let cached = Result { try read() }
 
     private static func read() throws -> [SourceFile] {

@@ -38,6 +38,10 @@ import Testing
         }
     }
 
+    @Test func `every link in the documents leads somewhere`() throws {
+        report(LinkRules.broken(try SourceTree.files(), exists: SourceTree.exists))
+    }
+
     @Test func `every mutation still has its text to break, once`() throws {
         report(TreeRules.mutations(try SourceTree.files()))
     }
