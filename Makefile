@@ -12,6 +12,10 @@ FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
 SEEDS ?= 10000
 FROM ?= 1
+# The commit of the last release, 1.0.0, and where it is built.
+RELEASED := b72df83
+RELEASED_TREE := .build-released/$(RELEASED)
+RELEASED_PROGRAM := $(RELEASED_TREE)/.build/release/discovery
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
@@ -28,7 +32,7 @@ WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only
+    package-check clean test-only test-upgrade
 
 # List the targets.
 help:
@@ -69,6 +73,17 @@ test: deps
 	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'
 	$(RUN_TESTS) --filter '$(WAITING_TESTS)'
 	$(RUN_TESTS) --filter '$(TIMED_TESTS)'
+
+# Upgrade three real nodes from the last release and go back, under load. Needs git history.
+test-upgrade: deps $(RELEASED_PROGRAM)
+	$(BUILD_TESTS)
+	DISCOVERY_RELEASED='$(abspath $(RELEASED_PROGRAM))' $(RUN_TESTS) --filter RollingUpgradeTests
+
+$(RELEASED_PROGRAM): | deps
+	mkdir -p $(RELEASED_TREE)
+	git archive -o $(RELEASED_TREE).tar $(RELEASED)
+	tar -x -f $(RELEASED_TREE).tar -C $(RELEASED_TREE)
+	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery --package-path $(RELEASED_TREE)
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
@@ -170,4 +185,5 @@ install-check:
 
 # Remove everything that was built.
 clean:
-	rm -rf .build .build-asan .build-tsan .build-mutations .build-example bench/.build
+	rm -rf .build .build-asan .build-tsan .build-mutations .build-example \
+	    .build-released bench/.build

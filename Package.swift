@@ -151,7 +151,8 @@ let package = Package(
             swiftSettings: strict),
         // Fixtures are read from where they are: no bundle.
         .testTarget(
-            name: "ServerTests", dependencies: ["DiscoveryServer", "TestSupport"],
+            name: "ServerTests",
+            dependencies: ["DiscoveryServer", "DiscoveryStore", "TestSupport"],
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
             name: "CommandTests", dependencies: ["Discovery", "DiscoveryServer"],
@@ -161,20 +162,20 @@ let package = Package(
             name: "EndToEndTests",
             dependencies: [
                 "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
-                "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire",
+                "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryStore",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
-            swiftSettings: strict),
+            exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
             name: "ClientTests",
             dependencies: [
                 "DiscoveryClient", "DiscoveryTesting",
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: strict),
-        // The programs of docs/CLIENTS.md, compiled as a user would.
+        // The programs of docs/guides/swift.md, compiled as a user would.
         .executableTarget(
             name: "client-example",
             dependencies: [

@@ -28,7 +28,7 @@ enum SourceTree {
     static let root = Repository.root
 
     private static let folders = ["Sources", "Tests", "bench", "config", "docs", "examples", ".ci"]
-    private static let binaries: Set<String> = ["bin", "gz", "png", "zip"]
+    private static let binaries: Set<String> = ["bin", "db", "gz", "png", "zip"]
 
     /// Every file, ordered by path; read once for all rules.
     static func files() throws -> [SourceFile] { try cached.get() }

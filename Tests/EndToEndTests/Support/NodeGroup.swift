@@ -84,11 +84,11 @@ final class NodeGroup {
     var nodes: [NodeProcess] { running.sorted { $0.key < $1.key }.map(\.value) }
 
     @discardableResult
-    func start(_ index: Int, waits: Bool = true) throws -> NodeProcess {
+    func start(_ index: Int, waits: Bool = true, program: String? = nil) throws -> NodeProcess {
         let seat = seats[index]
         let node = try NodeProcess(
             settings(seat), flags: ["--listen", seat.port.address], identity: [], loops: loops,
-            waits: waits)
+            waits: waits, program: program)
         running[index] = node
         return node
     }

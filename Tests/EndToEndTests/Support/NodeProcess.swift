@@ -21,10 +21,11 @@ final class NodeProcess {
     static let identity = ["--zone", zone, "--env", env, "--host", host]
 
     /// `settings` is the TOML of a configuration file; `files` limits how many files it may open.
-    /// `waits`: until it listens.
+    /// `waits`: until it listens. `launcher`: a command that becomes the program behind it.
     init(
         _ settings: String = "", flags: [String] = [], identity: [String] = identity,
-        admin: String = "127.0.0.1:0", loops: Int = 1, files: Int? = nil, waits: Bool = true
+        admin: String = "127.0.0.1:0", loops: Int = 1, files: Int? = nil, waits: Bool = true,
+        program: String? = nil, launcher: [String] = []
     ) throws {
         var words = [
             "serve", "--listen", "127.0.0.1:0", "--admin", admin, "--loops", "\(loops)",
@@ -37,7 +38,9 @@ final class NodeProcess {
             try folder.write("discovery.toml", settings)
             words += ["--config", folder.path(of: "discovery.toml")]
         }
-        child = try Self.start(words + flags, files)
+        let limit = files.map { ["/bin/sh", "-c", "ulimit -n \($0); exec \"$0\" \"$@\""] } ?? []
+        let command = try launcher + limit + [program ?? ChildProcess.discovery()] + words + flags
+        child = try ChildProcess(command[0], Array(command.dropFirst()))
         if !admin.isEmpty { adminPort = Self.port("admin on", child) ?? 0 }
         if waits { try waitUntilListening() }
     }
@@ -58,13 +61,6 @@ final class NodeProcess {
             throw Failure("the node does not listen:\n\(child.errors.text)")
         }
         self.port = port
-    }
-
-    private static func start(_ words: [String], _ files: Int?) throws -> ChildProcess {
-        let program = try ChildProcess.discovery()
-        guard let files else { return try ChildProcess(program, words) }
-        let script = "ulimit -n \(files); exec \"$0\" \"$@\""
-        return try ChildProcess("/bin/sh", ["-c", script, program] + words)
     }
 
     /// The port at the end of the address that a log line names behind the message.

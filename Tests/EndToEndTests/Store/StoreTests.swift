@@ -21,18 +21,11 @@ extension SideBySideTests {
                     + ["--store", folder.path(of: "store")])
         }
 
-        private func waitUntilSaved(_ node: NodeProcess, within seconds: Double = 10) throws {
-            let isSaved = try eventually(within: seconds) {
-                try node.metric("discovery_store_unsaved") == 0
-            }
-            #expect(isSaved)
-        }
-
         @Test(arguments: [SIGTERM, SIGKILL])
         func `the first answer after a restart has the instance`(_ signal: Int32) throws {
             var node = try start()
             #expect(try node.register("h1", [("metadata", #"{"weight":"3"}"#)]).code == 0)
-            if signal == SIGKILL { try waitUntilSaved(node) }
+            if signal == SIGKILL { try node.waitUntilSaved() }
             #expect(node.stop(signal) != .none)
             node = try start()
             #expect(try node.hostnames() == ["h1"])
@@ -90,7 +83,7 @@ extension SideBySideTests {
             #expect(try group[1].post("/discovery/cancel", Form.key("dead")).code == 0)
             for node in group.nodes {
                 #expect(try eventually { try node.hostnames() == living })
-                try waitUntilSaved(node)
+                try node.waitUntilSaved()
             }
             for index in zones.indices { try group.kill(index) }
             for index in zones.indices { try group.start(index, waits: false) }
@@ -103,8 +96,6 @@ extension SideBySideTests {
         }
 
         // MARK: Trouble
-
-        enum Harm { case broken, fromLaterVersion }
 
         @Test func `two nodes cannot share a folder`() throws {
             let node = try start()
@@ -132,19 +123,14 @@ extension SideBySideTests {
             #expect(try start().hostnames() == ["h1"])
         }
 
-        @Test(arguments: [Harm.broken, .fromLaterVersion])
-        func `a useless file is set aside, and the node starts`(_ harm: Harm) throws {
+        @Test func `a corrupt file is set aside, and the node starts`() throws {
             let path = folder.path(of: "store")
             var node = try start()
             #expect(try node.register("h1").code == 0)
             #expect(node.stop() == .exited(0))
             let file = URL(filePath: path + "/registry.db")
             var bytes = try Data(contentsOf: file)
-            switch harm {
-            case .broken: for index in bytes.indices { bytes[index] ^= 0x5A }
-            // This byte of the header belongs to the number that PRAGMA user_version shows.
-            case .fromLaterVersion: bytes[63] = 9
-            }
+            for index in bytes.indices { bytes[index] ^= 0x5A }
             try bytes.write(to: file)
 
             node = try start()
@@ -152,7 +138,7 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_store_failures_total") == 1)
             #expect(try eventually { try node.metric("discovery_store_working") == 1 })
             #expect(FileManager.default.fileExists(atPath: path + "/registry.broken.db"))
-            try waitUntilSaved(node)
+            try node.waitUntilSaved()
             #expect(node.stop(SIGKILL) != .none)
             #expect(try start().hostnames() == ["h2"])
         }
@@ -179,7 +165,8 @@ extension SideBySideTests {
             let node = try NodeProcess(flags: ["--store", "/proc/no-such-folder"])
             #expect(node.child.errors.text.contains("the store cannot be used"))
             #expect(try node.register("h1").code == 0)
-            #expect(try node.metric("discovery_store_failures_total") == 1)
+            #expect(try node.metric("discovery_store_failures_total") >= 1)
+            #expect(try node.metric("discovery_store_working") == 0)
         }
 
         /// No file of the process may grow beyond a limit, which looks like a full disk.
@@ -196,7 +183,7 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_store_failures_total") > 0)
             #expect(try node.hostnames().count == 1_000)
             try node.limitFiles(bytes: nil)
-            try waitUntilSaved(node, within: 20)
+            try node.waitUntilSaved(within: 20)
             #expect(node.stop(SIGKILL) != .none)
             #expect(try start().hostnames().count == 1_000)
         }

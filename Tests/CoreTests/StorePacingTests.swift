@@ -1,0 +1,82 @@
+import DiscoveryCore
+import Testing
+
+/// When a node hands changes to a store that would like to rest, or that was read late.
+@Suite struct StorePacingTests {
+    private let test = TestNode { $0.hasStore = true }
+
+    private func feed(_ inputs: Input...) {
+        var batch = Batch()
+        batch.inputs = inputs
+        test.step(batch)
+    }
+
+    /// Leaves the store with nothing to write, and in a pause of an hour.
+    private func rest() {
+        feed(.restored(Transaction(time: test.now.wall)), .started)
+        feed(.saved(isEmpty: false, pause: Duration.hour))
+    }
+
+    private func drain(_ host: String) -> RequestID {
+        let request = DrainRequest(
+            env: Array("dev".utf8), appid: Array("a.b".utf8), zone: [], hostname: Array(host.utf8),
+            length: Duration.hour, isForced: true)
+        return test.send { id, _ in .drained(id, request) }
+    }
+
+    @Test func `no change waits longer than a second for a store that rests`() {
+        rest()
+        for host in 0..<2_500 { _ = test.register("h\(host)") }
+        test.wait(Duration.second - 1)
+        #expect(test.saves.count == 1)
+        test.wait(1)
+        for _ in 0..<2 { feed(.saved(isEmpty: false, pause: Duration.hour)) }
+        #expect(test.saves.flatMap(\.rows).count == 2_500)
+    }
+
+    @Test func `a drain ends the pause, goes first, and is acknowledged once it is synced`() {
+        rest()
+        for host in 0..<2_500 { _ = test.register("h\(host)") }
+        let request = drain("h7")
+        #expect(test.saves.last?.rows.first?.key == key("h7").drain)
+        #expect(test.answers[request] == nil)
+        feed(.saved(isEmpty: false, pause: Duration.hour))
+        guard case .drained(let report)? = test.take(request) else {
+            Issue.record("the drain is not acknowledged")
+            return
+        }
+        #expect(report.isStored == true)
+    }
+
+    @Test func `a node that stops does not wait for the pause`() {
+        rest()
+        _ = test.register("h1")
+        feed(.stopping)
+        #expect(test.saves.flatMap(\.rows).map(\.key) == [key("h1")])
+    }
+
+    @Test(arguments: [(10 * Duration.second, ["old", "new"]), (2 * Duration.minute, ["new"])])
+    func `a store that is read late adds its drains, and instances only to a young node`(
+        delay: Int64, hosts: [String]
+    ) {
+        let start = test.now.wall
+        feed(.started)
+        test.wait(delay)
+        _ = test.register("new")
+        let drained = Record(
+            key: key("new").drain, version: start,
+            kind: .drained(Drain(length: Duration.hour, reason: [], author: [])))
+        var stored = Transaction(
+            time: start,
+            rows: [record("old", version: start), drained].map {
+                Transaction.Row(key: $0.key, record: $0, heard: start)
+            })
+        stored.events = [Event(kind: .registered, key: key("old"), version: start, time: start)]
+        feed(.restored(stored), .saved(isEmpty: false))
+        #expect(["old", "new"].filter { test.held($0) != nil } == hosts)
+        #expect(test.held("new")?.isDrained == true)
+        let next = test.saves.last
+        #expect(next?.events.map(\.key) == [key("new")], "only what the store lacks")
+        #expect(next?.rows.contains { $0.key == key("new") && $0.record != nil } == true)
+    }
+}

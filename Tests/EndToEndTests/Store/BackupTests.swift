@@ -1,0 +1,142 @@
+import DiscoveryCore
+import DiscoveryWire
+import Foundation
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import DiscoveryStore
+
+extension SideBySideTests {
+    @Suite(.serialized) struct BackupTests {
+        private let folder: TemporaryFolder
+        /// No character of a name means anything to SQLite.
+        private var file: String { folder.path(of: "back up?mode=memory#%41.db") }
+        private var store: String { folder.path(of: "store") }
+
+        init() throws { folder = try TemporaryFolder() }
+
+        private func backUp(
+            _ node: NodeProcess, to path: String? = nil
+        ) throws -> ClientCommandTests.Ended {
+            try ClientCommandTests.run(
+                ["backup", path ?? file, "--admin", "127.0.0.1:\(node.adminPort)"])
+        }
+
+        private func restore(_ path: String? = nil) throws -> ClientCommandTests.Ended {
+            try ClientCommandTests.run(["restore", path ?? file, "--store", store])
+        }
+
+        @Test func `a backup of a node without a store brings everything back`() throws {
+            let source = try NodeProcess()
+            for host in ["h1", "h2", "h3"] { #expect(try source.register(host).code == 0) }
+            try source.drain("h2")
+            #expect(try source.cancel("h3").code == 0)
+            let summary = "2 instances, 1 drains, 1 tombstones, 5 events"
+            #expect(try backUp(source).lines == ["\(file): \(summary)"])
+
+            let former = try NodeProcess(flags: ["--store", store])
+            #expect(try former.register("other").code == 0)
+            let early = try restore()
+            #expect(early.code == 4 && early.errors.contains("in use by process"))
+            #expect(former.stop() == .exited(0))
+            #expect(
+                try restore().lines == [
+                    "restored: \(summary)", "the former store is \(store)/registry.replaced.db",
+                ])
+
+            let node = try NodeProcess(flags: ["--store", store])
+            #expect(try node.state() == source.state())
+            #expect(try node.upHosts == ["h1"] && node.drainedHosts == ["h2"])
+            #expect(try node.metric("discovery_tombstones") == 1)
+            let why = "/discovery/why?env=dev&appid=demo.app"
+            #expect(try node.get(why).text == source.get(why).text)
+        }
+
+        /// Each step registers one instance and then cancels the one from 500 steps before. So at
+        /// every moment the living ones are one unbroken run, with all earlier ones cancelled.
+        @Test func `a backup under writes is of one moment`() throws {
+            let node = try NodeProcess()
+            let port = node.port
+            let steps = Atomic(0)
+            let isOver = Atomic(false)
+            let ended = DispatchSemaphore(value: 0)
+            Thread.detachNewThread {
+                defer { ended.signal() }
+                do {
+                    let client = try HTTPClient(port: port)
+                    for step in 0..<50_000 where !isOver.load(ordering: .relaxed) {
+                        let (new, old) = (Form.register("\(step)"), Form.key("\(step - 500)"))
+                        _ = try client.exchange(HTTPRequest.post("/discovery/register", new))
+                        _ = try client.exchange(HTTPRequest.post("/discovery/cancel", old))
+                        steps.store(step, ordering: .relaxed)
+                    }
+                } catch {
+                    Issue.record(error)
+                }
+            }
+            defer {
+                isOver.store(true, ordering: .relaxed)
+                ended.wait()
+            }
+            #expect(eventually(within: 60) { steps.load(ordering: .relaxed) > 600 })
+            for _ in 0..<3 {
+                #expect(try backUp(node).code == 0)
+                let rows = try StoreFile.read(file, WireLimits()).contents.stored?.rows ?? []
+                func numbers(alive: Bool) -> [Int] {
+                    rows.filter { ($0.record?.state != nil) == alive }.compactMap {
+                        Int(String(decoding: $0.key.packed[$0.key.hostname.range], as: UTF8.self))
+                    }.filter { $0 >= 0 }.sorted()
+                }
+                #expect((500...501).contains(numbers(alive: true).count))
+                let all = numbers(alive: false) + numbers(alive: true)
+                #expect(all == Array(all.indices))
+            }
+        }
+
+        @Test func `a backup that fails leaves the earlier one, and no store is written over`()
+            throws
+        {
+            let node = try NodeProcess(flags: ["--store", store])
+            #expect(try backUp(node).code == 0)
+            let before = FileManager.default.contents(atPath: file)
+            for path in ["\(store)/registry.db", store, folder.path(of: "no/such/folder")] {
+                let refused = try backUp(node, to: path)
+                #expect(refused.code == 4 && refused.errors.contains(path), "\(refused.errors)")
+            }
+            #expect(node.stop() == .exited(0))
+            #expect(try backUp(node).code == 3)
+            #expect(FileManager.default.contents(atPath: file) == before)
+        }
+
+        @Test func `a file that is no whole backup changes nothing`() throws {
+            let node = try NodeProcess(flags: ["--store", store])
+            for host in 0..<200 { #expect(try node.register("h\(host)").code == 0) }
+            #expect(try backUp(node).code == 0)
+            #expect(node.stop() == .exited(0))
+            let whole = try Data(contentsOf: URL(filePath: file))
+            let wrong = folder.url.appending(path: "wrong.db")
+            #expect(try restore(wrong.path).errors.contains("No such file"))
+            for content in [
+                Data(), Data("{\"appid\":\"a\"}\n".utf8), whole.prefix(whole.count / 2),
+            ] {
+                try content.write(to: wrong)
+                let refused = try restore(wrong.path)
+                #expect(refused.code == 4 && refused.errors.contains(wrong.path))
+            }
+            #expect(try NodeProcess(flags: ["--store", store]).hostnames().count == 200)
+        }
+
+        @Test(.enabled(if: geteuid() == 0))
+        func `what root restores belongs to the owner of the folder`() throws {
+            #expect(try backUp(try NodeProcess()).code == 0)
+            try FileManager.default.createDirectory(
+                atPath: store, withIntermediateDirectories: false,
+                attributes: [.ownerAccountID: 4711])
+            #expect(try restore().code == 0)
+            for name in ["registry.db", "lock"] {
+                #expect(Files.status("\(store)/\(name)")?.st_uid == 4711)
+            }
+        }
+    }
+}

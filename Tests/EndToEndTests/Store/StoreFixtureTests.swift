@@ -1,0 +1,105 @@
+import DiscoveryCore
+import DiscoveryWire
+import Foundation
+import TestSupport
+import Testing
+
+@testable import DiscoveryStore
+
+extension SideBySideTests {
+    /// Stores of every format, each beside the responses of the node that wrote it. Release 1.0.0
+    /// wrote store-format1.db and store-format1.json. A new format adds a pair, like
+    /// store-format2.db and store-format2.json; no pair is ever written again.
+    @Suite struct StoreFixtureTests {
+        private let folder: TemporaryFolder
+
+        init() throws { folder = try TemporaryFolder() }
+
+        private func fixture(_ format: StoreFormat, _ ending: String) -> URL {
+            Repository.root.appending(
+                path: "Tests/EndToEndTests/Fixtures/store-format\(format.rawValue).\(ending)")
+        }
+
+        /// Puts the fixture into the folder, as if its node had stopped a moment ago.
+        private func install(_ format: StoreFormat) throws {
+            let path = folder.path(of: "registry.db")
+            try FileManager.default.copyItem(atPath: fixture(format, "db").path, toPath: path)
+            let now = Int(Date().timeIntervalSince1970) * 1_000_000_000
+            try Database(writing: path).run(
+                """
+                UPDATE records SET heard = heard + \(now) - (SELECT time FROM last_write);
+                UPDATE last_write SET time = \(now)
+                """)
+        }
+
+        private func expectWhole(_ format: StoreFormat) throws {
+            let node = try NodeProcess(flags: ["--store", folder.path])
+            let recorded = try String(contentsOf: fixture(format, "json"), encoding: .utf8)
+            /// Leaves out the times that count from the start of the node.
+            func timeless(_ text: String) -> String {
+                text.replacing(/"(renew|begin|end)_timestamp":[0-9]+/, with: "")
+                    .replacing(/},"latest_timestamp":[0-9]+/, with: "}")
+            }
+            for target in ["fetch?status=3&", "drains?", "why?"] {
+                let reply = try node.get("/discovery/\(target)env=dev&appid=demo.app")
+                #expect(try reply.code == 0)
+                #expect(timeless(recorded).contains(timeless(reply.text)), "\(reply.text)")
+            }
+            #expect(try node.drainedHosts == ["absent", "drained"])
+            // The tombstone refuses a register that is older than its cancel.
+            let old = [("replication", "true"), ("dirty_timestamp", "1")]
+            _ = try node.register("cancelled", old)
+            #expect(try node.upHosts == ["plain", "rich", "undrained", "far"])
+            #expect(try node.metric("discovery_store_failures_total") == 0)
+            #expect(node.stop() == .exited(0))
+
+            let stored = try StoreFile.read(folder.path(of: "registry.db"), WireLimits())
+            let records = stored.contents.stored?.rows.compactMap(\.record) ?? []
+            #expect(stored.format == .current && records.count == 11)
+            #expect(records.count { $0.kind == .evicted } == 1)
+            #expect(records.count { $0.drain?.isEnded == true } == 1)
+        }
+
+        @Test(arguments: StoreFormat.allCases)
+        func `a stored file opens whole, also a second time`(format: StoreFormat) throws {
+            try install(format)
+            for _ in 0..<2 { try expectWhole(format) }
+        }
+
+        @Test func `a migration keeps the former file as it was`() throws {
+            try install(.v1)
+            let before = try Data(contentsOf: folder.url.appending(path: "registry.db"))
+            try expectWhole(.v1)
+            #expect(
+                try Data(contentsOf: folder.url.appending(path: "registry.format1.db")) == before)
+        }
+
+        @Test func `downgrade-store writes the bytes that the earlier release wrote`() throws {
+            func rows() throws -> [[UInt8]] {
+                let query = try Database(reading: folder.path(of: "registry.db")).prepare(
+                    """
+                    SELECT CAST(key || ifnull(heard, '') || record AS BLOB) FROM records
+                    UNION ALL SELECT event FROM events
+                    UNION ALL SELECT CAST(time || missing AS BLOB) FROM last_write
+                    UNION ALL SELECT CAST(user_version AS BLOB) FROM pragma_user_version
+                    """)
+                var rows: [[UInt8]] = []
+                while try query.step() { rows.append(query.bytes(at: 0)) }
+                return rows
+            }
+            try install(.v1)
+            let before = try rows()
+            _ = try Store(folder: folder.path, limits: WireLimits()) { _ in }.load()
+            #expect(try rows() != before)
+            let first = try ClientCommandTests.run(["downgrade-store", "--store", folder.path])
+            #expect(
+                first.lines == [
+                    "rewritten for release 1.0: 6 instances, 2 drains, 2 tombstones, 14 events",
+                    "the former store is \(folder.path)/registry.format2.db",
+                ])
+            #expect(try rows() == before && before.count == 27)
+            let second = try ClientCommandTests.run(["downgrade-store", "--store", folder.path])
+            #expect(second.code == 0 && second.output.contains("as it is"))
+        }
+    }
+}

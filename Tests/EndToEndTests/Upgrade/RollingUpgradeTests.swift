@@ -1,0 +1,165 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// The program of the last release, which `make test-upgrade` builds.
+private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
+
+/// Three real nodes go from the last release to this one and back, one by one, under load.
+@Suite(.serialized, .onOwnThread, .enabled(if: released != nil)) struct RollingUpgradeTests {
+    private typealias Command = SideBySideTests.ClientCommandTests
+
+    /// The ways in which the manual lets a node go back.
+    enum WayBack: CaseIterable { case downgradeStore, keptCopy, noStep }
+
+    private let folder: TemporaryFolder
+    private let living = (0..<30).map { "living\($0)" }
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func startGroup(_ zones: [String]) throws -> NodeGroup {
+        let seats = try zones.indices.map { index in
+            let port = try ReservedPort()
+            return NodeGroup.Seat(
+                name: "node\(index)", zone: zones[index], port: port, address: port.address)
+        }
+        let group = try NodeGroup(seats, starts: false) { [folder] seat in
+            // The run outlasts several leases, so renewals that a peer misses end in an eviction.
+            NodeGroup.settings(
+                of: seat, among: seats, NodeGroup.allowed + "\ncompare_seconds = 1",
+                "[registry]\nlease_seconds = 9\n[store]\nfolder = \"\(folder.path(of: seat.name))\""
+            )
+        }
+        for index in seats.indices { try group.start(index, program: released) }
+        if seats.count > 1 { try group.waitUntilMet() }
+        return group
+    }
+
+    @Test(arguments: [["sh001", "sh001", "sh001"], ["sh001", "sh001", "sh002"]])
+    func `no list is ever short, and no drain or cancel is lost`(zones: [String]) throws {
+        let group = try startGroup(zones)
+        let drained = (0..<21).map { "drained\($0)" }
+        for host in living + drained { #expect(try group[0].register(host).code == 0) }
+        for node in group.nodes { #expect(try eventually { try node.upHosts.count == 51 }) }
+        let workload = Workload(
+            ports: group.seats.map(\.port.number), living: living, renewing: drained)
+        defer { workload.end() }
+        var isNew = [false, false, false]
+        var written = 0
+
+        /// Drains and cancels at every node, and expects all nodes to know of all so far.
+        func write() throws {
+            for node in group.nodes {
+                let (host, cancelled) = (drained[written], "cancelled\(written)")
+                written += 1
+                #expect(try node.register(cancelled).code == 0)
+                try expect(group) { try $0.upHosts.contains(cancelled) }
+                #expect(try node.cancel(cancelled).code == 0 && node.drain(host))
+                let up = Set(living + drained[written...])
+                try expect(group) { try Set($0.upHosts) == up && $0.drainedHosts.count == written }
+                workload.expectGone(host)
+                workload.expectGone(cancelled)
+            }
+        }
+
+        func restart(_ index: Int, back: WayBack?) throws {
+            // One node leaves a log that has not been checkpointed to the migration.
+            let signal = index == 1 && back == nil ? SIGKILL : SIGTERM
+            try group[index].waitUntilSaved()
+            #expect(try group[index].stop(signal) != .none)
+            if let back { try prepare(back, folder.path(of: "node\(index)")) }
+            let port = group.seats[index].port.number
+            let lists = workload.lists(from: port)
+            let node = try group.start(index, program: back == nil ? nil : released)
+            isNew[index] = back == nil
+            #expect(eventually { workload.lists(from: port) > lists })
+            #expect(node.child.errors.text.contains("the store is migrated") == (back == nil))
+            #expect(node.child.errors.text.contains("store has a problem") == (back == .noStep))
+            let check = ["upgrade-check", "--count", "3"]
+            #expect(
+                try eventually(within: 20) { try Command.run(check, node).code == 0 })
+            try write()
+            try expectRest(group, isNew: isNew)
+        }
+
+        try write()
+        for index in 0..<3 { try restart(index, back: nil) }
+        for (index, way) in WayBack.allCases.enumerated() { try restart(index, back: way) }
+        #expect(workload.faults == [])
+        #expect(workload.renewals > 1_000)
+    }
+
+    /// Without peers, only the store can bring anything back.
+    @Test func `a single node goes there and back, and keeps what both releases took`() throws {
+        let group = try startGroup(["sh001"])
+        for host in ["a", "b", "c", "d", "e"] { #expect(try group[0].register(host).code == 0) }
+        #expect(try group[0].drain("a") && group[0].cancel("b").code == 0)
+        #expect(try group[0].stop() == .exited(0))
+        let new = try group.start(0)
+        #expect(try new.upHosts == ["c", "d", "e"])
+        #expect(try new.drain("c") && new.cancel("d").code == 0)
+        let why = "/discovery/why?env=dev&appid=demo.app"
+        let events = try new.get(why).text
+        #expect(new.stop() == .exited(0))
+        try prepare(.downgradeStore, folder.path(of: "node0"))
+        let old = try group.start(0, program: released)
+        #expect(try old.upHosts == ["e"] && old.drainedHosts == ["a", "c"])
+        #expect(try old.metric("discovery_tombstones") >= 2 && old.get(why).text == events)
+    }
+
+    private func prepare(_ way: WayBack, _ store: String) throws {
+        switch way {
+        case .downgradeStore:
+            #expect(try Command.run(["downgrade-store", "--store", store]).code == 0)
+        case .keptCopy:
+            let files = FileManager.default
+            try files.moveItem(
+                atPath: "\(store)/registry.db", toPath: "\(store)/registry.format2.db")
+            try files.copyItem(
+                atPath: "\(store)/registry.format1.db", toPath: "\(store)/registry.db")
+        case .noStep: break
+        }
+    }
+
+    private func expect(
+        _ group: NodeGroup, sourceLocation: SourceLocation = #_sourceLocation,
+        _ condition: (NodeProcess) throws -> Bool
+    ) throws {
+        let holds = try eventually { try group.nodes.allSatisfy(condition) }
+        try #require(holds, sourceLocation: sourceLocation)
+    }
+
+    /// Expects the highest common version between all nodes, and three rounds of anti-entropy that
+    /// find nothing. A round with a difference would send 32 KB of digests.
+    private func expectRest(_ group: NodeGroup, isNew: [Bool]) throws {
+        func total(_ name: String) throws -> [Int] { try group.nodes.map { try $0.metric(name) } }
+        func waitForRounds(_ count: Int) throws {
+            let start = try total("discovery_peer_comparisons_total")
+            let hasCompared = try eventually(within: 30) {
+                try zip(start, total("discovery_peer_comparisons_total")).allSatisfy {
+                    $1 >= $0 + count * 2
+                }
+            }
+            #expect(hasCompared)
+        }
+        func repairs() throws -> [Int] {
+            try total("discovery_peer_repairs_total") + total("discovery_peer_refused_total")
+        }
+        func received() throws -> [Int] {
+            try group.nodes.map {
+                try $0.metric("discovery_call_bytes_total", ["direction": "received"])
+            }
+        }
+        try waitForRounds(1)
+        let (before, bytes) = (try repairs(), try received())
+        try waitForRounds(3)
+        #expect(try repairs() == before && total("discovery_peer_divergent") == [0, 0, 0])
+        #expect(try zip(bytes, received()).allSatisfy { $1 - $0 < 32_768 })
+        for (index, node) in group.nodes.enumerated() where isNew[index] {
+            for other in isNew.indices where other != index {
+                let version = try node.peerMetric("exchange_version", group.seats[other])
+                #expect(version == (isNew[other] ? 2 : 1))
+            }
+        }
+    }
+}

@@ -1,0 +1,147 @@
+import DiscoveryCore
+import DiscoveryWire
+import Foundation
+import TestSupport
+import Testing
+
+@testable import DiscoveryStore
+
+/// What a store does with rows and files that it cannot read.
+@Suite final class StoreFileTests {
+    private let folder: TemporaryFolder
+    private var notes: [Store.Note] = []
+    private var file: String { folder.path(of: "registry.db") }
+
+    init() throws { folder = try TemporaryFolder() }
+
+    private func open(addrsMax: Int = 64) throws -> Store {
+        var limits = WireLimits()
+        limits.addrsMax = addrsMax
+        return try Store(folder: folder.path, limits: limits) { self.notes.append($0) }
+    }
+
+    /// An instance for each count, with so many addresses.
+    private func transaction(_ counts: Int...) throws -> Transaction {
+        let rows = try counts.map { count in
+            let key = InstanceKey(
+                env: [101], appid: [97], zone: [122], hostname: Array("\(count)".utf8))
+            let addrs = (0..<count).map { Array("a\($0)".utf8) }
+            let content = InstanceContent(region: [], version: [], addrs: addrs, metadata: [])
+            let state = Record.State(
+                content: try #require(content), status: .up, registered: 1, upSince: 1)
+            let record = Record(key: try #require(key), version: 1, kind: .instance(state))
+            return Transaction.Row(key: record.key, record: record, heard: nil)
+        }
+        return Transaction(time: 5, rows: rows)
+    }
+
+    private func create(_ format: StoreFormat, _ stored: Transaction, then sql: String = "") throws
+    {
+        try StoreFile.create(file, Contents(stored: stored), in: format)
+        try Database(writing: file).run(sql)
+    }
+
+    private func column(_ sql: String) throws -> [[UInt8]] {
+        let query = try Database(reading: file).prepare(sql)
+        var values: [[UInt8]] = []
+        while try query.step() { values.append(query.bytes(at: 0)) }
+        return values
+    }
+
+    private var names: [String] {
+        get throws { try FileManager.default.contentsOfDirectory(atPath: folder.path).sorted() }
+    }
+
+    @Test(arguments: StoreFormat.allCases)
+    func `damaged rows outlast a write to their key and a new beginning`(format: StoreFormat) throws
+    {
+        try create(
+            format, try transaction(1, 2),
+            then: """
+                UPDATE records SET record = x'0badf00d' WHERE key = (SELECT min(key) FROM records);
+                INSERT INTO events (event) VALUES (x'ff')
+                """)
+        do {
+            let store = try open()
+            #expect(try store.load()?.rows.count == 1)
+            var again = try transaction(1)
+            again.startsOver = true
+            #expect(try store.write(again))
+        }
+        #expect(try column("SELECT bytes FROM unreadable") == [[0x0B, 0xAD, 0xF0, 0x0D], [0xFF]])
+        #expect(notes.count { "\($0)".contains(": 2, the last one because") } == 1)
+        notes = []
+        #expect(try open().load()?.rows.count == 1 && notes.isEmpty)
+    }
+
+    @Test func `a record over a lowered limit is kept, and a migration has no limit`() throws {
+        let stored = try transaction(1, 100)
+        try create(.v1, stored)
+        do {
+            let store = try open(addrsMax: 1)
+            #expect(try store.load()?.rows.count == 1)
+            #expect(try store.write(Transaction(time: 6)))
+        }
+        let kept = try #require(try column("SELECT bytes FROM unreadable").first)
+        #expect(try StoredRecord.record(kept, in: .v2, .widest) == stored.rows[1].record)
+    }
+
+    @Test func `rows, columns and tables of a later release stay as they are`() throws {
+        try create(
+            .v2, try transaction(1),
+            then: """
+                ALTER TABLE records ADD COLUMN later INTEGER; CREATE TABLE later (a);
+                INSERT INTO records VALUES (x'01', NULL, x'0badf00d', 77, 1);
+                INSERT INTO events (event) VALUES (x'0863')
+                """)
+        do {
+            let store = try open()
+            #expect(try store.load()?.rows.count == 1 && notes.isEmpty)
+            #expect(try store.write(Transaction(time: 6, startsOver: true)))
+        }
+        #expect(try column("SELECT record FROM records") == [[0x0B, 0xAD, 0xF0, 0x0D]])
+    }
+
+    @Test func `a second corrupt file does not replace the first`() throws {
+        for text in ["first", "second"] {
+            try folder.write("registry.db", String(repeating: text, count: 1_000))
+            #expect(try open().load() == nil)
+        }
+        #expect(folder.text("registry.broken.db").hasPrefix("first"))
+        #expect(folder.text("registry.broken.2.db").hasPrefix("second"))
+    }
+
+    @Test(arguments: ["writing", "written", "renamed"])
+    func `a migration that was interrupted is done by the next start`(moment: String) throws {
+        let stored = try transaction(1, 2)
+        try create(.v1, stored)
+        if moment == "writing" {
+            try folder.write("registry.new.db.part", "half")
+        } else {
+            try StoreFile.create(
+                folder.path(of: "registry.new.db"), Contents(stored: stored), in: .v2)
+        }
+        if moment == "renamed" {
+            try Files.rename(file, to: folder.path(of: "registry.format1.db"))
+        }
+        #expect(try open().load()?.rows.map(\.record) == stored.rows.map(\.record))
+        #expect(try names == ["lock", "registry.db", "registry.format1.db"])
+        #expect(try StoreFile.read(file, WireLimits()).format == .v2)
+    }
+
+    @Test func `a migration that fails leaves the file readable, and is tried again`() throws {
+        try create(.v1, try transaction(1, 2))
+        let obstacle = folder.path(of: "registry.new.db.part")
+        try FileManager.default.createDirectory(
+            atPath: obstacle, withIntermediateDirectories: false)
+        do {
+            let store = try open()
+            #expect(try store.load()?.rows.count == 2)
+            #expect(throws: StoreError.self) { try store.write(try self.transaction(3)) }
+            try FileManager.default.removeItem(atPath: obstacle)
+            #expect(try store.write(try transaction(3)))
+        }
+        #expect(notes == [.migrated(from: .v1, keptAs: "registry.format1.db")])
+        #expect(try open().load()?.rows.count == 3)
+    }
+}
