@@ -149,8 +149,8 @@ struct MetricsPage: Sendable {
             UInt64(statistics.evictions))
         text.counter(
             "discovery_limit_refusals_total",
-            help: "Writes refused because the instances take all the memory that they may.",
-            UInt64(statistics.refusedForMemory))
+            help: "Requests refused because of the limit on memory, or of one on a count.",
+            UInt64(statistics.refusedForMemory + statistics.refusedForCount))
     }
 
     private func writeLoops(_ loops: [LoopStatistics], _ text: inout PrometheusText) {
