@@ -25,7 +25,8 @@ package enum Server {
         }.run()
     }
 
-    /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.
+    /// The settings in effect as lines of TOML, followed by comments about unwise, deprecated and
+    /// ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
         let loaded = try load(file, ConfigurationFlags())
         // Also while rights are off: an operator checks the file before turning them on.
@@ -46,6 +47,7 @@ package enum Server {
         }
         return loaded.effective.map(\.description)
             + loaded.configuration.advice.map { "# advice: \($0)" }
+            + loaded.deprecations.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
                 "# ignored: \($0) is used by bilibili/discovery only"
             }
@@ -95,6 +97,7 @@ package enum Server {
                 """)
         }
         for sentence in loaded.configuration.advice { logger.warning("\(sentence)") }
+        for warning in loaded.deprecations { logger.warning("\(warning)") }
         if !loaded.ignoredKeys.isEmpty {
             logger.debug(
                 "ignored settings that only bilibili/discovery uses",

@@ -77,7 +77,7 @@ final class SettingsReloader: Sendable {
         let warnings = try services.apply(loaded.configuration, changed: taken)
         for key in taken { values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
-        return Self.sentences(taken, changed.subtracting(taken)) + warnings
+        return Self.sentences(taken, changed.subtracting(taken)) + warnings + loaded.deprecations
     }
 
     private static func sentences(_ taken: Set<String>, _ others: Set<String>) -> [String] {

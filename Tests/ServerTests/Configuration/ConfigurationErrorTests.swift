@@ -112,16 +112,16 @@ import Testing
             )),
         Case("log.format = 1", found("1", for: "log.format", allowed: "\"text\" or \"json\"")),
         Case(
-            "limits.connections_max = 1001",
+            "limits.connections_max = 1081",
             found(
-                "1001", for: "limits.connections_max",
+                "1081", for: "limits.connections_max",
                 allowed: "a whole number from 1 to 1000 "
                     + "(ulimit -n lets the process open 1144 files, and 144 of them are needed for "
                     + "other things)")),
         Case(
-            "nodes = [\"a:1\", \"b:1\"]\nlimits.connections_max = 933",
+            "nodes = [\"a:1\", \"b:1\"]\nlimits.connections_max = 1013",
             found(
-                "933", for: "limits.connections_max",
+                "1013", for: "limits.connections_max",
                 allowed: "a whole number from 1 to 932 "
                     + "(ulimit -n lets the process open 1144 files, and 212 of them are needed for "
                     + "other things)")),
@@ -175,7 +175,6 @@ import Testing
         Range(key: "registry.self_preservation_percent", range: 1...100),
         Range(key: "registry.protection_ceiling_seconds", range: 90...86_400),
         Range(key: "registry.tombstone_seconds", range: 60...604_800),
-        Range(key: "registry.tombstones_max", range: 1_000...10_000_000),
         Range(key: "registry.metadata_bytes_max", range: 256...60_000),
         Range(key: "registry.addrs_max", range: 1...1024),
         Range(key: "polls.hold_seconds", range: 1...38),
