@@ -151,6 +151,7 @@ struct MetricsPage: Sendable {
             "discovery_limit_refusals_total",
             help: "Requests refused because of the limit on memory, or of one on a count.",
             UInt64(statistics.refusedForMemory + statistics.refusedForCount))
+        for (name, help) in Aliases.retiredCounters { text.counter(name, help: help, 0) }
     }
 
     private func writeLoops(_ loops: [LoopStatistics], _ text: inout PrometheusText) {
