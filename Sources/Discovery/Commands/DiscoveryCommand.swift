@@ -40,4 +40,11 @@ struct DiscoveryCommand: ParsableCommand {
                 name: "Store",
                 subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),
         ])
+
+    static func main() {
+        let (arguments, warnings) = DeprecatedUsage.rewrite(
+            Array(CommandLine.arguments.dropFirst()))
+        for warning in warnings { DeprecatedUsage.warn(warning) }
+        main(arguments)
+    }
 }

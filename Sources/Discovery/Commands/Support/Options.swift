@@ -21,9 +21,10 @@ struct NodeOptions: ParsableArguments {
 
     var addresses: [Endpoint] {
         get throws(CommandFailure) {
-            try NodeOptions.addresses(
-                server ?? Environment["DISCOVERY_NODES"] ?? "127.0.0.1:7171",
-                of: "--server or DISCOVERY_NODES")
+            let variable = server == nil ? DeprecatedUsage.nodesVariable() : nil
+            return try NodeOptions.addresses(
+                server ?? variable?.value ?? "127.0.0.1:7171",
+                of: "--server or \(variable?.name ?? Aliases.nodesVariable.new)")
         }
     }
 

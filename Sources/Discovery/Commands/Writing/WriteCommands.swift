@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryServer
 internal import DiscoveryWire
 
 /// Pairs on the command line: `--meta key=value`.
@@ -75,15 +76,10 @@ struct RegisterCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    func validate() throws {
-        for address in addr where !address.contains("://") {
-            throw ValidationError(
-                Message.wrong(
-                    "--addr", "\"\(address)\"", mustBe: "an address like \"http://10.0.0.1:8080\""))
-        }
-    }
-
     func carryOut() throws(CommandFailure) {
+        if addr.contains(where: { !$0.contains("://") }) {
+            DeprecatedUsage.warn(Aliases.addressWithoutScheme)
+        }
         let registry = try nodes.connect()
         var fields = try instance.fields(at: registry)
         fields += [
@@ -129,14 +125,12 @@ struct SetCommand: ClientCommand {
 
     func validate() throws {
         if status == nil, meta.isEmpty { throw ValidationError("Give --status or --meta.") }
-        if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
-            throw ValidationError(
-                "Clients treat weight=0 as the default weight, 10. To stop traffic to an "
-                    + "instance, use discovery drain.")
-        }
     }
 
     func carryOut() throws(CommandFailure) {
+        if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
+            DeprecatedUsage.warn(Aliases.zeroWeight)
+        }
         let registry = try nodes.connect()
         var fields = try instance.fields(at: registry)
         if let status { fields.append(("status", status.value)) }
