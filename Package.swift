@@ -155,7 +155,7 @@ let package = Package(
             dependencies: ["DiscoveryServer", "DiscoveryStore", "TestSupport"],
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
-            name: "CommandTests", dependencies: ["Discovery", "DiscoveryServer"],
+            name: "CommandTests", dependencies: ["Discovery", "DiscoveryServer", "TestSupport"],
             swiftSettings: strict),
         // The program itself, over real sockets.
         .testTarget(
