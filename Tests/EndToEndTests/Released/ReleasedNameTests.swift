@@ -1,0 +1,137 @@
+import DiscoveryClient
+import Foundation
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// The routes, metrics and variables of Tests/Released/, against the real program.
+    @Suite(.serialized) struct ReleasedNameTests {
+        private static let place = ["ZONE": "z", "DEPLOY_ENV": "e"]
+
+        @Test func `every released route is served`() throws {
+            let node = try NodeProcess()
+            for row in try Released.rows("routes.txt") {
+                let client = try HTTPClient(port: row[0] == "admin" ? node.adminPort : node.port)
+                let request =
+                    row[1] == "POST" ? HTTPRequest.post(row[2], "") : HTTPRequest.get(row[2])
+                // Prometheus learns of missing parameters by the status.
+                #expect([200, 400].contains(try client.exchange(request).status), "\(row)")
+            }
+            #expect(try node.get("/discovery/unknown").status == 404)
+            #expect(try node.adminPage("/unknown").status == 404)
+        }
+
+        @Test func `every released metric is shown, with its type`() throws {
+            // Some metrics need a peer, a certificate, or rights that end.
+            let certificate = try TestCertificate("node")
+            let rights = Released.path("auth.toml", of: "b72df83")
+            let group = try NodeGroup(
+                ["sh001", "sh001"],
+                more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(rights)\"")
+            try group.waitUntilMet()
+            let types = try group[0].metrics().types
+            for row in try Released.rows("metrics.txt") {
+                #expect(types[row[0]] == row[1], "\(row)")
+            }
+        }
+
+        @Test func `every released variable has an effect`() throws {
+            for row in try Released.rows("variables.txt") {
+                let name = row[1]
+                let hasEffect =
+                    switch (row[0], name) {
+                    case ("library", _): try changesLibrary(name)
+                    case ("node", "NOTIFY_SOCKET"): try tellsSystemd("READY=1")
+                    case ("node", "WATCHDOG_USEC"): try tellsSystemd("WATCHDOG=1")
+                    case ("node", _): try changesSettings(name)
+                    case ("command", "DISCOVERY_SERVER"), ("command", "DISCOVERY_NODES"):
+                        try namesNode(name)
+                    case ("command", "DISCOVERY_ADMIN"): try namesAdminPort(name)
+                    case ("command", "DISCOVERY_TOKEN"): try givesRights(name)
+                    case ("command", "DISCOVERY_CA"), ("command", "DISCOVERY_CERT"),
+                        ("command", "DISCOVERY_KEY"):
+                        try isNeededForTLS(name)
+                    default: try changesRegistration(name)
+                    }
+                #expect(hasEffect, "\(row)")
+            }
+        }
+
+        // MARK: Probes
+
+        /// A value that is valid as a name, a token and an address.
+        private static let marker = "marker.invalid:1"
+
+        private func changesLibrary(_ name: String) throws -> Bool {
+            var environment = Self.place.merging(["DISCOVERY_NODES": "n:1"]) { $1 }
+            environment[name] = Self.marker
+            return "\(try ClientConfiguration(environment: environment))".contains(Self.marker)
+        }
+
+        private func changesSettings(_ name: String) throws -> Bool {
+            let folder = try TemporaryFolder()
+            try folder.write("empty.toml", "")
+            let words = ["check-config", folder.path(of: "empty.toml")]
+            let with = try FinishedCommand(words, Self.place.merging([name: Self.marker]) { $1 })
+            let without = try FinishedCommand(words, Self.place)
+            return with.code == 0 && with.output != without.output
+        }
+
+        private func tellsSystemd(_ message: String) throws -> Bool {
+            let folder = try TemporaryFolder()
+            let manager = try DatagramSocket(path: folder.path(of: "notify"))
+            let child = try ChildProcess(
+                ChildProcess.discovery(), ["serve", "--listen", "127.0.0.1:0", "--admin", ""],
+                environment: [
+                    "NOTIFY_SOCKET": folder.path(of: "notify"), "WATCHDOG_USEC": "30000000",
+                ])
+            return withExtendedLifetime((folder, child)) {
+                (0..<2).contains { _ in manager.receive().hasPrefix(message) }
+            }
+        }
+
+        private func namesNode(_ name: String) throws -> Bool {
+            let node = try NodeProcess()
+            return try FinishedCommand(["nodes"], [name: node.clientAddress]).output
+                .contains(node.clientAddress)
+        }
+
+        private func namesAdminPort(_ name: String) throws -> Bool {
+            let node = try NodeProcess()
+            let ended = try FinishedCommand(
+                ["top", "--once"], [name: "127.0.0.1:\(node.adminPort)"])
+            return ended.code == 0 && ended.output.contains(":\(node.adminPort)")
+        }
+
+        private func register(at node: NodeProcess) -> [String] {
+            ["register", "demo.app", "--addr", "http://h:1", "--server", node.clientAddress]
+        }
+
+        private func changesRegistration(_ name: String) throws -> Bool {
+            let node = try NodeProcess()
+            _ = try FinishedCommand(register(at: node), Self.place.merging([name: "marker"]) { $1 })
+            return try node.get("/discovery/fetch/all").text.contains("\"marker\"")
+        }
+
+        private func givesRights(_ name: String) throws -> Bool {
+            let guarded = try GuardedNode()
+            let words = register(at: guarded.node) + ClientCommandTests.place
+            let with = try FinishedCommand(words, [name: GuardedNode.token])
+            let without = try FinishedCommand(words)
+            return withExtendedLifetime(guarded) { with.code == 0 && without.code != 0 }
+        }
+
+        private func isNeededForTLS(_ name: String) throws -> Bool {
+            let own = try TestCertificate("node")
+            let node = try NodeProcess(
+                own.settings + "client_ca = \"\(own.chain)\"\nclients = \"require\"\n")
+            let words = ["nodes", "--server", "https://127.0.0.1:\(try #require(node.securePort))"]
+            let all = [
+                "DISCOVERY_CA": own.chain, "DISCOVERY_CERT": own.chain, "DISCOVERY_KEY": own.key,
+            ]
+            let with = try FinishedCommand(words, all)
+            let without = try FinishedCommand(words, all.filter { $0.key != name })
+            return withExtendedLifetime((own, node)) { with.code == 0 && without.code != 0 }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+import TestSupport
+import Testing
+
+@testable import DiscoveryServer
+
+@Suite struct ReleasedKeyTests {
+    /// What some values need beside them, such as the file for `auth.mode`.
+    private static let base = [
+        "env.zone": "z1", "env.DeployEnv": "dev", "cluster.token": "0123456789abcdef",
+        "auth.file": "f", "tls.listen": "127.0.0.1:7443", "tls.certificate": "f", "tls.key": "f",
+        "tls.client_ca": "f",
+    ]
+
+    private func load(_ line: String, key: String) throws -> Configuration.Loaded {
+        let others = Self.base.filter { $0.key != key }.map { "\($0.key) = \"\($0.value)\"" }
+        return try Samples.load((others + [line]).joined(separator: "\n"))
+    }
+
+    @Test func `every released key takes its released values`() throws {
+        for line in try Released.lines("keys.txt") {
+            let key = String(line.prefix { $0 != " " })
+            #expect(throws: Never.self, "\(line)") {
+                let loaded = try load(line, key: key)
+                let name = Aliases.keys.first { $0.old == key }?.new ?? key
+                let isInEffect = loaded.effective.contains {
+                    $0.key.filter { $0 != "\"" } == name
+                }
+                #expect(isInEffect, "\(line)")
+            }
+        }
+    }
+
+    @Test func `every key of Go nodes that a release accepted is accepted`() throws {
+        for key in try Released.lines("ignored-keys.txt") {
+            #expect(try load("\(key) = 1", key: key).ignoredKeys == [key])
+        }
+    }
+
+    @Test func `the configuration file of every release loads`() throws {
+        for path in try Released.paths("discovery.toml") {
+            let loaded = try Samples.load(try ConfigurationFile.text(path: path))
+            #expect(loaded.configuration.identity.zone == "sh001")
+        }
+    }
+
+    @Test func `the file with rights of every release loads`() throws {
+        for path in try Released.paths("auth.toml") {
+            let principals = try Principals(try ConfigurationFile(path: path))
+            #expect(principals.owner(of: Array("test".utf8))?.name == "shop")
+        }
+    }
+}
