@@ -24,15 +24,15 @@ extension SideBySideTests {
             #expect(try FinishedCommand(["register", "--version"]).output.hasPrefix("discovery "))
         }
 
-        @Test func `an address without a scheme and a weight of 0 are written`() throws {
+        @Test func `an address without a scheme is written, a weight of 0 is refused`() throws {
             let node = try NodeProcess()
             let register = try FinishedCommand(["register", "--addr", "h:1"] + instance(at: node))
             #expect(
                 register.code == 0 && register.errors.contains("without a scheme is deprecated"))
             let set = try FinishedCommand(["set", "--meta", "weight=0"] + instance(at: node))
-            #expect(set.code == 0 && set.errors.contains("use discovery drain"))
+            #expect(set.code == 64 && set.errors.contains("use discovery drain"))
             let text = try fetched(from: node)
-            #expect(text.contains(#""addrs":["h:1"]"#) && text.contains(#""weight":"0""#))
+            #expect(text.contains(#""addrs":["h:1"]"#) && !text.contains("weight"))
         }
 
         @Test func `run takes its old flags, and the program gets its own as they are`() throws {

@@ -125,12 +125,14 @@ struct SetCommand: ClientCommand {
 
     func validate() throws {
         if status == nil, meta.isEmpty { throw ValidationError("Give --status or --meta.") }
+        if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
+            throw ValidationError(
+                "Clients treat weight=0 as the default weight, 10. To stop traffic to an "
+                    + "instance, use discovery drain.")
+        }
     }
 
     func carryOut() throws(CommandFailure) {
-        if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
-            DeprecatedUsage.warn(Aliases.zeroWeight)
-        }
         let registry = try nodes.connect()
         var fields = try instance.fields(at: registry)
         if let status { fields.append(("status", status.value)) }

@@ -22,11 +22,6 @@ package enum Aliases {
     package static let addressWithoutScheme =
         "--addr without a scheme is deprecated; use an address like http://10.0.0.1:8080"
 
-    /// For `set`.
-    package static let zeroWeight =
-        "--meta weight=0 is deprecated: clients treat it as the default weight, 10; use discovery "
-        + "drain to stop traffic to an instance"
-
     // MARK: Configuration
 
     static let keys = [
