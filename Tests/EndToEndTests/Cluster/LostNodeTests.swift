@@ -110,6 +110,24 @@ extension EndToEndTests.Clusters {
             #expect(try eventually { try group[0].metric("discovery_peer_lag_milliseconds") == 0 })
         }
 
+        /// The operator has gone to another node, and may have ended the drain there since.
+        @Test func `an idle node that is stopped drops a drain that was given up`() throws {
+            let node = try NodeProcess()
+            for host in ["h1", "h2"] { #expect(try node.register(host).code == 0) }
+            let (hasty, patient) = (try node.connect(), try node.connect())
+            try node.pause()
+            defer { node.child.send(SIGCONT) }
+            for (client, host) in [(hasty, "h1"), (patient, "h2")] {
+                let form = Form.key(host, [("seconds", "60"), ("reason", "r"), ("force", "true")])
+                try client.send(HTTPRequest.post("/discovery/drain", form))
+            }
+            hasty.close()
+            #expect(patient.isSilent(for: 3.5))
+            node.child.send(SIGCONT)
+            #expect(try patient.reply().code == 0)
+            #expect(try node.drainedHosts == ["h2"])
+        }
+
         /// A provider may have died since: its register would bring it back.
         @Test func `a stopped node does not carry out what a client has given up meanwhile`() throws
         {

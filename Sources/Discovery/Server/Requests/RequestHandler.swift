@@ -18,9 +18,9 @@ final class RequestHandler: LoopDelegate {
     private var turnNumber: UInt64 = 0
     var peers: PeerGuard
     var callers = KnownCallers()
-    /// When the node has to be run again, monotonic; nil: not before the next input. At first at
-    /// once, because the node has not said yet when.
-    private var deadline: Int64? = .min
+    /// When the node has to be run again, monotonic. At first at once, because the node has not
+    /// said yet when.
+    private var deadline = Int64.min
 
     private struct Asked {
         var route: Route?
@@ -113,15 +113,15 @@ final class RequestHandler: LoopDelegate {
         let now = Moment(
             wall: Int64(clamping: loop.wallNanoseconds),
             monotonic: Int64(clamping: loop.monotonicNanoseconds))
-        let isDue = deadline.map { $0 <= now.monotonic } ?? false
-        if isDue { turn.batch.inputs.append(.ticked) }
+        if deadline <= now.monotonic { turn.batch.inputs.append(.ticked) }
         if let caller { turn.batch.inputs += caller.takeReplies() }
         if context.stalls.isBehindStall(at: now.monotonic) { dropGivenUp() }
         if turn.batch.inputs.isEmpty, turn.replies.isEmpty { return }
         if !turn.batch.inputs.isEmpty {
-            deadline = context.queue.run(&turn, at: now)
+            let due = context.queue.run(&turn, at: now)
+            deadline = min(due ?? .max, StallWatch.nextBeat(after: now.monotonic))
             context.stalls.ran(at: now.monotonic, next: deadline)
-            loop.setDeadline(monotonicNanoseconds: deadline.map { UInt64(clamping: $0) })
+            loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline))
         }
         write(turn.replies, bytes: turn.bytes)
         context.post(turn)
@@ -136,9 +136,14 @@ final class RequestHandler: LoopDelegate {
         turn.batch.inputs.removeAll { input in
             switch input {
             case .registered(let id, _), .renewed(let id, _), .cancelled(let id, _),
-                .set(let id, _):
+                .set(let id, _), .drained(let id, _):
                 loop.hasHungUp(Ticket(rawValue: id.rawValue))
-            default: false
+            // The records of an exchange have versions, so a late one changes nothing.
+            case .exchanged, .fetched, .fetchedMany, .fetchedAll, .polled, .balanced,
+                .askedForNodes, .askedForDrains, .askedWhy, .clientLeft, .ticked, .peerReplied,
+                .peerHungUp, .scheduled, .reconfigured, .restored, .saved, .started, .announced,
+                .stopping:
+                false
             }
         }
     }

@@ -18,6 +18,12 @@ final class StallWatch: Sendable {
     /// How long old requests may arrive after a stop. By then the sockets have been read.
     private static let echo = Duration.second
 
+    /// When even an idle node is to be run again: a stop shows only as a missed deadline. A whole
+    /// second, so that a busy loop does not move its timer in every turn.
+    static func nextBeat(after now: Int64) -> Int64 {
+        (now / Duration.second + 1) * Duration.second
+    }
+
     /// Notes that the node was run at `now` and wants to be run again at `next`. `Int64.min` means
     /// at once, nil means that nothing is due.
     func ran(at now: Int64, next: Int64?) {
