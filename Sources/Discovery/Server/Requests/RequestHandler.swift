@@ -15,7 +15,6 @@ final class RequestHandler: LoopDelegate {
     var turn: Turn
     /// The last request in each slot of the tickets.
     private var asked: [Asked] = []
-    private var turnNumber: UInt64 = 0
     var peers: PeerGuard
     var callers = KnownCallers()
     /// When the node has to be run again, monotonic. At first at once, because the node has not
@@ -24,8 +23,8 @@ final class RequestHandler: LoopDelegate {
 
     private struct Asked {
         var route: Route?
-        /// The turn that the request came in. Latencies leave out polls that were held beyond it.
-        var turn: UInt64
+        /// When the turn began that the request came in, monotonic.
+        var start: UInt64
         /// The shape of `instances` that the request names; nil: none.
         var shape: InstancesShape?
     }
@@ -54,7 +53,7 @@ final class RequestHandler: LoopDelegate {
         }
         let ticket = request.ticket
         let route = action ?? request.withTarget { path, _ in Route.find(path: path) }
-        Self.put(Asked(route: route, turn: turnNumber), at: ticket.slot, in: &asked)
+        Self.put(Asked(route: route, start: loop.monotonicNanoseconds), at: ticket.slot, in: &asked)
         guard let route else {
             reply(ticket, .unknownRoute, .shared(RequestHandler.unknownRoute))
             return
@@ -126,9 +125,8 @@ final class RequestHandler: LoopDelegate {
         write(turn.replies, bytes: turn.bytes)
         context.post(turn)
         if !turn.calls.isEmpty { start(turn.calls) }
-        count(since: loop.monotonicNanoseconds)
+        count(turn.replies)
         turn.removeAll()
-        turnNumber += 1
     }
 
     /// Removes writes whose clients have hung up since. See `StallWatch`.
@@ -233,10 +231,8 @@ final class RequestHandler: LoopDelegate {
     /// Writes and counts replies that another thread has made, unless their clients have gone.
     func write(foreign replies: [Turn.Reply]) {
         let replies = replies.filter { loop.source(of: $0.ticket) != nil }
-        counts.record {
-            for reply in replies { $0.count(asked[reply.ticket.slot].route, reply.code) }
-        }
         write(replies, bytes: [])
+        count(replies)
     }
 
     private func write(_ replies: [Turn.Reply], bytes: [UInt8]) {
@@ -263,15 +259,18 @@ final class RequestHandler: LoopDelegate {
         }
     }
 
-    /// Counts the turn's replies. The time of a request is that of its turn: from the first
-    /// callback to the last reply.
-    private func count(since start: UInt64) {
-        let took = Int64(clamping: Clocks.monotonic &- start)
+    /// Counts replies that were just written. A request's time runs from the start of its turn
+    /// until now, whatever it has waited for. Only polls that outlast their turn are not timed.
+    private func count(_ replies: [Turn.Reply]) {
+        let (now, turnStart) = (Clocks.monotonic, loop.monotonicNanoseconds)
         counts.record { table in
-            for reply in turn.replies {
+            for reply in replies {
                 let asked = asked[reply.ticket.slot]
                 table.count(asked.route, reply.code)
-                if asked.turn == turnNumber { table.time(asked.route, nanoseconds: took) }
+                if asked.start != turnStart, asked.route == .poll || asked.route == .polls {
+                    continue
+                }
+                table.time(asked.route, nanoseconds: Int64(clamping: now &- asked.start))
             }
         }
     }
