@@ -116,7 +116,8 @@ internal import Glibc
         // Without a wake-up, work that is left would wait until a client sends something.
         if !deferred.isEmpty || !largeRequests.isEmpty || !handshakes.isEmpty { handle.wake() }
         statistics.turns &+= 1
-        statistics.turnNanosecondsMax = nanoseconds(of: steadyClock) &- monotonicNanoseconds
+        let end = nanoseconds(of: steadyClock)
+        statistics.longestTurns.record(end &- monotonicNanoseconds, at: end)
         handle.publish(statistics)
     }
 

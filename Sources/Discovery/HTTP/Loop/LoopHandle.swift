@@ -74,21 +74,9 @@ package final class LoopHandle: Sendable {
     /// Ends the loop: unanswered requests get 503, replies are sent, everything is freed.
     package func stop() { perform { $0.isStopping = true } }
 
-    /// The loop's statistics after its last turn. `turnNanosecondsMax` is that of the longest turn
-    /// since the last call.
-    package func statistics() -> LoopStatistics {
-        published.withLock { published in
-            defer { published.turnNanosecondsMax = 0 }
-            return published
-        }
-    }
+    /// The loop's statistics after its last turn.
+    package func statistics() -> LoopStatistics { published.withLock { $0 } }
 
     /// Loop thread only.
-    func publish(_ statistics: LoopStatistics) {
-        published.withLock { published in
-            let longest = max(published.turnNanosecondsMax, statistics.turnNanosecondsMax)
-            published = statistics
-            published.turnNanosecondsMax = longest
-        }
-    }
+    func publish(_ statistics: LoopStatistics) { published.withLock { $0 = statistics } }
 }

@@ -33,8 +33,10 @@ package struct LoopStatistics: Sendable {
     package var callBytesReceived = 0
 
     package var turns = 0
-    /// From the first callback of a turn to its end; see `LoopHandle.statistics`.
-    package var turnNanosecondsMax: UInt64 = 0
+    /// From the first callback of a turn to its end, nanoseconds.
+    var longestTurns = RecentMaximum()
+    /// The longest turn of the last one to two minutes.
+    package var turnNanosecondsMax: UInt64 { longestTurns.value(at: nanoseconds(of: steadyClock)) }
 
     package init() {}
 

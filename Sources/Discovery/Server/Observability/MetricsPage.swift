@@ -173,7 +173,7 @@ struct MetricsPage: Sendable {
                 UInt64(loop.slowReplies))
             text.gauge(
                 "discovery_loop_lag_microseconds",
-                help: "Longest turn since the last scrape. A request may have waited this long.",
+                help: "Longest turn of the last one to two minutes, which requests waited for.",
                 labels: label, Int(clamping: loop.turnNanosecondsMax / 1000))
             text.counter(
                 "discovery_accept_pauses_total",
