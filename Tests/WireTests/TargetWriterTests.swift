@@ -53,6 +53,21 @@ struct TargetWriterTests {
         #expect(try targets([Sample()], "scheme=grpc").contains("1.1.1.1:90"))
     }
 
+    @Test(arguments: [
+        ("http://h:1/m?format=prometheus", #""/m","__param_format":"prometheus""#),
+        ("http://h:1/a%20b+c#top", #""/a b+c""#),
+        ("http://h:1?b=x%26y+z&a=%22", #""/metrics","__param_a":"\"","__param_b":"x&y z""#),
+        ("http://h:1/%ff?match[]=up", "\"/\u{fffd}\""),
+    ])
+    func `path and query of the metrics are decoded, since Prometheus encodes them`(
+        address: String, labels: String
+    ) throws {
+        let text = try targets([Sample(metadata: [("metrics", address)])])
+            .replacing(#"\u0026"#, with: "&")
+        #expect(text.hasPrefix(#"[{"targets":["h:1"]"#))
+        #expect(text.hasSuffix(#""__metrics_path__":\#(labels),"__scheme__":"http"}}]"#))
+    }
+
     @Test func `an address with https is asked over TLS`() throws {
         let text = try targets([Sample(addrs: ["grpc://10.0.0.1:90", "https://10.0.0.1:443"])])
         #expect(text.contains(#""targets":["10.0.0.1:443"]"#))

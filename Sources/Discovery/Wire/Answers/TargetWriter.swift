@@ -67,6 +67,10 @@ package enum TargetWriter {
                 "__meta_discovery_metadata_" + TargetWriter.name(entry.key), entry.value, to: &out)
         }
         if let path = place.path { label("__metrics_path__", path, to: &out) }
+        for (name, value) in place.parameters.sorted(by: { $0.key < $1.key })
+        where TargetWriter.name(Array(name.utf8)) == name {
+            label("__param_\(name)", Array(value.utf8), to: &out)
+        }
         // Prometheus knows no other scheme, and uses that of its job then.
         if Place.schemes.contains(place.scheme) { label("__scheme__", place.scheme, to: &out) }
         out.append("}}")
@@ -99,8 +103,10 @@ package enum TargetWriter {
         var scheme: [UInt8]
         /// host:port.
         var host: [UInt8]
-        /// Nil: the path of the scrape configuration.
+        /// Decoded, because Prometheus encodes it. Nil: the path of the scrape configuration.
         var path: [UInt8]?
+        /// The query, decoded. A label can carry one value of a name, if the name fits a label.
+        var parameters: [String: String] = [:]
 
         /// Nil if there is no such place.
         init?(_ metrics: [UInt8]?, _ addrs: [[UInt8]], scheme: [UInt8]) {
@@ -115,21 +121,28 @@ package enum TargetWriter {
             guard var place = places.first(where: { wanted.contains($0.scheme) }) else {
                 return nil
             }
-            place.path = nil
+            (place.path, place.parameters) = (nil, [:])
             self = place
         }
 
-        /// Reads `scheme://host:port/path`.
+        /// Reads `scheme://host:port/path?query#fragment`.
         private init?(_ address: [UInt8]) {
             guard let colon = address.firstIndex(of: UInt8(ascii: ":")),
                 address[colon...].starts(with: "://".utf8)
             else { return nil }
             scheme = Array(address[..<colon])
-            let rest = address[(colon + 3)...]
-            let end = rest.firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") }
-            host = Array(rest[..<(end ?? rest.endIndex)])
-            if let end, address[end] == UInt8(ascii: "/") { path = Array(rest[end...]) }
+            let rest = address[(colon + 3)...].prefix { $0 != UInt8(ascii: "#") }
+            let location = rest.prefix { $0 != UInt8(ascii: "?") }
+            host = Array(location.prefix { $0 != UInt8(ascii: "/") })
             if host.isEmpty { return nil }
+            let (encoded, query) = (
+                Array(location.dropFirst(host.count)), Array(rest.dropFirst(location.count + 1))
+            )
+            if !encoded.isEmpty {
+                // Bytes that are not UTF-8 would make Prometheus refuse all targets.
+                path = Array(String(decoding: Percent.decoded(encoded.span), as: UTF8.self).utf8)
+            }
+            parameters = QueryText.values(query.span)
         }
     }
 }

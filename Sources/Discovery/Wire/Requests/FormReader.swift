@@ -113,6 +113,20 @@ struct FormReader {
 
 /// An escape: `%` and two hexadecimal digits.
 enum Percent {
+    /// Decodes a path. A `%` without two digits stays as it is, and so does a `+`.
+    static func decoded(_ path: Span<UInt8>) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(path.count)
+        var index = 0
+        while index < path.count {
+            let byte = path[index]
+            index += 1
+            bytes.append(
+                byte == UInt8(ascii: "%") ? decoded(in: path, after: &index) ?? byte : byte)
+        }
+        return bytes
+    }
+
     /// Returns the byte that the two digits at `index` stand for, and moves `index` behind them.
     /// Nil if they are not digits.
     static func decoded(in text: Span<UInt8>, after index: inout Int) -> UInt8? {

@@ -66,15 +66,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
     }
 
     private static func clean(_ path: Span<UInt8>) -> [UInt8] {
-        var decoded: [UInt8] = []
-        decoded.reserveCapacity(path.count)
-        var index = 0
-        while index < path.count {
-            let byte = path[index]
-            index += 1
-            let isEscape = byte == UInt8(ascii: "%")
-            decoded.append(isEscape ? Percent.decoded(in: path, after: &index) ?? byte : byte)
-        }
+        let decoded = Percent.decoded(path)
         var cleaned: [UInt8] = []
         var isOpen = false
         let segments = decoded.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
