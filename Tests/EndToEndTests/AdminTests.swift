@@ -38,6 +38,7 @@ extension SideBySideTests {
                     == "no such page; the pages are / (the dashboard) /metrics /livez /readyz "
                     + "/clients /backup\n"
             )
+            #expect(try node.adminPage("/ui/nope").status == 404)
             #expect(try node.adminPage("/livez?verbose=1").status == 200)
             // The operator's requests are not taken for the registry's traffic.
             #expect(try node.metrics().samples.allSatisfy { $0.name != "discovery_requests_total" })

@@ -107,24 +107,26 @@ final class Dashboard: Sendable {
             return true
         }
         guard path.hasPrefix("/ui/") else { return false }
-        let (handle, page) = (loop.handle, String(path.dropFirst("/ui/".count)))
+        let (handle, name) = (loop.handle, String(path.dropFirst("/ui/".count)))
+        let page = DashboardAnswers.Page(rawValue: name)
+        guard page != nil || name == "changes" else { return false }
         worker.async { [self] in
-            if page == "changes" {
-                wait(
-                    Waiting(
-                        ticket: ticket, loop: handle, seen: query["since"] ?? "",
-                        deadline: Clocks.now.monotonic + Dashboard.hold))
-            } else {
+            if let page {
                 let picture = picture()
                 let answers = DashboardAnswers(
                     queue: queue, picture: picture, identity: identity, lease: lease,
                     query: query)
-                var members = answers.answer(page) ?? [:]
+                var members = answers.answer(page)
                 members["changes"] = .text(counter(picture.eventCount))
                 members["overdueAfter"] = .milliseconds(overdueAfter)
                 members["lease"] = .milliseconds(lease)
                 members["hasActions"] = .boolean(hasActions)
                 reply(.record(members), to: ticket, handle)
+            } else {
+                wait(
+                    Waiting(
+                        ticket: ticket, loop: handle, seen: query["since"] ?? "",
+                        deadline: Clocks.now.monotonic + Dashboard.hold))
             }
         }
         return true

@@ -4,6 +4,8 @@ internal import DiscoveryWire
 /// The answers to the pages of the dashboard. Each page asks for what it shows, already counted,
 /// searched and cut, so a registry of any size makes a small answer.
 struct DashboardAnswers {
+    enum Page: String { case overview, apps, nodes, events }
+
     let queue: NodeQueue
     let picture: RegistryPicture
     let identity: NodeIdentity
@@ -19,15 +21,13 @@ struct DashboardAnswers {
     private var search: SearchText { SearchText((query["q"] ?? "").prefix(Self.searchLengthMax)) }
     private var env: String { query["env"] ?? identity.env }
 
-    /// Nil if there is no such page.
-    func answer(_ page: String) -> [String: JSONTree]? {
+    func answer(_ page: Page) -> [String: JSONTree] {
         var members: [String: JSONTree]
         switch page {
-        case "overview": members = overview()
-        case "apps": members = query["app"].map { app($0) } ?? apps()
-        case "nodes": members = nodes()
-        case "events": members = ["events": .list(events(query["app"]))]
-        default: return nil
+        case .overview: members = overview()
+        case .apps: members = query["app"].map { app($0) } ?? apps()
+        case .nodes: members = nodes()
+        case .events: members = ["events": .list(events(query["app"]))]
         }
         members["now"] = .milliseconds(picture.now.wall)
         members["env"] = .text(env)
