@@ -44,6 +44,14 @@ import Testing
         #expect(ClientRates.busiest([rates], at: 500 * second).isEmpty)
     }
 
+    @Test func `the busiest clients are not those of hours ago`() {
+        let (idle, woken) = (rates(.report), rates(.report))
+        for rates in [idle, woken] { _ = rates.judge(source(1), at: 0) }
+        #expect(ClientRates.busiest([idle], at: 7_200 * second).isEmpty)
+        _ = woken.judge(source(2), at: 7_200 * second)
+        #expect(ClientRates.busiest([woken], at: 7_200 * second).map(\.source) == [source(2)])
+    }
+
     @Test func `only a hundred requests of an address wait in each second`() {
         let rates = rates(.enforce)
         for now in [0, second] {

@@ -95,7 +95,10 @@ final class ClientRates: Sendable {
         let clients = table.entries.map {
             Client(source: $0.key, requests: $0.value.requests, late: $0.value.late)
         }
-        table.last = Array(clients.sorted { $0.requests > $1.requests }.prefix(busiestMax))
+        // After a pause the minute before this one had no requests.
+        let isLast = now / minute == table.minute + 1
+        table.last =
+            isLast ? Array(clients.sorted { $0.requests > $1.requests }.prefix(busiestMax)) : []
         table.minute = now / minute
         table.entries = table.entries.compactMapValues { entry in
             entry.due > now
