@@ -39,6 +39,18 @@ extension SideBySideTests {
             #expect(try node.hostnames() == ["h1", "h2"])
         }
 
+        @Test func `no method becomes another one`() throws {
+            let node = try GoNodePeer()
+            let forwarder = try ForwarderProcess(to: [node.address])
+            let client = try HTTPClient(port: forwarder.port)
+            let statuses = try ["PUT", "PATCH", "DELETE"].map { method in
+                try client.exchange(HTTPRequest.head(method, "/discovery/nodes", []) + "\r\n")
+                    .status
+            }
+            #expect(statuses == [200, 405, 200])
+            #expect(node.requests.map(\.method) == ["PUT", "DELETE"])
+        }
+
         /// Defect: Go clients with a token in the address of their node took one without it.
         @Test func `nodes whose addresses are hidden stay without`() throws {
             let node = try GoNodePeer()

@@ -55,6 +55,10 @@ final class Forwarder: LoopDelegate {
         "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization",
     ]
 
+    private static let wrongMethod = ReplyHead(
+        status: 405, reason: "Method Not Allowed", contentType: "text/plain",
+        headers: [(name: "Allow", value: "GET, HEAD, POST, PUT, DELETE")])
+
     init(_ loop: EventLoop, to upstream: Upstream, isOnLoopback: Bool) {
         self.isOnLoopback = isOnLoopback
         self.loop = loop
@@ -65,6 +69,10 @@ final class Forwarder: LoopDelegate {
         if isOnLoopback, WebPages.hasForeignHost(request) {
             return WebPages.refuseHost(of: request, on: loop)
         }
+        if request.method == .other {
+            let body = SharedBody(Array("Method Not Allowed".utf8))
+            return loop.reply(request.ticket, Self.wrongMethod, body)
+        }
         let route = request.withTarget { path, _ in Route.find(path: path) }
         let time =
             switch route {
@@ -74,7 +82,8 @@ final class Forwarder: LoopDelegate {
             default: Self.shortMilliseconds
             }
         var call = OutgoingCall(
-            request.method == .post ? .post : .get,
+            // The loop leaves out the body of a response to HEAD.
+            request.method == .head ? .get : request.method,
             request.withTarget { path, query in
                 Self.text(path) + (query.isEmpty ? "" : "?\(Self.text(query))")
             },
@@ -130,7 +139,9 @@ final class Forwarder: LoopDelegate {
         let status = isBodiless || reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
-            headers: code.isEmpty ? [] : [(name: "Kratos-Status-Code", value: code)])
+            headers: [("Kratos-Status-Code", code), ("Allow", header("Allow"))].filter {
+                !$1.isEmpty
+            })
         loop.reply(
             request.ticket, head,
             SharedBody(Self.replacingNodes(in: reply.body, of: request)))

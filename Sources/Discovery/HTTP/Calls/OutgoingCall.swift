@@ -20,7 +20,7 @@ package struct CallAddress: Hashable, Sendable {
 /// A request to another host, made with `EventLoop.call`.
 package struct OutgoingCall: Sendable {
     package var address: CallAddress
-    /// `get` or `post`.
+    /// Neither `head` nor `other`.
     package var method: Method
     /// Path and query as they go over the wire: encoded, beginning with `/`.
     package var target: String
@@ -45,13 +45,15 @@ package struct OutgoingCall: Sendable {
     /// The whole request. Traps if a text would break it apart, which is a programming error. The
     /// host may come from a stranger, so `CallConnection.findHost` checks it before.
     var bytes: [UInt8] {
-        precondition(method == .get || method == .post, "only GET and POST can be called")
+        precondition(method != .head && method != .other, "\(method) cannot be called")
         precondition(
             target.utf8.first == 0x2F && !target.utf8.contains(0x20), "not a target: \(target)")
         let host = address.host.utf8.contains(0x3A) ? "[\(address.host)]" : address.host
         var headers = [("Host", address.port == 80 ? host : "\(host):\(address.port)")] + headers
-        if method == .post || !body.isEmpty { headers.append(("Content-Length", "\(body.count)")) }
-        let line = "\(method == .post ? "POST" : "GET") \(target) HTTP/1.1"
+        if method == .post || method == .put || !body.isEmpty {
+            headers.append(("Content-Length", "\(body.count)"))
+        }
+        let line = "\(method.rawValue.uppercased()) \(target) HTTP/1.1"
         return headLines(line, headers) + "\r\n".utf8 + body
     }
 }

@@ -1,9 +1,11 @@
 internal import CLibevent
 internal import Glibc
 
-package enum Method: Sendable {
+package enum Method: String, Sendable {
     case get
     case post
+    case put
+    case delete
     case head
     case other
 }
@@ -51,6 +53,8 @@ package enum Method: Sendable {
             switch unsafe evhttp_request_get_command(request).rawValue {
             case EVHTTP_REQ_GET.rawValue: .get
             case EVHTTP_REQ_POST.rawValue: .post
+            case EVHTTP_REQ_PUT.rawValue: .put
+            case EVHTTP_REQ_DELETE.rawValue: .delete
             case EVHTTP_REQ_HEAD.rawValue: .head
             default: .other
             }
