@@ -5,6 +5,27 @@ import Testing
 struct DrainTests {
     private static let hour = Duration.hour
 
+    @Test(arguments: ["everything", "records", "the drain"])
+    func `a node that refuses a drain is not among those that were told`(refuses: String) {
+        let cluster = TestCluster()
+        let peer = cluster.record("d2")
+        let node = cluster.start("d1", seeds: ["d2"])
+        _ = node.register("h1")
+        cluster.wait(Duration.second)
+        peer.answer = { exchange in
+            guard refuses == "the drain" else {
+                return refuses == "records" ? Recorder.refuseRecords(exchange) : .refused("no")
+            }
+            var reply = ChangesReply()
+            reply.refused = [key("h1").drain]
+            return .answered(.changes(reply))
+        }
+        let request = node.draining("h1", isForced: true)
+        cluster.settle()
+        let report = node.report(request)
+        #expect(report?.told == ["d1"] && report?.untold == ["d2"])
+    }
+
     @Test func `a drained instance stays out of traffic whatever its program does`() {
         let node = TestNode()
         _ = node.register("h1")

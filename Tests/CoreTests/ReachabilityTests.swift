@@ -163,8 +163,9 @@ struct ReachabilityTests {
         let node = cluster.start("d1", seeds: ["d2"])
         cluster.wait(Duration.second)
         other.answer = { _ in .refused("version 3 only") }
-        cluster.wait(11 * Duration.second)
         _ = node.register("h1")
+        cluster.settle()
+        #expect(node.node.peerReports(at: node.now).map(\.isRefusing) == [true], "at once")
         cluster.wait(30 * Duration.second)
         let report = try #require(node.node.peerReports(at: node.now).first)
         #expect(report.isRefusing && !report.isReachable && report.writesQueued == 1)

@@ -10,6 +10,14 @@ final class Recorder {
 
     init(id: NodeID?) { self.id = id }
 
+    /// Like a proxy with a limit on the size of requests.
+    static func refuseRecords(_ exchange: Exchange) -> PeerReply.Outcome? {
+        guard case .changes(let changes) = exchange, !changes.records.isEmpty else {
+            return agree(exchange)
+        }
+        return .refused("answered with HTTP status 413")
+    }
+
     static func agree(_ exchange: Exchange) -> PeerReply.Outcome? {
         switch exchange {
         case .changes: return .answered(.changes(ChangesReply()))

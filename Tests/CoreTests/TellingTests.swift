@@ -293,7 +293,7 @@ struct TellingTests {
         let node = cluster.start("d1", seeds: ["d2"])
         cluster.wait(Duration.second)
         peer.forget()
-        peer.answer = { _ in .refused("answered with HTTP status 413") }
+        peer.answer = Recorder.refuseRecords
         _ = node.register("h1")
         cluster.settle()
         #expect(refusals(node) == [key("h1")])

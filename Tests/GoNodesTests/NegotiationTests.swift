@@ -40,6 +40,13 @@ struct NegotiationTests {
         #expect(line.contents == [.exchange(question, .v1)])
     }
 
+    @Test func `a node that lists version 2 and refuses it is reported with version 1`() {
+        let (line, call) = line(to: .v2)
+        line.answer(.refused("no"))
+        line.answer(same, by: 2, speaking: .v2)
+        #expect(line.take(call)?.version == .v1)
+    }
+
     @Test func `a message that is refused in both versions is not sent a third time`() {
         let (line, call) = line(to: .v2)
         for _ in 0..<2 { line.answer(.refused("no")) }

@@ -230,13 +230,16 @@ extension Node {
     /// The report with the nodes that know of the drain by now, and those that do not.
     func completed(_ report: DrainReport) -> DrainReport {
         var report = report
-        report.told = [address]
+        let refusing = report.untold
+        (report.told, report.untold) = ([address], [])
         report.isStored = saving.isOn ? !saving.isOwed(report.key.drain) : nil
         for index in cluster.peers.indices {
             let peer = cluster.peers[index]
             if peer.state == .thisNode || cluster.isAlias(index) || !peer.isMember { continue }
             // The first node that is told in another zone tells the others there at once.
-            if peer.isReachable, !peer.isOwed(report.key.drain), !peer.isOwed(report.key) {
+            if peer.isReachable, !peer.isOwed(report.key.drain), !peer.isOwed(report.key),
+                !refusing.contains(peer.address)
+            {
                 report.told.append(peer.address)
             } else {
                 report.untold.append(peer.address)

@@ -163,19 +163,19 @@ package struct Translator {
             nodes[call.address]?.node = answer.node
             nodes[call.address]?.version = answer.version
             begin(call, at: now)
-        case .exchanging where isOwn:
+        case .exchanging(let version) where isOwn:
             nodes[call.address]?.node = answer.node
             nodes[call.address]?.version = answer.version
-            finish(call, reply(answer))
-        // The node may have gone back to release 1.0. Its next response says what it speaks.
-        case .exchanging(let version) where version != .v1 && answer.outcome.isRefused:
-            nodes[call.address]?.version = .v1
-            begin(call, at: now)
-        case .exchanging where Translator.isRefusal(answer.outcome):
+            finish(call, reply(answer, in: version))
+        case .exchanging(let version) where Translator.isRefusal(answer.outcome):
+            if case .refused = answer.outcome, version != .v1 {
+                // The node may be back at release 1.0. Its next response says what it speaks.
+                nodes[call.address]?.version = .v1
+                return begin(call, at: now)
+            }
             var answer = answer
-            answer.version = nodes[call.address]?.version ?? .v1
             answer.node = nodes[call.address]?.node
-            finish(call, reply(answer))
+            finish(call, reply(answer, in: version))
         case .greeting where isOwn, .exchanging: identifyAgain(job, at: now)
         case .greeting(let reply):
             if case .answered = answer.outcome {
@@ -304,7 +304,7 @@ package struct Translator {
         outputs.append(.reply(call: call.id, reply))
     }
 
-    private func reply(_ answer: PeerAnswer) -> PeerReply {
+    private func reply(_ answer: PeerAnswer, in version: ExchangeVersion) -> PeerReply {
         let outcome: PeerReply.Outcome =
             switch answer.outcome {
             case .exchanged(let reply): .answered(reply)
@@ -314,10 +314,6 @@ package struct Translator {
             case .answered, .all: .failed("the answer does not fit the question")
             }
         return PeerReply(
-            node: answer.node, wall: answer.wall, version: answer.version, outcome: outcome)
+            node: answer.node, wall: answer.wall, version: version, outcome: outcome)
     }
-}
-
-extension PeerAnswer.Outcome {
-    fileprivate var isRefused: Bool { if case .refused = self { true } else { false } }
 }

@@ -7,7 +7,7 @@ struct Acknowledgements {
         /// How many acknowledgements are missing.
         fileprivate var missing: Int
         /// What is known of the answer to an operator who drains an instance; nil for other writes.
-        let drain: DrainReport?
+        var drain: DrainReport?
     }
 
     private struct Deadline {
@@ -44,6 +44,11 @@ struct Acknowledgements {
             if write.missing <= 0 { complete.append(write) }
         }
         return complete
+    }
+
+    /// Keeps a peer that has refused these writes out of the nodes that an operator is told of.
+    mutating func noteRefusal(_ numbers: [UInt64], by address: String) {
+        for number in numbers { waiting[number]?.drain?.untold.append(address) }
     }
 
     /// Returns the writes whose clients have waited long enough.

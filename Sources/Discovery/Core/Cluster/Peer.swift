@@ -59,7 +59,7 @@ struct Peer {
     var target: Target?
     /// The process that answered last; nil for a Go node, which does not send a `NodeID`.
     private(set) var node: NodeID?
-    /// The highest exchange version that both nodes speak. Means nothing without `node`.
+    /// The exchange version of the last response. Means nothing without `node`.
     var version = ExchangeVersion.v1
     /// Failed calls in a row.
     private(set) var failures = 0
@@ -195,9 +195,12 @@ struct Peer {
 
 /// Changes on their way to a peer, kept so that they can be sent again if they do not arrive.
 struct Delivery {
-    let call: UInt64
+    var call: UInt64
     let writes: [(key: InstanceKey, write: Outbox.Write)]
     let changes: Changes
+    /// Why the peer has refused the changes. Then `call` is a ping, which shows whether it objects
+    /// to them or to every message.
+    var refusal: String?
 }
 
 /// Counters of one peer. All of them only grow, except those of the last comparison.

@@ -40,7 +40,7 @@ package struct PeerReply: Equatable, Sendable {
     package var node: NodeID?
     /// The wall time of the answering node, nanoseconds; nil if it did not tell.
     package var wall: Int64?
-    /// The highest version that both nodes speak. Means nothing without `node`.
+    /// The version that the exchange was sent in. Means nothing without `node`.
     package var version: ExchangeVersion
     package var outcome: Outcome
 

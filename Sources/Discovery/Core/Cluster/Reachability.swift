@@ -36,18 +36,34 @@ extension Node {
             giveUp(peer, transition, reason, at: now)
         case .notAdmitted(let reason) where reply.node != cluster.id:
             refusedAll(by: peer, .notAdmitted, reason, at: now)
-        // A ping or a digest has no content that the peer could object to.
-        case .refused(let reason)
-        where reply.node != cluster.id && cluster.peers[peer].question?.call == call
-            && !isComparing(with: peer, by: call):
+        case .refused(let reason) where reply.node != cluster.id && hasNoContent(call, to: peer):
             refusedAll(by: peer, .notUnderstood, reason, at: now)
         case .notAdmitted, .refused, .answered:
-            cluster.peers[peer].version = reply.version
+            noteVersion(of: reply, by: peer, at: now)
             let transition = cluster.peers[peer].answered(
                 as: reply.node, own: cluster.id, at: now.monotonic)
             follow(transition, of: peer, "", at: now)
             conclude(call, to: peer, reply.outcome, at: now)
         }
+    }
+
+    /// Whether the call is a ping or a digest, in which a peer can find nothing to object to.
+    private func hasNoContent(_ call: UInt64, to peer: Int) -> Bool {
+        if let question = cluster.peers[peer].question, question.call == call {
+            return question.kind != .entries
+        }
+        return cluster.peers[peer].delivery?.refusal != nil
+    }
+
+    private mutating func noteVersion(of reply: PeerReply, by peer: Int, at now: Moment) {
+        guard case .answered = reply.outcome, reply.node != nil else { return }
+        let address = cluster.peers[peer].address
+        if reply.version.rawValue < cluster.peers[peer].version.rawValue,
+            limitNotes.isDue("version of \(address)", at: now.monotonic)
+        {
+            effects.append(.note(.earlierVersion(address, reply.version)))
+        }
+        cluster.peers[peer].version = reply.version
     }
 
     private mutating func refusedAll(
@@ -71,10 +87,15 @@ extension Node {
     ) {
         if let delivery = cluster.peers[peer].delivery, delivery.call == call {
             cluster.peers[peer].delivery = nil
-            if case .answered(.changes(let reply)) = outcome {
+            if let reason = delivery.refusal {
+                refusedDelivery(delivery, by: peer, reason, at: now)
+            } else if case .answered(.changes(let reply)) = outcome {
                 delivered(delivery, to: peer, reply, at: now)
             } else if case .refused(let reason) = outcome {
-                refusedDelivery(delivery, by: peer, reason, at: now)
+                var held = delivery
+                held.refusal = reason
+                held.call = self.call(peer, .changes(Changes(isSameZone: held.changes.isSameZone)))
+                cluster.peers[peer].delivery = held
             } else {
                 refusedDelivery(delivery, by: peer, "an unexpected answer", at: now)
             }

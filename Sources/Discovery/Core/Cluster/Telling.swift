@@ -160,6 +160,10 @@ extension Node {
     mutating func delivered(
         _ delivery: Delivery, to peer: Int, _ reply: ChangesReply, at now: Moment
     ) {
+        if !reply.refused.isEmpty {
+            let refused = Set(reply.refused.prefix(delivery.writes.count))
+            noteUntold(delivery.writes.filter { refused.contains($0.key) }, by: peer)
+        }
         acknowledge(delivery.writes.flatMap(\.write.waiting))
         let changes = delivery.changes
         // An answer names each record and renewal once. A longer one would stop this node for long.
@@ -192,15 +196,23 @@ extension Node {
         }
     }
 
-    /// The peer refused the message, and would refuse it again. So its writes are
+    /// The peer takes other messages, but would refuse this one again. So its writes are
     /// dropped. The next comparison finds what is missing, and sends it in other messages.
     mutating func refusedDelivery(
         _ delivery: Delivery, by peer: Int, _ reason: String, at now: Moment
     ) {
+        noteUntold(delivery.writes, by: peer)
         acknowledge(delivery.writes.flatMap(\.write.waiting))
         let changes = delivery.changes
         let key = changes.records.first?.key ?? changes.renewals.first.map(changes.key)
         if let key { noteRefusal(of: key, by: peer, reason, at: now) }
+    }
+
+    private mutating func noteUntold(
+        _ writes: [(key: InstanceKey, write: Outbox.Write)], by peer: Int
+    ) {
+        let address = cluster.peers[peer].address
+        cluster.acknowledgements.noteRefusal(writes.flatMap(\.write.waiting), by: address)
     }
 
     private mutating func noteRefusal(
