@@ -6,16 +6,20 @@ internal import DiscoveryWire
 package enum Backup {
     package struct Outcome {
         package let stored: Transaction?
-        /// Rows that are damaged. The new file has them in its table `unreadable`.
+        /// Rows that are damaged or of an unknown kind. They are in the table `unreadable`.
         package let unreadableCount: Int
         /// The name of the folder's former file; nil if there was none.
         package let kept: String?
     }
 
+    package static func exists(_ path: String) -> Bool { Files.status(path) != nil }
+
     /// Replaces an earlier backup only when the new one is complete.
     package static func write(_ stored: Transaction, to path: String) throws(StoreError) {
-        // A node's own file must not change under it, and a log would be applied to the new file.
-        if Files.user(of: path) != nil || Files.status("\(path)-wal") != nil {
+        // A log would be applied to the new file.
+        if StoreFolder.owns(path) || Files.user(of: path) != nil
+            || Files.status("\(path)-wal") != nil
+        {
             throw StoreError("\(path) is the file of a store, or is open in another program")
         }
         try Files.refuseSpecial(path)
@@ -44,7 +48,7 @@ package enum Backup {
         try Files.refuseSpecial(path)
         let (contents, format): (Contents, StoreFormat?)
         do {
-            (contents, format) = try StoreFile.read(path, .widest)
+            (contents, format) = try StoreFile.read(path, .widest, forCopy: true)
         } catch {
             throw error.description.hasPrefix(path) ? error : StoreError("\(path): \(error)")
         }

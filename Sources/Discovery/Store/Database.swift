@@ -15,7 +15,7 @@ internal import Glibc
     /// Takes no lock and creates no file, so no other process may write meanwhile.
     convenience init(reading path: String) throws(StoreError) {
         // An immutable file is read without its log, which a killed node leaves behind.
-        let hasLog = Files.status("\(path)-wal")?.st_size ?? 0 > 0
+        let hasLog = Files.status("\(Files.resolved(path))-wal")?.st_size ?? 0 > 0
         try self.init(path, parameters: hasLog ? "mode=ro&vfs=unix-none" : "mode=ro&immutable=1")
         try run("PRAGMA locking_mode = EXCLUSIVE")
     }
@@ -45,6 +45,12 @@ internal import Glibc
         let code = unsafe sqlite3_prepare_v2(handle, sql, -1, &statement, nil)
         guard code == SQLITE_OK, let prepared = unsafe statement else { throw failure(code) }
         return unsafe Statement(self, prepared)
+    }
+
+    /// The first column of the first row; 0 if there is none.
+    func integer(_ sql: String) throws(StoreError) -> Int64 {
+        let query = try prepare(sql)
+        return try query.step() ? query.integer(at: 0) ?? 0 : 0
     }
 
     /// Carries `body` out as one transaction: all of it is written, or nothing.

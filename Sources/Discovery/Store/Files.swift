@@ -17,6 +17,13 @@ enum Files {
         throw StoreError("\(path) is not a regular file")
     }
 
+    /// The path without symbolic links: SQLite keeps its log beside the real file.
+    static func resolved(_ path: String) -> String {
+        guard let real = unsafe realpath(path, nil) else { return path }
+        defer { unsafe free(real) }
+        return unsafe String(cString: real)
+    }
+
     static func folder(of path: String) -> String {
         let name = path.split(separator: "/").last
         let folder = name.map { path[..<$0.startIndex] } ?? "/"

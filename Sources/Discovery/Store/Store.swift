@@ -50,22 +50,23 @@ package final class Store {
             if try setsAside(after: error) { return nil }
             contents = try readWithoutWriting(after: error)
         }
-        if let last = contents.unreadable.last {
-            let count = contents.unreadable.count
-            report(.problem("records left out: \(count), the last one because \(last.reason)"))
-        }
+        reportUnreadable(of: contents)
         return contents.stored
     }
 
-    /// The transaction is synced when this returns true. False: the file was corrupt, and the store
-    /// is empty now.
-    package func write(_ transaction: Transaction) throws(StoreError) -> Bool {
+    package enum Written {
+        case synced
+        /// The file was corrupt. The store is empty now, and lacks the transaction too.
+        case emptied
+    }
+
+    package func write(_ transaction: Transaction) throws(StoreError) -> Written {
         do throws(StoreError) {
             try open().write(transaction, moving: unreadable)
             unreadable = []
-            return true
+            return .synced
         } catch {
-            if try setsAside(after: error) { return false }
+            if try setsAside(after: error) { return .emptied }
             throw error
         }
     }
@@ -95,22 +96,32 @@ package final class Store {
         if let tables { return tables }
         let folder = try lockedFolder()
         try folder.recover()
-        if let (contents, format) = try earlierContents(of: folder) {
-            let kept = try folder.replace(
-                with: contents, in: .current, keepingAs: "format\(format.rawValue)")
-            report(.migrated(from: format, keptAs: kept ?? ""))
-            if let last = contents.unreadable.last {
-                let count = contents.unreadable.count
-                report(
-                    .problem("records not migrated: \(count), the last one because \(last.reason)"))
-            }
+        var found: Tables? = try connect(folder)
+        if let format = found?.format, format != .current,
+            let contents = try found?.read(.widest, forCopy: true)
+        {
+            // Closes the file.
+            found = nil
+            try migrate(contents, from: format, in: folder)
         }
-        let database = try connect(folder)
-        let existing = try Tables(existingIn: database)
-        let opened =
-            if let existing { existing } else { try Tables(creating: .current, in: database) }
+        let opened = if let found { found } else { try connect(folder) }
         tables = opened
         return opened
+    }
+
+    private func migrate(
+        _ contents: Contents, from format: StoreFormat, in folder: StoreFolder
+    ) throws(StoreError) {
+        let kept = try folder.replace(
+            with: contents, in: .current, keepingAs: "format\(format.rawValue)")
+        report(.migrated(from: format, keptAs: kept ?? ""))
+        reportUnreadable(of: contents)
+    }
+
+    private func reportUnreadable(of contents: Contents) {
+        guard let last = contents.unreadable.last else { return }
+        let count = contents.unreadable.count
+        report(.problem("records left out: \(count), the last one because \(last.reason)"))
     }
 
     private func lockedFolder() throws(StoreError) -> StoreFolder {
@@ -123,19 +134,7 @@ package final class Store {
         }
     }
 
-    /// Nil unless the file has an earlier format. Then the file is closed and without a log
-    /// afterwards, so that it can be renamed in one step.
-    private func earlierContents(
-        of folder: StoreFolder
-    ) throws(StoreError) -> (Contents, StoreFormat)? {
-        guard let tables = try Tables(existingIn: connect(folder)), tables.format != .current else {
-            return nil
-        }
-        try tables.database.run("PRAGMA wal_checkpoint(TRUNCATE)")
-        return (try tables.read(.widest), tables.format)
-    }
-
-    private func connect(_ folder: StoreFolder) throws(StoreError) -> Database {
+    private func connect(_ folder: StoreFolder) throws(StoreError) -> Tables {
         let database = try Database(writing: folder.file)
         // FULL syncs the log at each commit. In exclusive mode SQLite needs no file of shared
         // memory, so it can read while the disk is full.
@@ -145,6 +144,10 @@ package final class Store {
             PRAGMA journal_mode = WAL;
             PRAGMA synchronous = FULL
             """)
-        return database
+        guard let tables = try Tables(existingIn: database) else {
+            return try Tables(creating: .current, in: database)
+        }
+        try tables.stampFormat()
+        return tables
     }
 }

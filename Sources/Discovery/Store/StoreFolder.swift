@@ -3,8 +3,7 @@ internal import Glibc
 
 /// The folder of a store, locked against other processes for as long as this object exists.
 ///
-/// No file with records is ever deleted or written over here: one that has to make room gets a
-/// name that is still free.
+/// A file that was the store is never deleted or written over: it makes room under another name.
 final class StoreFolder {
     private let path: String
     private let lock: Int32
@@ -14,6 +13,12 @@ final class StoreFolder {
     private var successor: String { "\(path)/registry.new.db" }
 
     static func file(in folder: String) -> String { "\(folder)/registry.db" }
+
+    /// Whether the path is that of a store's file, or of one that a store keeps.
+    static func owns(_ path: String) -> Bool {
+        path.split(separator: "/").last?.hasPrefix("registry.") == true
+            && Files.status("\(Files.folder(of: path))/lock") != nil
+    }
 
     /// Makes the folder if it does not exist. Throws `StoreInUse` or `StoreError`.
     init(_ path: String) throws {
@@ -47,6 +52,7 @@ final class StoreFolder {
     func replace(
         with contents: Contents, in format: StoreFormat, keepingAs label: String
     ) throws(StoreError) -> String? {
+        try foldLogIn()
         try StoreFile.create(successor, contents, in: format)
         let kept = Files.status(file) == nil ? nil : try keep(as: label)
         try Files.rename(successor, to: file)
@@ -61,18 +67,38 @@ final class StoreFolder {
         try Files.rename(successor, to: file)
     }
 
-    /// Renames the closed file to `registry.LABEL.db`, or `registry.LABEL.2.db` and so on.
+    /// Renames the closed file to `registry.LABEL.db`. An earlier file of that name gets the next
+    /// free number, like `registry.LABEL.2.db`.
     func keep(as label: String) throws(StoreError) -> String {
-        var (name, number) = ("registry.\(label).db", 1)
-        while ["", "-wal"].contains(where: { Files.status("\(path)/\(name)\($0)") != nil }) {
-            number += 1
-            name = "registry.\(label).\(number).db"
+        func isTaken(_ name: String) -> Bool {
+            ["", "-wal"].contains { Files.status("\(path)/\(name)\($0)") != nil }
         }
-        // The log goes first: SQLite would apply one that is left behind to the next file.
-        if Files.status("\(file)-wal") != nil {
-            try Files.rename("\(file)-wal", to: "\(path)/\(name)-wal")
+        let name = "registry.\(label).db"
+        if isTaken(name) {
+            var number = 2
+            while isTaken("registry.\(label).\(number).db") { number += 1 }
+            try move("\(path)/\(name)", to: "\(path)/registry.\(label).\(number).db")
         }
-        try Files.rename(file, to: "\(path)/\(name)")
+        try move(file, to: "\(path)/\(name)")
         return name
+    }
+
+    /// The log goes first: SQLite would apply one that is left behind to the next file.
+    private func move(_ old: String, to new: String) throws(StoreError) {
+        for ending in ["-wal", ""] where Files.status(old + ending) != nil {
+            try Files.rename(old + ending, to: new + ending)
+        }
+    }
+
+    /// Writes the log that a killed node has left into the file, so that one rename moves all.
+    private func foldLogIn() throws(StoreError) {
+        if Files.status(file) == nil || Files.status("\(file)-wal") == nil { return }
+        do {
+            try Database(writing: file)
+                .run("PRAGMA locking_mode = EXCLUSIVE; PRAGMA wal_checkpoint(TRUNCATE)")
+        } catch {
+            // A restore must be able to replace a corrupt file.
+            if !error.isCorruption { throw error }
+        }
     }
 }

@@ -28,16 +28,31 @@ struct Tables {
 
     /// Nil for a file without tables. Throws for a format of a later release.
     init?(existingIn database: Database) throws(StoreError) {
-        let query = try database.prepare("PRAGMA user_version")
-        let number = try query.step() ? query.integer(at: 0) ?? 0 : 0
-        if number == 0 { return nil }
+        var number = try database.integer("PRAGMA user_version")
+        let names = "name IN ('records', 'events', 'last_write')"
+        let tableCount = try database.integer("SELECT count(*) FROM sqlite_master WHERE \(names)")
+        if number == 0 {
+            if tableCount == 0 { return nil }
+            // A dump of SQLite, by which operators salvage a file, leaves the number out.
+            let kinds = "SELECT count(*) FROM pragma_table_info('records') WHERE name = 'kind'"
+            number = try database.integer(kinds) == 0 ? 1 : 2
+        }
         guard let format = StoreFormat(rawValue: number) else {
             throw StoreError(
                 "the file has store format \(number), and this release reads up to format "
                     + "\(StoreFormat.current.rawValue): run discovery downgrade-store of the "
                     + "release that wrote it")
         }
+        guard tableCount == 3 else {
+            throw StoreError("the file lacks a table", isCorruption: true)
+        }
         (self.database, self.format) = (database, format)
+    }
+
+    /// Writes the format into a file that lacks it, for the releases that go by that number alone.
+    func stampFormat() throws(StoreError) {
+        if try database.integer("PRAGMA user_version") != 0 { return }
+        try database.run("PRAGMA user_version = \(format.rawValue)")
     }
 
     init(creating format: StoreFormat, in database: Database) throws(StoreError) {
@@ -53,8 +68,6 @@ struct Tables {
                 CREATE TABLE events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
                 CREATE TABLE last_write
                     (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
-                CREATE TABLE unreadable
-                    (key BLOB, heard INTEGER, format INTEGER, bytes BLOB, reason TEXT);
                 PRAGMA user_version = \(format.rawValue)
                 """)
         }
@@ -69,7 +82,8 @@ struct Tables {
 
     // MARK: Reading
 
-    func read(_ limits: WireLimits) throws(StoreError) -> Contents {
+    /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
+    func read(_ limits: WireLimits, forCopy: Bool = false) throws(StoreError) -> Contents {
         var contents = Contents()
         // Without a time the instances count as old, but drains and tombstones are not lost.
         var stored = Transaction(time: 0)
@@ -80,17 +94,18 @@ struct Tables {
                 last.integer(at: 0) ?? 0, Int(last.integer(at: 1) ?? 0)
             )
         }
-        stored.rows = try records(limits, unreadable: &contents.unreadable)
+        stored.rows = try records(
+            in: forCopy ? "records" : knownRecords, limits, unreadable: &contents.unreadable)
         stored.events = try events(unreadable: &contents.unreadable)
         if isWritten || !stored.rows.isEmpty { contents.stored = stored }
         return contents
     }
 
     private func records(
-        _ limits: WireLimits, unreadable: inout [UnreadableRow]
+        in source: String, _ limits: WireLimits, unreadable: inout [UnreadableRow]
     ) throws(StoreError) -> [Transaction.Row] {
         var rows: [Transaction.Row] = []
-        let query = try database.prepare("SELECT key, heard, record FROM \(knownRecords)")
+        let query = try database.prepare("SELECT key, heard, record FROM \(source)")
         while try query.step() {
             let (heard, bytes) = (query.integer(at: 1), query.bytes(at: 2))
             do throws(Rejection) {
@@ -177,6 +192,12 @@ struct Tables {
     }
 
     private func move(_ row: UnreadableRow) throws(StoreError) {
+        // An operator may drop this table at any time.
+        try database.run(
+            """
+            CREATE TABLE IF NOT EXISTS unreadable
+                (key BLOB, heard INTEGER, format INTEGER, bytes BLOB, reason TEXT)
+            """)
         let insertion = try database.prepare(
             """
             INSERT INTO unreadable (key, heard, format, bytes, reason)

@@ -66,10 +66,10 @@ import Testing
             #expect(try store.load()?.rows.count == 1)
             var again = try transaction(1)
             again.startsOver = true
-            #expect(try store.write(again))
+            #expect(try store.write(again) == .synced)
         }
         #expect(try column("SELECT bytes FROM unreadable") == [[0x0B, 0xAD, 0xF0, 0x0D], [0xFF]])
-        #expect(notes.count { "\($0)".contains(": 2, the last one because") } == 1)
+        #expect(notes.count { "\($0)".contains("left out: 2, the last one because") } == 1)
         notes = []
         #expect(try open().load()?.rows.count == 1 && notes.isEmpty)
     }
@@ -80,26 +80,72 @@ import Testing
         do {
             let store = try open(addrsMax: 1)
             #expect(try store.load()?.rows.count == 1)
-            #expect(try store.write(Transaction(time: 6)))
+            #expect(try store.write(Transaction(time: 6)) == .synced)
         }
         let kept = try #require(try column("SELECT bytes FROM unreadable").first)
         #expect(try StoredRecord.record(kept, in: .v2, .widest) == stored.rows[1].record)
     }
 
-    @Test func `rows, columns and tables of a later release stay as they are`() throws {
+    @Test func `rows and tables of a later release stay as they are`() throws {
         try create(
             .v2, try transaction(1),
             then: """
-                ALTER TABLE records ADD COLUMN later INTEGER; CREATE TABLE later (a);
+                ALTER TABLE records ADD COLUMN later INTEGER; CREATE TABLE later AS SELECT x'07';
                 INSERT INTO records VALUES (x'01', NULL, x'0badf00d', 77, 1);
                 INSERT INTO events (event) VALUES (x'0863')
                 """)
         do {
             let store = try open()
             #expect(try store.load()?.rows.count == 1 && notes.isEmpty)
-            #expect(try store.write(Transaction(time: 6, startsOver: true)))
+            #expect(try store.write(Transaction(time: 6, startsOver: true)) == .synced)
         }
         #expect(try column("SELECT record FROM records") == [[0x0B, 0xAD, 0xF0, 0x0D]])
+        #expect(
+            try column("SELECT later FROM records UNION ALL SELECT * FROM later") == [[0x31], [7]])
+        #expect(try Backup.downgrade(folder.path)?.unreadableCount == 1)
+        #expect(try column("SELECT bytes FROM unreadable") == [[0x0B, 0xAD, 0xF0, 0x0D]])
+    }
+
+    @Test(arguments: StoreFormat.allCases)
+    func `a file that was loaded from a dump opens whole`(format: StoreFormat) throws {
+        try create(format, try transaction(1, 2), then: "PRAGMA user_version = 0")
+        #expect(try open().load()?.rows.count == 2)
+        #expect(try column("PRAGMA user_version") == [Array("2".utf8)])
+    }
+
+    @Test func `a file that lacks a table is corrupt`() throws {
+        try create(.v2, try transaction(1), then: "DROP TABLE events")
+        #expect(try open().load() == nil && names.contains("registry.broken.db"))
+    }
+
+    /// Leaves the folder as a node does that is killed after a write.
+    private func leaveLog() throws {
+        let live = try TemporaryFolder()
+        let store = try Store(folder: live.path, limits: WireLimits()) { _ in }
+        #expect(try store.write(try transaction(1, 2, 3)) == .synced)
+        for name in ["registry.db", "registry.db-wal"] {
+            try FileManager.default.copyItem(
+                atPath: live.path(of: name), toPath: folder.path(of: name))
+        }
+        withExtendedLifetime(store) {}
+    }
+
+    /// A file and its log cannot be renamed in one step, and a crash between the two loses the log.
+    @Test func `a file makes room only with its log written into it`() throws {
+        try leaveLog()
+        #expect(try Backup.downgrade(folder.path)?.stored?.rows.count == 3)
+        #expect(try names == ["lock", "registry.db", "registry.format2.db"])
+        let kept = try StoreFile.read(folder.path(of: "registry.format2.db"), .widest)
+        #expect(kept.contents.stored?.rows.count == 3)
+    }
+
+    @Test func `a restore through a link finds the log`() throws {
+        try leaveLog()
+        let other = try TemporaryFolder()
+        try FileManager.default.createSymbolicLink(
+            atPath: other.path(of: "link"), withDestinationPath: file)
+        #expect(
+            try Backup.restore(other.path(of: "link"), into: other.path).stored?.rows.count == 3)
     }
 
     @Test func `a second corrupt file does not replace the first`() throws {
@@ -107,8 +153,8 @@ import Testing
             try folder.write("registry.db", String(repeating: text, count: 1_000))
             #expect(try open().load() == nil)
         }
-        #expect(folder.text("registry.broken.db").hasPrefix("first"))
-        #expect(folder.text("registry.broken.2.db").hasPrefix("second"))
+        #expect(folder.text("registry.broken.db").hasPrefix("second"))
+        #expect(folder.text("registry.broken.2.db").hasPrefix("first"))
     }
 
     @Test(arguments: ["writing", "written", "renamed"])
@@ -139,7 +185,7 @@ import Testing
             #expect(try store.load()?.rows.count == 2)
             #expect(throws: StoreError.self) { try store.write(try self.transaction(3)) }
             try FileManager.default.removeItem(atPath: obstacle)
-            #expect(try store.write(try transaction(3)))
+            #expect(try store.write(try transaction(3)) == .synced)
         }
         #expect(notes == [.migrated(from: .v1, keptAs: "registry.format1.db")])
         #expect(try open().load()?.rows.count == 3)

@@ -31,8 +31,12 @@ struct RestoreCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let outcome: Backup.Outcome
+        let isNew = !Backup.exists(store)
         do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
         try outcome.show("restored", in: store)
+        if isNew {
+            try CommandOutput.write(line: "\(store) is new: the user of the node has to own it")
+        }
         guard let time = outcome.stored?.time,
             Int64(clamping: Clocks.wall).subtractingSaturated(time) > Node.awayMax
         else { return }
@@ -77,7 +81,8 @@ extension Backup.Outcome {
         if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }
         if unreadableCount > 0 {
             try CommandOutput.write(
-                line: "\(unreadableCount) damaged rows are kept in the table unreadable")
+                line: "\(unreadableCount) rows are damaged or of a later release, "
+                    + "and kept in the table unreadable")
         }
     }
 }

@@ -38,8 +38,8 @@ extension Node {
                 restored += 1
             }
         }
-        // The store has these records, but for those that were left out. After the start the
-        // transaction under way may replace some of them by older ones, so they are written again.
+        // Before the start, what was restored need not be written. Later it must be, because the
+        // transaction under way may hold older records of the same keys.
         if !hasStarted {
             _ = registry.drains.changes.take() + registry.changes.take()
             _ = cancels.changes.take() + evictions.changes.take()

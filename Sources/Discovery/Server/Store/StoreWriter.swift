@@ -83,17 +83,17 @@ final class StoreWriter: Sendable {
         do throws(StoreError) {
             try load()
             let start = ProcessorUse.now
-            let isWritten = try state.withLock { state throws(StoreError) -> Bool? in
+            let written = try state.withLock { state throws(StoreError) -> Store.Written? in
                 guard let pending = state.pending else { return nil }
-                let isWritten = try state.store?.write(pending)
+                let written = try state.store?.write(pending)
                 state.pending = nil
-                return isWritten
+                return written
             }
-            guard let isWritten else { return }
+            guard let written else { return }
             health.succeeded()
             let use = ProcessorUse.now - start
             let pause = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
-            say(.saved(isEmpty: !isWritten, pause: pause))
+            say(.saved(isEmpty: written == .emptied, pause: pause))
         } catch {
             health.failed(error)
             if isStopping.load(ordering: .relaxed) { return }

@@ -61,7 +61,7 @@ extension RecordReader.Outcome {
     func whole() throws(Rejection) -> Record {
         switch self {
         case .record(let record): return record
-        case .overLimits: throw Rejection("the record breaks the limits of this node")
+        case .overLimits: throw Rejection("the instance breaks a rule or a limit of this node")
         case .unknownKind: throw Rejection("the record is of a kind that a later release has added")
         }
     }
