@@ -95,7 +95,7 @@ struct Daemon {
                     queue: queue, identity: configuration.identity,
                     overdueAfter: settings.overdueAfter, lease: settings.lease,
                     hasActions: configuration.hasDashboardActions),
-                backup: BackupPage(queue: queue, bodies: bodies),
+                backup: BackupPage(queue: queue, store: services.store, bodies: bodies),
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
             adminListener: configuration.adminListener, heads: ReplyHeads(node: id),
             large: LargeAnswers(bodies: bodies, loops: loops),

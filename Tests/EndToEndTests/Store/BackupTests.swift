@@ -91,22 +91,41 @@ extension SideBySideTests {
                 #expect((500...501).contains(numbers(alive: true).count))
                 let all = numbers(alive: false) + numbers(alive: true)
                 #expect(all == Array(all.indices))
+                try FileManager.default.removeItem(atPath: file)
             }
         }
 
-        @Test func `a backup that fails leaves the earlier one, and no store is written over`()
-            throws
-        {
-            let node = try NodeProcess(flags: ["--store", store])
-            #expect(try backUp(node).code == 0)
-            let before = FileManager.default.contents(atPath: file)
+        @Test func `a backup replaces an earlier one, and never a store`() throws {
+            #expect(try NodeProcess(flags: ["--store", store]).stop() == .exited(0))
+            // After one lease the node knows all instances.
+            let node = try NodeProcess("[registry]\nlease_seconds = 1\n")
+            try Data().write(to: URL(filePath: file))
+            #expect(try eventually { try backUp(node).code == 0 })
+            #expect(try StoreFile.read(file, WireLimits()).format == .current)
             for path in ["\(store)/registry.db", store, folder.path(of: "no/such/folder")] {
                 let refused = try backUp(node, to: path)
                 #expect(refused.code == 4 && refused.errors.contains(path), "\(refused.errors)")
             }
-            #expect(node.stop() == .exited(0))
-            #expect(try backUp(node).code == 3)
-            #expect(FileManager.default.contents(atPath: file) == before)
+        }
+
+        @Test func `a node that may lack records does not replace a backup`() throws {
+            try folder.write("good.db", "the last good backup")
+            let stopped = try NodeProcess()
+            #expect(stopped.stop() == .exited(0))
+            let nodes = [
+                (try NodeProcess(), "may lack instances"),
+                (try NodeProcess("enableprotect = true\n"), "not ready"),
+                (
+                    try NodeProcess(flags: ["--store", "/proc/no-such-folder"]),
+                    "not read its store"
+                ),
+                (stopped, "127.0.0.1:\(stopped.adminPort)"),
+            ]
+            for (node, cause) in nodes {
+                let refused = try backUp(node, to: folder.path(of: "good.db"))
+                #expect(refused.code == 3 && refused.errors.contains(cause), "\(refused.errors)")
+            }
+            #expect(folder.text("good.db") == "the last good backup")
         }
 
         @Test func `a file that is no whole backup changes nothing`() throws {

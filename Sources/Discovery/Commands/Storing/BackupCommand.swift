@@ -14,11 +14,14 @@ struct BackupCommand: ClientCommand {
             node goes on serving, and needs no store for this. An existing file is replaced when \
             the new one is complete. discovery restore makes the file the store of a node.
 
+            A node that has started empty may lack instances for one lease. Its copy is taken \
+            only if no other node answers, and never replaces an existing file.
+
             EXAMPLE
               $ discovery backup registry-backup.db
 
             EXIT CODES
-              0 done   3 the node does not answer   4 the file cannot be written   64 wrong usage
+              0 done   3 no node gives a copy   4 the file cannot be written   64 wrong usage
             """)
 
     @Argument(help: ArgumentHelp("File to write.", valueName: "file"))
@@ -48,18 +51,26 @@ struct BackupCommand: ClientCommand {
     private func snapshot() throws(CommandFailure) -> Transaction {
         let caller = try RegistryConnection([])
         var failures: [String] = []
+        var partial: Transaction?
         for address in try NodeOptions.adminAddresses(admin) {
             do {
                 let body = try caller.download(
                     "/backup", at: address, seconds: Self.seconds, bytesMax: Self.bytesMax)
-                return try SnapshotCoding.read(body.span)
+                let stored = try SnapshotCoding.read(body.span)
+                if stored.missing == 0 { return stored }
+                partial = stored
+                failures.append("\(address): the node has just started, and may lack instances")
             } catch let error as Rejection {
                 failures.append("\(address): \(error.message); use the program of this node")
             } catch {
                 failures.append("\(error)")
             }
         }
-        throw .unreachable(failures.joined(separator: "\n"))
+        let problem = CommandFailure.unreachable(failures.joined(separator: "\n"))
+        guard let partial else { throw problem }
+        if Backup.exists(file) { throw .unreachable("\(problem)\n\(file) stays as it is") }
+        problem.tell()
+        return partial
     }
 }
 

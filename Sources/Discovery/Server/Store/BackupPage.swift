@@ -8,6 +8,7 @@ internal import Synchronization
 /// store.
 final class BackupPage: Sendable {
     private let queue: NodeQueue
+    private let store: StoreWriter
     private let bodies: AnswerBodies
     private let worker = DispatchQueue(label: "discovery.backup", qos: .utility)
     /// One snapshot at a time, because each keeps replaced instances in memory.
@@ -18,7 +19,9 @@ final class BackupPage: Sendable {
     private static let unavailable = ReplyHead(
         status: 503, reason: "Service Unavailable", contentType: "text/plain; charset=utf-8")
 
-    init(queue: NodeQueue, bodies: AnswerBodies) { (self.queue, self.bodies) = (queue, bodies) }
+    init(queue: NodeQueue, store: StoreWriter, bodies: AnswerBodies) {
+        (self.queue, self.store, self.bodies) = (queue, store, bodies)
+    }
 
     func answer(_ ticket: Ticket, _ loop: LoopHandle) {
         @Sendable func refuse(_ reason: String) {
@@ -32,16 +35,20 @@ final class BackupPage: Sendable {
             isBusy.store(false, ordering: .relaxed)
             switch body {
             case .success(let body?): loop.reply(ticket, Self.snapshot, body)
-            case .success(nil): refuse("this node is still copying the registry: ask another node")
+            case .success(nil):
+                refuse("this node is not ready, or has not read its store: ask another node")
             case .failure: refuse(MemoryShortage.sentence)
             }
         }
     }
 
-    /// Nil while the node bootstraps.
+    /// Nil if the node knows that it lacks records.
     private func encodeSnapshot() throws(MemoryShortage) -> SharedBody? {
-        guard let snapshot = queue.look({ $0.isJoining ? nil : $0.snapshot(at: Clocks.now) })
-        else { return nil }
+        if store.isUnread { return nil }
+        let snapshot = queue.look { node in
+            node.isJoining || node.isProtectedAtStart ? nil : node.snapshot(at: Clocks.now)
+        }
+        guard let snapshot else { return nil }
         return try bodies.write(isSmall: false) { out, spill throws(MemoryShortage) in
             try SnapshotCoding.append(snapshot, to: &out, spill)
         }

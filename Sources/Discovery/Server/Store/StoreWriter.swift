@@ -45,6 +45,9 @@ final class StoreWriter: Sendable {
     /// Whether the last attempt to read or write has succeeded.
     var isWorking: Bool { health.isWorking }
 
+    /// Whether the store holds records that the node has not been given. Waits for a write.
+    var isUnread: Bool { state.withLock { $0.store != nil && !$0.isLoaded } }
+
     /// Hands the node what the store holds, and later says when a transaction is written. `tell` is
     /// called on the caller's thread, and then on the queue.
     func start(tell: @escaping @Sendable (Input) -> Void) {
