@@ -32,7 +32,7 @@ WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade
+    package-check clean test-only test-upgrade fuzz-files
 
 # List the targets.
 help:
@@ -141,6 +141,10 @@ fuzz: deps
 	FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$(date +%s) $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
 
+# Run libFuzzer on the parsers of files and of the exchange for FUZZ_SECONDS.
+fuzz-files: deps
+	SWIFT=$(SWIFT) Tests/fuzz.sh $(FUZZ_SECONDS)
+
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
 	$(SWIFT) build -c release --product simulate
@@ -186,4 +190,4 @@ install-check:
 # Remove everything that was built.
 clean:
 	rm -rf .build .build-asan .build-tsan .build-mutations .build-example \
-	    .build-released bench/.build
+	    .build-released .build-fuzz bench/.build

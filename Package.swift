@@ -195,3 +195,13 @@ let package = Package(
     ],
     cxxLanguageStandard: .cxx17
 )
+
+// libFuzzer brings the `main` of this program, so only Tests/fuzz.sh can build it.
+if Context.environment["DISCOVERY_FUZZ"] == "1" {
+    package.targets.append(
+        .executableTarget(
+            name: "fuzz-files",
+            dependencies: ["DiscoveryServer", "DiscoveryCore", "DiscoveryWire"],
+            path: "Tests/Fuzz", swiftSettings: warnings,
+            linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))
+}

@@ -1,0 +1,38 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+@testable internal import DiscoveryServer
+
+/// The entry point of libFuzzer. Gives the same bytes to every parser of files, and to the readers
+/// of the exchange. Errors are expected; a trap or a report of a sanitizer is a finding.
+@_cdecl("LLVMFuzzerTestOneInput")
+public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
+    let bytes = Array(UnsafeBufferPointer(start: start, count: count))
+    if let text = String(validating: bytes, as: UTF8.self) { parse(text) }
+    _ = Result { try ScheduleReader.read(bytes.span, shape: .object) }
+    _ = Result { try JSONTree.read(bytes.span, "a line of an export") }
+    _ = Result { try ExchangeReader.exchange(bytes.span) }
+    _ = Result { try ExchangeReader.reply(bytes.span) }
+    _ = Result { try SnapshotCoding.read(bytes.span) }
+    let checksum = withUnsafeBytes(of: ByteHash.common.wide(bytes.span).bigEndian) { Array($0) }
+    for format in StoreFormat.allCases {
+        _ = Result { try StoredRecord.record(checksum + bytes, in: format, WireLimits()) }
+        _ = Result { try StoredEvent.event(bytes, in: format) }
+    }
+    return 0
+}
+
+private let machine = Machine(
+    cores: 2, filesMax: 10_000, hostName: "h", addresses: ["10.0.0.1"], memoryMegabytes: 1_000)
+
+private func parse(_ text: String) {
+    _ = Template(text, apps: ["a"]).filled([:], isRaw: false)
+    guard
+        case .success(let file) = Result(catching: { try ConfigurationFile(path: "f", text: text) })
+    else { return }
+    _ = Result { try Principals(file) }
+    _ = Result {
+        try Configuration.load(
+            file: file, flags: .none, environment: ConfigurationEnvironment([:]), machine: machine)
+    }
+}

@@ -1,0 +1,1 @@
+../../Sources/Discovery/Commands/Watching/Template.swift

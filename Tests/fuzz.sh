@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Fuzzes the parsers of files and of the exchange with libFuzzer and AddressSanitizer, for $1
+# seconds. The corpus and any input that has failed stay in .build-fuzz.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+scratch=.build-fuzz
+
+DISCOVERY_FUZZ=1 "${SWIFT:-swift}" build --scratch-path $scratch --product fuzz-files \
+    --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
+
+mkdir -p $scratch/corpus
+cp config/schedulers/example.json Tests/Released/b72df83/auth.toml $scratch/corpus
+grep -v '^#' config/discovery.toml >$scratch/corpus/discovery.toml
+printf '{{each a}}\n{{host}}:{{port}} {{meta x}}\n{{end}}\n' >$scratch/corpus/template
+# A cancel in each version of the exchange.
+printf '\1\1\1\0\0\0\0\0\0\0\1\1e\1a\1z\1h%016d\0\0' 0 >$scratch/corpus/version1
+printf '\2\n\16\32\14\n\10\1e\1a\1z\1h2\0' >$scratch/corpus/version2
+
+exec $scratch/debug/fuzz-files $scratch/corpus -max_total_time="$1" -max_len=2048 -timeout=10 \
+    -artifact_prefix=$scratch/
