@@ -83,6 +83,27 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `each line says whether the write was done or refused`() throws {
+            let shop = ["Discovery-Token: \(GuardedNode.token)"]
+            let set = Form.key("a", [("status", "1")])
+            #expect(try node.post("/discovery/set", set, shop).code == -400)
+            #expect(try node.post("/discovery/register", Form.register("a"), shop).code == 0)
+            #expect(try node.post("/discovery/set", set, shop).code == 0)
+            // The last instance of an app is drained only by force.
+            #expect(try node.post("/discovery/drain", drain, shop).code == -400)
+            #expect(try node.post("/discovery/undrain", Form.key("a"), shop).code == -404)
+            #expect(try node.post("/discovery/drain", drain + "&force=true", shop).code == 0)
+            #expect(node.stop() == .exited(0))
+            let lines = try guarded.audit.split(separator: "\n").filter { $0.contains("outcome") }
+                .map { try JSON(Array($0.utf8)) }
+                .map { try "\($0["message"].string) \($0["fields"]["outcome"].string)" }
+            #expect(
+                lines == [
+                    "set refused", "set done", "drain refused", "undrain refused", "drain done",
+                ])
+            #expect(guarded.audits("undrain", #""code":"-404""#))
+        }
+
         @Test func `sets that go back and forth are not dropped as repeats`() throws {
             for status in [2, 1, 2, 1, 2, 1, 2] {
                 let set = Form.key("a", [("status", "\(status)")])

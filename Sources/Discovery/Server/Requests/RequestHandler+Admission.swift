@@ -172,18 +172,23 @@ extension RequestHandler {
                 "metadata": list { $0.metadata == .unchanged ? "unchanged" : "changed" },
                 "from": request.remoteAddress, "principal": callerName(request),
             ]
-            context.audit.note("set", fields, first == 0 ? .sets : .moreHosts, from: request.source)
+            pendingAudit.add(
+                .init(
+                    message: "set", fields: fields, topic: first == 0 ? .sets : .moreHosts,
+                    source: request.source), for: request.ticket)
         }
     }
 
     private func audit(_ drain: DrainRequest, _ request: borrowing Request) {
-        context.audit.note(
-            drain.length == nil ? "undrain" : "drain",
-            [
-                "app": "\(text(drain.env))/\(text(drain.appid))", "zone": text(drain.zone),
-                "hostname": text(drain.hostname), "reason": text(drain.reason),
-                "from": request.remoteAddress, "principal": callerName(request),
-            ], .drains, from: request.source)
+        let fields = [
+            "app": "\(text(drain.env))/\(text(drain.appid))", "zone": text(drain.zone),
+            "hostname": text(drain.hostname), "reason": text(drain.reason),
+            "from": request.remoteAddress, "principal": callerName(request),
+        ]
+        let message = drain.length == nil ? "undrain" : "drain"
+        pendingAudit.add(
+            .init(message: message, fields: fields, topic: .drains, source: request.source),
+            for: request.ticket)
     }
 
     /// The caller as the audit log names it.

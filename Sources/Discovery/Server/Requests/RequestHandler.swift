@@ -17,6 +17,7 @@ final class RequestHandler: LoopDelegate {
     private var asked: [Asked] = []
     var peers: PeerGuard
     var callers = KnownCallers()
+    let pendingAudit: PendingAudit
     /// When the node has to be run again, monotonic. At first at once, because the node has not
     /// said yet when.
     private var deadline = Int64.min
@@ -36,6 +37,7 @@ final class RequestHandler: LoopDelegate {
         self.loop = loop
         self.context = context
         peers = context.peers
+        pendingAudit = PendingAudit(context.audit)
         counts = context.counts[loop.index]
         caller = loop.index == RequestHandler.callingLoop ? context.makeCaller(loop) : nil
         reader = RequestReader(settings: context.wire)
@@ -86,6 +88,7 @@ final class RequestHandler: LoopDelegate {
     }
 
     func clientLeft(_ ticket: Ticket) {
+        pendingAudit.end(ticket, .unknown)
         turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
     }
 
@@ -135,7 +138,7 @@ final class RequestHandler: LoopDelegate {
             switch input {
             case .registered(let id, _), .renewed(let id, _), .cancelled(let id, _),
                 .set(let id, _), .drained(let id, _):
-                loop.hasHungUp(Ticket(rawValue: id.rawValue))
+                abandons(Ticket(rawValue: id.rawValue))
             // The records of an exchange have versions, so a late one changes nothing.
             case .exchanged, .fetched, .fetchedMany, .fetchedAll, .polled, .balanced,
                 .askedForNodes, .askedForDrains, .askedWhy, .clientLeft, .ticked, .peerReplied,
@@ -144,6 +147,12 @@ final class RequestHandler: LoopDelegate {
                 false
             }
         }
+    }
+
+    private func abandons(_ ticket: Ticket) -> Bool {
+        guard loop.hasHungUp(ticket) else { return false }
+        pendingAudit.end(ticket, .abandoned)
+        return true
     }
 
     // MARK: Requests
@@ -237,6 +246,9 @@ final class RequestHandler: LoopDelegate {
 
     private func write(_ replies: [Turn.Reply], bytes: [UInt8]) {
         let loop = loop
+        if !pendingAudit.isEmpty {
+            for reply in replies { pendingAudit.end(reply.ticket, .responded(reply.code)) }
+        }
         for reply in replies {
             let head = context.heads[reply.code]
             switch reply.body {
