@@ -52,6 +52,8 @@ struct AnswerBodies: Sendable {
     private func cache(of answer: Answer, _ shape: InstancesShape) -> (ViewBodies, ViewBodies.Kind)?
     {
         switch answer {
+        // Clients choose the query, so there would be no end of bodies.
+        case .fetchedMany where shape.isTargets: nil
         case .fetched(let view), .polled(let view): (view.bodies, .whole(shape))
         case .fetchedMany(let views) where views.count == 1: (views[0].bodies, .fetchs(shape))
         case .polledMany(let views, let missing) where views.count == 1 && missing.isEmpty:
@@ -73,6 +75,11 @@ struct AnswerBodies: Sendable {
         case .fetchedAll(let view):
             return try write(isSmall: isSmall(answer, shape)) { out, spill throws(MemoryShortage) in
                 try AnswerWriter.append(view, shape, to: &out, spill)
+            }
+        case .fetchedMany(let views) where shape.isTargets:
+            let rows = views.flatMap(\.zones).flatMap(\.rows)
+            return try write(isSmall: isSmall(answer, shape)) { out, spill throws(MemoryShortage) in
+                try AnswerWriter.append(RegistryView(rows: rows), shape, to: &out, spill)
             }
         case .renewed, .senderIsOlder, .senderIsNewer, .drains:
             var bytes: [UInt8] = []
@@ -192,6 +199,10 @@ final class ViewBodies: ViewAttachment {
         }
         return body
     }
+}
+
+extension InstancesShape {
+    fileprivate var isTargets: Bool { if case .targets = self { true } else { false } }
 }
 
 extension AppView {

@@ -62,6 +62,23 @@ final class ReplyHeads: Sendable {
 
     subscript(code: ReplyCode) -> ReplyHead { heads[Int(code.rawValue)] }
 
+    /// Prometheus takes any response with status 200 for a list of targets.
+    static func forPrometheus(_ code: ReplyCode) -> ReplyHead? {
+        func head(_ status: Int, _ reason: String) -> ReplyHead {
+            ReplyHead(
+                status: status, reason: reason, contentType: "application/json; charset=utf-8",
+                headers: [(name: "Kratos-Status-Code", value: code.label)])
+        }
+        return switch code {
+        case .invalid: head(400, "Bad Request")
+        case .forbidden: head(403, "Forbidden")
+        case .protected, .overloaded: head(503, "Service Unavailable")
+        case .ok, .notModified, .notFound, .conflict, .nodes, .exchanged, .unknownRoute, .wantsGet,
+            .wantsPost:
+            nil
+        }
+    }
+
     /// HTTP 200 whatever the outcome: kratos v2 takes any other status for a success.
     private static func make(_ code: ReplyCode, _ node: NodeID) -> ReplyHead {
         let trace = (name: "Kratos-Trace-Id", value: "")

@@ -250,7 +250,10 @@ final class RequestHandler: LoopDelegate {
             for reply in replies { pendingAudit.end(reply.ticket, .responded(reply.code)) }
         }
         for reply in replies {
-            let head = context.heads[reply.code]
+            var head = context.heads[reply.code]
+            if reply.code != .ok, asked[reply.ticket.slot].route == .targets {
+                head = ReplyHeads.forPrometheus(reply.code) ?? head
+            }
             switch reply.body {
             case .bytes(let range): loop.reply(reply.ticket, head, bytes.span.extracting(range))
             case .shared(let body): loop.reply(reply.ticket, head, body)

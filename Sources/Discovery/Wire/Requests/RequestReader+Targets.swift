@@ -11,4 +11,19 @@ extension RequestReader {
         query.appids = items.map { array($0) }
         return query
     }
+
+    /// One app in one env is read like any fetch, with the ACL of that app. Every other question
+    /// goes through the whole registry, and so does one for the nodes, which every env has.
+    func input(for query: TargetQuery, _ id: RequestID, _ batch: inout Batch) -> Input {
+        guard !query.env.isEmpty, query.appids.count == 1, query.appids[0] != Node.nodesAppID,
+            let app = AppKey(env: query.env, appid: query.appids[0])
+        else { return .fetchedAll(id) }
+        let key = ByteRange(start: batch.bytes.count, count: app.packed.count)
+        batch.bytes += app.packed
+        batch.askedApps.append(AskedApp(app: key, latest: 0))
+        let statuses = InstanceStatus.up.mask | InstanceStatus.waiting.mask
+        return .fetchedMany(
+            id,
+            FetchMany(first: batch.askedApps.count - 1, count: 1, zone: .empty, statuses: statuses))
+    }
 }

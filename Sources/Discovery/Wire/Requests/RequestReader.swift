@@ -83,7 +83,7 @@ package struct RequestReader: ~Copyable {
         case .drains: batch.inputs.append(.askedForDrains(id))
         case .targets:
             let query = try targetQuery()
-            batch.inputs.append(.fetchedAll(id))
+            batch.inputs.append(input(for: query, id, &batch))
             return .targets(query)
         case .why: batch.inputs.append(.askedWhy(id, try eventQuery()))
         case .exchange:
