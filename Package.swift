@@ -76,24 +76,37 @@ let package = Package(
             path: "Sources/Discovery/HTTP", swiftSettings: strict),
         // TOML, with the headers of toml++ (libtomlplusplus-dev).
         .target(name: "CTOML"),
+        // What both a node and the commands need: the machine, addresses, times, aliases.
+        .target(
+            name: "DiscoveryShared",
+            dependencies: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"],
+            path: "Sources/Discovery/Shared", swiftSettings: strict),
         // A node: configuration, the serial queue, wiring, log and metrics.
         .target(
             name: "DiscoveryServer",
             dependencies: [
                 "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
-                "DashboardFiles", "DiscoveryStore", "COpenSSL", "CTOML",
+                "DashboardFiles", "DiscoveryShared", "DiscoveryStore", "COpenSSL", "CTOML",
                 .product(name: "Logging", package: "swift-log"),
             ],
             path: "Sources/Discovery/Server", swiftSettings: strict),
-        // The program: `discovery serve`, and the commands that ask nodes.
-        .executableTarget(
-            name: "Discovery",
+        // The commands that call nodes or work on their files. They know nothing of the server.
+        .target(
+            name: "DiscoveryCommands",
             dependencies: [
-                "DiscoveryServer", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP",
+                "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP",
                 "DiscoveryStore",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             path: "Sources/Discovery/Commands", swiftSettings: strict),
+        // The program: those commands, and the ones that need the server.
+        .executableTarget(
+            name: "Discovery",
+            dependencies: [
+                "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            path: "Sources/Discovery/Program", swiftSettings: strict),
 
         // The SDK for Swift programs. Takes from Core how requests are shared out, from Wire JSON.
         .target(
@@ -152,10 +165,14 @@ let package = Package(
         // Fixtures are read from where they are: no bundle.
         .testTarget(
             name: "ServerTests",
-            dependencies: ["DiscoveryServer", "DiscoveryStore", "TestSupport"],
+            dependencies: ["DiscoveryServer", "DiscoveryShared", "DiscoveryStore", "TestSupport"],
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
-            name: "CommandTests", dependencies: ["Discovery", "DiscoveryServer", "TestSupport"],
+            name: "CommandTests",
+            dependencies: [
+                "Discovery", "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared",
+                "TestSupport",
+            ],
             swiftSettings: strict),
         // The program itself, over real sockets.
         .testTarget(
@@ -163,6 +180,7 @@ let package = Package(
             dependencies: [
                 "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
                 "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryStore",
+                "DiscoveryCommands", "DiscoveryShared",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -201,7 +219,7 @@ if Context.environment["DISCOVERY_FUZZ"] == "1" {
     package.targets.append(
         .executableTarget(
             name: "fuzz-files",
-            dependencies: ["DiscoveryServer", "DiscoveryCore", "DiscoveryWire"],
+            dependencies: ["DiscoveryServer", "DiscoveryShared", "DiscoveryCore", "DiscoveryWire"],
             path: "Tests/Fuzz", swiftSettings: warnings,
             linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))
 }

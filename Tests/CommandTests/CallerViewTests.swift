@@ -1,7 +1,7 @@
 import DiscoveryWire
 import Testing
 
-@testable import Discovery
+@testable import DiscoveryCommands
 
 /// Whom a caller uses, by the answer of a poll of whatever node.
 @Suite struct CallerViewTests {

@@ -4,6 +4,7 @@ import Foundation
 import Testing
 
 @testable import Discovery
+@testable import DiscoveryCommands
 @testable import DiscoveryServer
 
 @Suite struct CommandTests {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Testing
 
 @testable import Discovery
+@testable import DiscoveryCommands
 
 @Suite struct DeprecatedUsageTests {
     private static let run = "run a --addr http://h:1"

@@ -1,7 +1,7 @@
 import DiscoveryWire
 import Testing
 
-@testable import Discovery
+@testable import DiscoveryCommands
 
 /// What `discovery why` says in words.
 struct InstanceStoryTests {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import Discovery
+@testable import DiscoveryCommands
 
 @Suite struct ReleasedCommandTests {
     @Test func `every released command line is understood`() throws {

@@ -1,7 +1,7 @@
 import DiscoveryWire
 import Testing
 
-@testable import Discovery
+@testable import DiscoveryCommands
 
 /// `discovery watch --template`, without a registry.
 @Suite struct TemplateTests {

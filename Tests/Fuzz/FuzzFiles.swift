@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+import DiscoveryShared
 internal import DiscoveryWire
 
 @testable internal import DiscoveryServer

@@ -26,7 +26,6 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
         ("GET /p?#f HTTP/1.1", "get /p|"), ("GET /p#f?q HTTP/1.1", "get /p|"),
         ("GET /p?a?b HTTP/1.1", "get /p|a?b"), ("PUT /p?a=%zz HTTP/1.1", "put /p|a=%zz"),
         ("DELETE /p HTTP/1.1", "delete /p|"), ("PATCH /p HTTP/1.1", "other /p|"),
-        ("PATCH /p HTTP/1.1", "other /p|"),
         ("GET //p HTTP/1.1", "get /p|"), ("GET /%00 HTTP/1.1", "get /%00|"),
         ("GET /:a/../b HTTP/1.1", "get /:a/../b|"),
     ])

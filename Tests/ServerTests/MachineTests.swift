@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 @Suite struct MachineTests {
     /// Defect: only the limit of a container was seen, not that of a unit of systemd.

@@ -54,6 +54,10 @@ enum Rules {
             if module == "CLibevent", !file.isUnder("Sources/Discovery/HTTP") {
                 return "only Sources/Discovery/HTTP may import CLibevent: ask HTTP for it"
             }
+            // SwiftPM lets a target import a module that it does not depend on, once that is built.
+            if module == "DiscoveryServer", !file.isUnder("Sources/Discovery/Program") {
+                return "only Sources/Discovery/Program may import the server: move it to Shared"
+            }
             // Foundation is large and slow to start.
             if module.hasPrefix("Foundation") {
                 return "no Foundation in Sources: use Glibc or the standard library"

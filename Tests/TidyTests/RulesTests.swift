@@ -43,6 +43,9 @@ import Testing
         #expect(lines(Rules.imports, server, "import struct Foundation.URL\nimport Glibc") == [1])
         #expect(lines(Rules.imports, server, "import FoundationEssentials") == [1])
         #expect(lines(Rules.imports, "Sources/Discovery/HTTP/A.swift", "import CLibevent") == [])
+        let line = "internal import DiscoveryServer"
+        #expect(lines(Rules.imports, "Sources/Discovery/Commands/A.swift", line) == [1])
+        #expect(lines(Rules.imports, "Sources/Discovery/Program/A.swift", line) == [])
     }
 
     @Test func `impure words are found in Core only`() {

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import DiscoveryHTTP
-internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// `discovery reload`: makes a running node read its configuration again.
 struct ReloadCommand: ClientCommand {

@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import Logging
 
 /// Carries out the commands `serve`, `check-config` and `token`.

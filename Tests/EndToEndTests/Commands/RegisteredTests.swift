@@ -1,11 +1,12 @@
 import ArgumentParser
 import DiscoveryServer
+import DiscoveryShared
 import Glibc
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import Discovery
+@testable import DiscoveryCommands
 
 extension SideBySideTests {
     /// The registration of a program that `discovery run` runs, as the thread of its signals

@@ -1,3 +1,4 @@
+import DiscoveryShared
 import TestSupport
 
 @testable import DiscoveryServer

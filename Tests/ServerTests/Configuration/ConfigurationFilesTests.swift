@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 /// The files under config/, as an operator starts from them.
 @Suite struct ConfigurationFilesTests {

@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 @Suite struct ConfigurationTests {
     @Test func `the file of a Go node starts a node unchanged`() throws {

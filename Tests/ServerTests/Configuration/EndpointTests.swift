@@ -1,6 +1,7 @@
 import Testing
 
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 @Suite struct EndpointTests {
     @Test(

@@ -2,6 +2,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 @Suite struct ReleasedKeyTests {
     /// What some values need beside them, such as the file for `auth.mode`.

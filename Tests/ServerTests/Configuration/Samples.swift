@@ -1,4 +1,5 @@
 @testable import DiscoveryServer
+@testable import DiscoveryShared
 
 /// What the configuration tests start from: everything made up, nothing from this machine.
 enum Samples {

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import DiscoveryHTTP
-internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// `discovery forward`: lets programs that know neither TLS nor tokens use a registry that needs
 /// them.

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The nodes that a command calls, and how.

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery balance APPID`: which instances a caller in a zone uses, and how much.

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryServer
+internal import DiscoveryShared
 import Glibc
 
 /// `discovery top`: a live view of what the nodes of a cluster are doing.

@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 import Glibc
 
 /// A program that this one starts and waits for, on the caller's thread.

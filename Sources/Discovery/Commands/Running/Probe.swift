@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 import Glibc
 
 /// Tries connections. Connecting has a time limit, but resolving a name has none.

@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryServer
+internal import DiscoveryShared
 import Glibc
 
 /// `discovery run … -- PROGRAM ARGS`: registers a program that knows nothing of the registry.

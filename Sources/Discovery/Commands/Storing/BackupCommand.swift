@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import DiscoveryCore
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 

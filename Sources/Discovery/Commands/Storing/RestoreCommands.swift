@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import DiscoveryCore
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryStore
 
 /// `discovery restore FILE --store FOLDER`: makes a backup the store of a stopped node.

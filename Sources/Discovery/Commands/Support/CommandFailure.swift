@@ -1,9 +1,9 @@
-internal import ArgumentParser
-internal import DiscoveryServer
+package import ArgumentParser
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Why a command failed. Scripts tell the reasons apart by the exit code.
-enum CommandFailure: Error, Equatable, CustomStringConvertible {
+package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     /// There is no such app or instance, or two nodes differ.
     case nothing(String)
     /// The registry refused the request.
@@ -26,7 +26,7 @@ enum CommandFailure: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    var description: String {
+    package var description: String {
         switch self {
         case .nothing(let what), .unreachable(let what), .broken(let what): what
         case .ended: ""
@@ -52,12 +52,12 @@ enum CommandFailure: Error, Equatable, CustomStringConvertible {
 
 /// A command that asks nodes. If it fails, it prints why and ends with the exit code of the
 /// failure.
-protocol ClientCommand: ParsableCommand {
+package protocol ClientCommand: ParsableCommand {
     func carryOut() throws(CommandFailure)
 }
 
 extension ClientCommand {
-    func run() throws {
+    package func run() throws {
         do throws(CommandFailure) {
             try carryOut()
         } catch {

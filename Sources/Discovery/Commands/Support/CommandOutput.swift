@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 import Glibc
 
 /// The standard output of a command. Writing throws once the reader has gone.

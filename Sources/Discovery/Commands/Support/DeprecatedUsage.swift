@@ -1,12 +1,15 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// Applies the table of aliases to the command line and to the environment of a command.
-enum DeprecatedUsage {
-    static func warn(_ warning: String) { StandardStream.error.write(line: "warning: \(warning)") }
+package enum DeprecatedUsage {
+    package static func warn(_ warning: String) {
+        StandardStream.error.write(line: "warning: \(warning)")
+    }
 
     /// The arguments with old flags in their present spelling. What follows `--` belongs to another
     /// program and stays as it is.
-    static func rewrite(_ arguments: [String]) -> (arguments: [String], warnings: [String]) {
+    package static func rewrite(_ arguments: [String]) -> (arguments: [String], warnings: [String])
+    {
         guard let command = arguments.first else { return (arguments, []) }
         let flags = Aliases.flags.filter { $0.commands.contains(command) }
         let own = arguments.prefix { $0 != "--" }

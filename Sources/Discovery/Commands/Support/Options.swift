@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 
@@ -142,8 +142,8 @@ struct EnvOptions: ParsableArguments {
         at registry: RegistryConnection, seconds: Int = 10
     ) throws(CommandFailure) -> String {
         if let env = env ?? Environment["DEPLOY_ENV"] { return env }
-        if try registry.nearestZone(seconds) == NodeIdentity.trialZone {
-            return NodeIdentity.trialEnv
+        if try registry.nearestZone(seconds) == Trial.zone {
+            return Trial.env
         }
         throw .broken("give --env, or set the environment variable DEPLOY_ENV")
     }

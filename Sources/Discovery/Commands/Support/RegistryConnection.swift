@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A table for people, with columns as wide as their content. Values from the registry may hold

@@ -1,4 +1,4 @@
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The text of `discovery watch --template`.

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryServer
+internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 

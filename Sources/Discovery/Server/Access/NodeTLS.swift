@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import Synchronization
 
 /// The certificates of a node, read from the files that `[tls]` names.

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Decides which callers may act as nodes of the cluster. The writes of a node are trusted: they

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 /// The content of the file that `auth.file` names. The file says which callers may write and read
 /// which apps.

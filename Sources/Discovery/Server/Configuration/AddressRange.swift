@@ -1,3 +1,5 @@
+internal import DiscoveryShared
+
 /// One IP address, or all that share its first bits: `10.0.0.1`, `10.1.0.0/16`, `2001:db8::/32`.
 struct AddressRange: Sendable, Equatable, CustomStringConvertible {
     private let first: IPAddress

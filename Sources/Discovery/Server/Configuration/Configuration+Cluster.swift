@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 
 /// How this node calls the others, and what it tells them.
 extension Configuration {

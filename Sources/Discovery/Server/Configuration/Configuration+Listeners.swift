@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 
 extension Configuration {
     func loopConfiguration(_ certificate: Certificate?) -> LoopConfiguration {

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// How long instances live, how many there may be, and how long polls wait for them. The file

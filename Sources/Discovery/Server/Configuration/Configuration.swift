@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// All settings of a node: who it is, where it listens, how much it may hold.
@@ -67,7 +68,7 @@ struct Configuration: Sendable, Equatable {
 private enum ShapeSetting: String, CaseIterable { case map, array }
 
 /// Name and place of the node: the `[env]` table, as in the file of a Go node.
-package struct NodeIdentity: Sendable, Equatable {
+struct NodeIdentity: Sendable, Equatable {
     /// The region of the data centre, such as `sh`. Only passed on to others. May be empty.
     var region = ""
     /// The data centre. Instances are grouped and replicated by it, so it is never guessed.
@@ -77,12 +78,7 @@ package struct NodeIdentity: Sendable, Equatable {
     /// The hostname that this node registers itself with. Unique among the nodes.
     var host: String
 
-    /// The zone and env of a node that is started without any setting. Commands use them too if no
-    /// others are given.
-    package static let trialZone = "local"
-    package static let trialEnv = "dev"
-
-    fileprivate static let trial = [("zone", trialZone), ("DeployEnv", trialEnv)].map {
+    fileprivate static let trial = [("zone", Trial.zone), ("DeployEnv", Trial.env)].map {
         SettingEntry(
             origin: SettingReader.builtIn, spelling: "env.\($0)", table: "env", key: $0,
             value: .string($1))

@@ -1,3 +1,5 @@
+internal import DiscoveryShared
+
 /// A TOML file as a flat list of keys, before they are checked.
 struct ConfigurationFile: Sendable, Equatable {
     /// The path of the file as the user gave it. Every error about the file begins with it.

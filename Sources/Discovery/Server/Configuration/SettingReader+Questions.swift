@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 /// One question per kind of value. Each notes the answer as the value in effect.
 extension SettingReader {

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 /// One key with its value, and where it was set.
 struct SettingEntry: Sendable, Equatable {

@@ -1,3 +1,5 @@
+internal import DiscoveryShared
+
 /// The `[tls]` table: a second address, at which the API is served over TLS, and TLS between nodes.
 struct TLSSettings: Sendable, Equatable {
     enum Clients: String, CaseIterable {

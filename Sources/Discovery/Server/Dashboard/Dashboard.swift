@@ -1,6 +1,7 @@
 internal import DashboardFiles
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import Glibc
 internal import Logging
 internal import Synchronization

@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 import Logging
 import Synchronization
 

@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 internal import Dispatch
 internal import Logging
 internal import Synchronization

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 
 /// Collects and writes everything that `/metrics` shows. Callable from any thread.
 struct MetricsPage: Sendable {

@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 internal import Glibc
 
 /// The kernel's figures about this process.

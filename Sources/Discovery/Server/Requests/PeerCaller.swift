@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Logging
 

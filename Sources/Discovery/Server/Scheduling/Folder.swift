@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 import Glibc
 
 /// Lists the files of a folder, and tells when one of them has changed. Callable from any thread.

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The operator's schedules: a folder of JSON files, one for each application and env.

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Dispatch

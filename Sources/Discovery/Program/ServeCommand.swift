@@ -1,5 +1,6 @@
 import ArgumentParser
 internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// `discovery serve`: reads the configuration, sets up the log and runs a node until it is stopped.
 struct ServeCommand: ParsableCommand {

@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+package import DiscoveryCore
 
 /// The table of everything that was released under another name, or with other values, and still
 /// works. Each use gives a warning. If an old name and its new one are both given, the new one
@@ -24,12 +24,12 @@ package enum Aliases {
 
     // MARK: Configuration
 
-    static let keys = [
+    package static let keys = [
         Name(old: "cluster.digest_seconds", new: "cluster.compare_seconds"),
         Name(old: "cluster.comparison_seconds", new: "cluster.fetch_all_seconds"),
     ]
 
-    static let retiredKeys = [
+    package static let retiredKeys = [
         RetiredKey(
             key: "cluster.renewal_delay_milliseconds", range: 0...5000,
             remedy: "remove it for the default, 200"
@@ -47,17 +47,17 @@ package enum Aliases {
     ]
 
     /// The released values of `registry.tombstones_max`.
-    static let tombstonesRange = 0...10_000_000
+    package static let tombstonesRange = 0...10_000_000
 
     /// The released values of `limits.connections_max`. `nodes`: how many are configured.
-    static func connectionsRange(filesMax: Int, nodes: Int) -> ClosedRange<Int> {
+    package static func connectionsRange(filesMax: Int, nodes: Int) -> ClosedRange<Int> {
         1...max(filesMax - 64 - 34 * nodes, 16)
     }
 
     // MARK: Metrics
 
     /// Counters of events that cannot happen in this version. Queries that name them stay valid.
-    static let retiredCounters = [
+    package static let retiredCounters = [
         (
             name: "discovery_alignments_total",
             help: "Deprecated, always 0: nodes do not take over the timestamps of apps."
@@ -93,10 +93,10 @@ extension Aliases {
     }
 
     /// A key that keeps its effect, but has no successor with the same meaning.
-    struct RetiredKey: Sendable {
-        let key: String
-        let range: ClosedRange<Int>
-        let remedy: String
-        let apply: @Sendable (inout NodeSettings, Int) -> Void
+    package struct RetiredKey: Sendable {
+        package let key: String
+        package let range: ClosedRange<Int>
+        package let remedy: String
+        package let apply: @Sendable (inout NodeSettings, Int) -> Void
     }
 }

@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+package import DiscoveryCore
 internal import DiscoveryHTTP
 internal import Glibc
 
@@ -6,14 +6,14 @@ package enum Clocks {
     /// Nanoseconds of the clock that deadlines are kept by.
     package static var monotonic: UInt64 { nanoseconds(steadyClock) }
     package static var wall: UInt64 { nanoseconds(CLOCK_REALTIME) }
-    static var now: Moment {
+    package static var now: Moment {
         Moment(wall: Int64(clamping: wall), monotonic: Int64(clamping: monotonic))
     }
 
-    static var processorTimeOfProcess: Int64 {
+    package static var processorTimeOfProcess: Int64 {
         Int64(clamping: nanoseconds(CLOCK_PROCESS_CPUTIME_ID))
     }
-    static var processorTimeOfThread: Int64 {
+    package static var processorTimeOfThread: Int64 {
         Int64(clamping: nanoseconds(CLOCK_THREAD_CPUTIME_ID))
     }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// `discovery check-config FILE`: says what `serve` would say about a file, without starting.
 struct CheckConfigCommand: ParsableCommand {

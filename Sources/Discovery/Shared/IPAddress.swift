@@ -2,14 +2,14 @@ internal import Glibc
 
 /// An IPv4 or IPv6 address. `::ffff:10.0.0.1` is read as the IPv4 address `10.0.0.1`, because a
 /// socket for both families names its IPv4 clients like that.
-struct IPAddress: Sendable, Equatable, CustomStringConvertible {
+package struct IPAddress: Sendable, Equatable, CustomStringConvertible {
     /// The address in the lowest `width` bits. Its first byte is the highest.
-    let bits: UInt128
+    package let bits: UInt128
     /// 32 or 128.
-    let width: Int
+    package let width: Int
 
     /// Reads a literal. An IPv6 address may name a link behind a `%`, which is ignored.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let literal = String(text.prefix { $0 != "%" })
         // `inet_pton` takes a C string and would stop at a zero byte.
         if literal.utf8.contains(0) { return nil }
@@ -27,10 +27,10 @@ struct IPAddress: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Whether the address belongs to this machine alone.
-    var isLoopback: Bool { width == 32 ? bits >> 24 == 127 : bits == 1 }
+    package var isLoopback: Bool { width == 32 ? bits >> 24 == 127 : bits == 1 }
 
     /// The shortest literal.
-    var description: String {
+    package var description: String {
         var bytes = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
         let size = socklen_t(bytes.count)
         if width == 32 {

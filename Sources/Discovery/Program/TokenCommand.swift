@@ -1,5 +1,7 @@
 internal import ArgumentParser
+internal import DiscoveryCommands
 internal import DiscoveryServer
+internal import DiscoveryShared
 
 /// `discovery token`: the commands for the tokens of clients.
 struct TokenCommand: ParsableCommand {

@@ -3,14 +3,14 @@ import Glibc
 /// The properties of the machine that defaults depend on. A value, so that tests can make one up.
 package struct Machine: Sendable, Equatable {
     /// Cores this process may run on.
-    var cores: Int
+    package var cores: Int
     /// Files the process may have open once `raiseOpenFilesLimit` has been called.
-    var filesMax: Int
+    package var filesMax: Int
     package var hostName: String
     /// Numeric addresses that are up and not loopback, IPv4 first, in the system's order.
-    var addresses: [String]
+    package var addresses: [String]
     /// Memory that the process may use: the machine's, or less in a container.
-    var memoryMegabytes: Int
+    package var memoryMegabytes: Int
 
     /// Linux allows no process more than this unless `fs.nr_open` is raised.
     static let filesMaxCap = 1_048_576
@@ -71,7 +71,7 @@ package struct Machine: Sendable, Equatable {
     }
 
     /// The text of a small file of the system; empty if it cannot be read.
-    static func text(of path: String) -> String {
+    package static func text(of path: String) -> String {
         do throws(TextFileError) {
             return try TextFile.read(path, bytesMax: 65_536)
         } catch {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 package import DiscoveryHTTP
-internal import DiscoveryWire
 
 /// Keeps web pages from using the registry through the browsers of their readers.
 ///
@@ -23,24 +22,9 @@ package enum WebPages {
         loop.reply(request.ticket, head, SharedBody(Array(text.utf8)))
     }
 
-    /// The answer to a write that a web page sends; nil if no page sends it, or the dashboard does.
-    /// Browsers name the page's site in `Origin`, and no SDK sends that header.
-    static func rejection(ofWrite request: borrowing Request, isAdmin: Bool) -> Rejection? {
-        guard let origin = text(of: "Origin", in: request) else { return nil }
-        guard isAdmin, let host = text(of: "Host", in: request), origin.hasSuffix("//\(host)")
-        else { return foreignPage }
-        return hasForeignHost(request) ? foreignName : nil
-    }
-
-    private static func text(of name: StaticString, in request: borrowing Request) -> String? {
+    package static func text(of name: StaticString, in request: borrowing Request) -> String? {
         request.withHeader(name) { value in
             if let value { String(decoding: value.copied, as: UTF8.self) } else { nil }
         }
     }
-
-    private static let foreignName = Rejection(
-        "to drain instances, open the dashboard by the IP address of the node, or as localhost",
-        refusal: .forbidden)
-    private static let foreignPage = Rejection(
-        "web pages of other sites may not write to this registry", refusal: .forbidden)
 }

@@ -1,0 +1,26 @@
+package import ArgumentParser
+
+/// The commands that need no server in their own process, as `discovery --help` lists them.
+package enum ClientCommands {
+    package static let reload: any ParsableCommand.Type = ReloadCommand.self
+    package static let forward: any ParsableCommand.Type = ForwardCommand.self
+
+    package static let groups = [
+        CommandGroup(
+            name: "Reading",
+            subcommands: [
+                AppsCommand.self, FetchCommand.self, WatchCommand.self, BalanceCommand.self,
+                WhyCommand.self, NodesCommand.self, TopCommand.self, UpgradeCheckCommand.self,
+                DrainsCommand.self, DiffCommand.self, ExportCommand.self,
+            ]),
+        CommandGroup(
+            name: "Writing",
+            subcommands: [
+                RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
+                DrainCommand.self, UndrainCommand.self, ImportCommand.self,
+            ]),
+        CommandGroup(
+            name: "Store",
+            subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),
+    ]
+}

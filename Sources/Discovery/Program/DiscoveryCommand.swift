@@ -1,0 +1,33 @@
+import ArgumentParser
+internal import DiscoveryCommands
+internal import DiscoveryShared
+
+/// The program: `discovery`, with its subcommands.
+@main
+struct DiscoveryCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "discovery",
+        abstract: "A service registry: services find each other by name.",
+        discussion: """
+            The HTTP API, the configuration file and the cluster protocol are the same as in \
+            bilibili/discovery. Its clients and nodes work with this program unchanged.
+
+            TRY IT: run each command in its own terminal
+              $ discovery serve
+              $ discovery watch demo.hello
+              $ discovery register demo.hello --addr http://10.0.0.1:8080
+            """,
+        version: "discovery \(Version.number)",
+        subcommands: [
+            ServeCommand.self, CheckConfigCommand.self, ClientCommands.reload, TokenCommand.self,
+            ClientCommands.forward,
+        ],
+        groupedSubcommands: ClientCommands.groups)
+
+    static func main() {
+        let (arguments, warnings) = DeprecatedUsage.rewrite(
+            Array(CommandLine.arguments.dropFirst()))
+        for warning in warnings { DeprecatedUsage.warn(warning) }
+        main(arguments)
+    }
+}

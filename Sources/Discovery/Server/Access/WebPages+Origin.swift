@@ -1,0 +1,21 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+extension WebPages {
+    /// The answer to a write that a web page sends; nil if no page sends it, or the dashboard does.
+    /// Browsers name the page's site in `Origin`, and no SDK sends that header.
+    static func rejection(ofWrite request: borrowing Request, isAdmin: Bool) -> Rejection? {
+        guard let origin = text(of: "Origin", in: request) else { return nil }
+        guard isAdmin, let host = text(of: "Host", in: request), origin.hasSuffix("//\(host)")
+        else { return foreignPage }
+        return hasForeignHost(request) ? foreignName : nil
+    }
+
+    private static let foreignName = Rejection(
+        "to drain instances, open the dashboard by the IP address of the node, or as localhost",
+        refusal: .forbidden)
+    private static let foreignPage = Rejection(
+        "web pages of other sites may not write to this registry", refusal: .forbidden)
+}
