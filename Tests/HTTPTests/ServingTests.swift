@@ -21,6 +21,16 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(reply.header("Connection") == nil)
     }
 
+    @Test(arguments: [204, 304], ["copied", "shared"])
+    func `a status without a body ends with its head`(status: Int, body: String) throws {
+        let server = try TestServer()
+        let socket = server.connect()
+        socket.send("GET /status/\(body)/\(status) HTTP/1.1\r\nHost: h\r\n\r\n" + get)
+        let reply = try #require(socket.receiveReply())
+        #expect(reply.status == status && reply.headers.map(\.name) == ["Date"])
+        #expect(socket.receiveReply()?.statusLine == "HTTP/1.1 200 OK")
+    }
+
     @Test(arguments: [
         ("GET /p HTTP/1.1", "get /p|"), ("GET /p? HTTP/1.1", "get /p|"),
         ("GET /p?#f HTTP/1.1", "get /p|"), ("GET /p#f?q HTTP/1.1", "get /p|"),

@@ -227,6 +227,13 @@ final class ScriptedDelegate: LoopDelegate {
             events.add(.received(ticket, text))
         } else if path.hasPrefix("/now") {
             loop.reply(ticket, Self.okHead, text.utf8.span)
+        } else if path.hasPrefix("/status/"), let status = Int(path.suffix(3)) {
+            let head = ReplyHead(status: status, reason: "Empty", contentType: "text/plain")
+            if path.contains("shared") {
+                loop.reply(ticket, head, SharedBody([UInt8](repeating: 0x62, count: 1 << 20)))
+            } else {
+                loop.reply(ticket, head, text.utf8.span)
+            }
         } else if path.hasPrefix("/closing") {
             loop.reply(ticket, Self.closingHead, text.utf8.span)
         } else if path.hasPrefix("/handle") {

@@ -135,8 +135,7 @@ final class Forwarder: LoopDelegate {
         let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
         // The node is protected, or over a limit.
         if reply.status >= 500 || code == "-500" || code == "-503" { leave(request.node) }
-        let isBodiless = reply.status == 204 || reply.status == 304
-        let status = isBodiless || reply.status > 599 ? 502 : reply.status
+        let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
             headers: [("Kratos-Status-Code", code), ("Allow", header("Allow"))].filter {

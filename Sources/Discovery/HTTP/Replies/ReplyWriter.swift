@@ -3,13 +3,13 @@ internal import Glibc
 
 /// Status and headers of a reply. One head serves any number of replies.
 package final class ReplyHead: Sendable {
-    /// 200...599, but neither 204 nor 304. Those two must not have a body, and every reply has a
-    /// Content-Length and, except to HEAD, that many bytes.
+    /// 200...599. With 204 and 304 neither a body nor its type and length are sent.
     package let status: Int
     /// Whether the connection is closed after the reply. The reply then says so.
     package let closes: Bool
     /// The bytes from the status line up to the value of the Date header.
     fileprivate let text: [UInt8]
+    fileprivate let hasBody: Bool
 
     /// `headers` must not contain Date, Content-Length or Connection: the writer adds them. A
     /// control byte in a text is a programming error and traps.
@@ -18,11 +18,12 @@ package final class ReplyHead: Sendable {
         headers: [(name: String, value: String)] = [], closes: Bool = false
     ) {
         precondition((200...599).contains(status), "a final status is needed, got \(status)")
-        precondition(status != 204 && status != 304, "\(status) is a status without a body")
         self.status = status
         self.closes = closes
+        hasBody = status != 204 && status != 304
+        let type = hasBody ? [("Content-Type", contentType)] : []
         let line = "HTTP/1.1 \(status) \(reason)"
-        text = headLines(line, [("Content-Type", contentType)] + headers) + "Date: ".utf8
+        text = headLines(line, type + headers) + "Date: ".utf8
     }
 }
 
@@ -76,7 +77,7 @@ struct ReplyWriter {
             }
             last = (head, body, options, count)
         }
-        if options.isHeadOnly { return client.send(bytes.span) }
+        if options.isHeadOnly || !head.hasBody { return client.send(bytes.span) }
         return client.send(bytes.span, body, copiedCount: count)
     }
 
@@ -97,15 +98,17 @@ struct ReplyWriter {
             // The minor version, after `HTTP/1.`.
             if options.isHTTP10 { out[7] = UInt8(ascii: "0") }
             out.write(date.span)
-            out.write("\r\nContent-Length: ")
-            out.write(decimal: length)
+            if head.hasBody {
+                out.write("\r\nContent-Length: ")
+                out.write(decimal: length)
+            }
             if options.closes {
                 out.write("\r\nConnection: close")
             } else if options.isHTTP10 {
                 out.write("\r\nConnection: keep-alive")
             }
             out.write("\r\n\r\n")
-            if !options.isHeadOnly { body(&out) }
+            if !options.isHeadOnly, head.hasBody { body(&out) }
         }
     }
 
