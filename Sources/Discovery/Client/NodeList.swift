@@ -1,3 +1,5 @@
+internal import DiscoveryWire
+
 /// The nodes of the registry that a client knows, and the one that it uses.
 ///
 /// Nodes that the registry itself names are tried before the configured ones. Nodes of the client's
@@ -9,8 +11,7 @@ struct NodeList {
     private var learned: [Set<String>] = []
     /// The nodes by distance, the nearest group first. Nodes that are only configured come last.
     private var groups: [[String]] = []
-    /// The nodes in the order in which they are tried. The first one is in use.
-    private var order: [String] = []
+    private var failover = Failover<String>([])
     private var random: any RandomNumberGenerator & Sendable
 
     /// How many nodes are kept of each group that the registry names. A registry has a handful of
@@ -24,13 +25,13 @@ struct NodeList {
     }
 
     /// The node in use. Nil only if no node is known.
-    var current: String? { order.first }
+    var current: String? { failover.order.first }
 
     /// All nodes, in the order in which they are to be tried.
-    var all: [String] { order }
+    var all: [String] { failover.order }
 
     /// Whether the node in use is one of the nearest.
-    var isHome: Bool { groups.first?.contains(order.first ?? "") ?? true }
+    var isHome: Bool { groups.first?.contains(failover.order.first ?? "") ?? true }
 
     /// Takes in the nodes that the registry names, the nearest group first. The node in use stays
     /// in use if it is among the nearest.
@@ -38,10 +39,10 @@ struct NodeList {
         let named = named.map { Set($0) }.filter { !$0.isEmpty }
         guard !named.isEmpty, named != learned else { return }
         learned = named
-        let present = order.first
+        let present = failover.order.first
         arrange(named)
-        if isHome(present), let place = order.firstIndex(of: present ?? "") {
-            order.swapAt(0, place)
+        if isHome(present), let place = failover.order.firstIndex(of: present ?? "") {
+            failover.order.swapAt(0, place)
         }
     }
 
@@ -59,25 +60,19 @@ struct NodeList {
             known.formUnion(addresses)
             if !addresses.isEmpty { groups.append(addresses) }
         }
-        order = Array(groups.joined())
+        failover.order = Array(groups.joined())
     }
 
     /// Switches to another one of the nearest nodes. If there is only one, that one is used.
     mutating func switchOver() {
-        let present = order.first
+        let present = failover.order.first
         for index in groups.indices { groups[index].shuffle(using: &random) }
         if let present, var nearest = groups.first, let place = nearest.firstIndex(of: present) {
             nearest.remove(at: place)
             groups[0] = nearest + [present]
         }
-        order = Array(groups.joined())
+        failover.order = Array(groups.joined())
     }
 
-    /// Puts a node that failed behind all others, if it is the one in use. When several requests
-    /// fail at one node together, only the first of them switches to the next node.
-    mutating func moveOn(from node: String) {
-        guard order.first == node else { return }
-        order.removeFirst()
-        order.append(node)
-    }
+    mutating func moveOn(from node: String) { failover.moveOn(from: node) }
 }

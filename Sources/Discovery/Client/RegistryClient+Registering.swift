@@ -117,8 +117,7 @@ extension RegistryClient {
             do {
                 let answer = try await question(api, node)
                 if answer.code == 0 || codes.contains(answer.code) { return }
-                // These codes say that the request is wrong. All others concern only this node.
-                if answer.code == -400 || answer.code == -404 || answer.code == -403 {
+                if Failover<String>.isFinal(code: answer.code) {
                     throw DiscoveryError.refused(code: answer.code, message: answer.message)
                 }
                 reasons[node] = "code \(answer.code), \(answer.message)"

@@ -39,6 +39,28 @@ extension SideBySideTests {
             #expect(try node.hostnames() == ["h1", "h2"])
         }
 
+        /// -504 and -509 are a Go node's time-out and rate limit.
+        @Test(arguments: [-503, -504, -509, -400])
+        func `commands and the forwarder leave a node for the same codes`(code: Int) throws {
+            let refusing = try GoNodePeer(headers: ["Kratos-Status-Code: \(code)"])
+            refusing.answer { _ in #"{"code":\#(code),"message":"no"}"# }
+            let node = try GoNodePeer()
+            let nodes = [refusing.address, node.address]
+            let isLeft = code != -400
+
+            let ended = try ClientCommandTests.run([
+                "nodes", "--server", nodes.joined(separator: ","),
+            ])
+            #expect(ended.code == (isLeft ? 0 : 2), "\(ended.errors)")
+
+            let forwarder = try ForwarderProcess(to: nodes)
+            let client = try HTTPClient(port: forwarder.port)
+            let codes = try (0..<2).map { _ in
+                try client.exchange(HTTPRequest.get("/discovery/nodes")).code
+            }
+            #expect(codes == [code, isLeft ? 0 : code])
+        }
+
         @Test func `no method becomes another one`() throws {
             let node = try GoNodePeer()
             let forwarder = try ForwarderProcess(to: [node.address])

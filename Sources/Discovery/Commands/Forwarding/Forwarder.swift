@@ -28,8 +28,8 @@ final class Forwarder: LoopDelegate {
         var began = Clocks.monotonic
         /// How the client calls this program.
         let host: String
-        /// Position of the node that is asked.
-        var node = 0
+        /// The node that is asked.
+        var node: Endpoint
         var attempts = 0
     }
 
@@ -37,8 +37,7 @@ final class Forwarder: LoopDelegate {
     private let upstream: Upstream
     /// Whether only this machine reaches the listener. Then no client needs a name for it.
     private let isOnLoopback: Bool
-    /// Position of the node that answered last.
-    private var present = 0
+    private var failover: Failover<Endpoint>
     /// The requests under way.
     private var forwarded: [Ticket: Forwarded] = [:]
 
@@ -63,6 +62,7 @@ final class Forwarder: LoopDelegate {
         self.isOnLoopback = isOnLoopback
         self.loop = loop
         self.upstream = upstream
+        failover = Failover(upstream.nodes)
     }
 
     func received(_ request: borrowing Request) {
@@ -100,12 +100,12 @@ final class Forwarder: LoopDelegate {
         send(
             Forwarded(
                 ticket: request.ticket, call: call, route: route,
-                host: request.withHeader("Host") { Self.text($0) }))
+                host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0]))
     }
 
     private func send(_ request: Forwarded) {
         var request = request
-        request.node = present
+        request.node = failover.order[0]
         request.attempts += 1
         request.began = Clocks.monotonic
         request.call.address = presentAddress
@@ -120,12 +120,7 @@ final class Forwarder: LoopDelegate {
     }
 
     private var presentAddress: CallAddress {
-        CallAddress(upstream.nodes[present], upstream.authorities)
-    }
-
-    /// Asks another node from now on, unless somebody has noticed before that this one is no good.
-    private func leave(_ node: Int) {
-        if node == present { present = (present + 1) % upstream.nodes.count }
+        CallAddress(failover.order[0], upstream.authorities)
     }
 
     private func answered(_ request: Forwarded, _ reply: CallReply) {
@@ -133,8 +128,9 @@ final class Forwarder: LoopDelegate {
             reply.header(name).map { Self.text($0.utf8.span) } ?? ""
         }
         let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
-        // The node is protected, or over a limit.
-        if reply.status >= 500 || code == "-500" || code == "-503" { leave(request.node) }
+        if reply.status >= 500 || !Failover<Endpoint>.isFinal(code: Int(code) ?? 0) {
+            failover.moveOn(from: request.node)
+        }
         let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
@@ -148,7 +144,7 @@ final class Forwarder: LoopDelegate {
 
     /// Another node is asked. The client is refused when all have failed.
     private func failed(_ request: Forwarded, _ failure: CallFailure) {
-        leave(request.node)
+        failover.moveOn(from: request.node)
         if request.attempts < upstream.nodes.count, failure != .stopped { return send(request) }
         let text = "no node of the registry answers: \(failure)"
         let answer = JSONTree.object([
@@ -166,7 +162,7 @@ final class Forwarder: LoopDelegate {
         // A client that has waited for long has given the node up. `discovery run` waits for 3 s.
         let isPoll = request.route == .poll || request.route == .polls
         let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
-        if !isPoll, waited >= Self.patienceMilliseconds { leave(request.node) }
+        if !isPoll, waited >= Self.patienceMilliseconds { failover.moveOn(from: request.node) }
     }
 
     // MARK: The nodes in answers

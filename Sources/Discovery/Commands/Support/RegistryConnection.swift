@@ -14,15 +14,11 @@ final class RegistryConnection: Sendable {
         let message: String
         let tree: JSONTree
 
-        /// Whether another node may answer better: this one is protected, or over a limit.
-        var isElsewhere: Bool { code == -500 || code == -503 }
-
         var data: JSONTree { tree["data"] }
     }
 
     let nodes: [Endpoint]
-    /// Index of the node that answered last, which is asked first.
-    private let present = Atomic(0)
+    private let failover: Mutex<Failover<Endpoint>>
     private let group: LoopGroup
     /// nil if no node is called over TLS.
     private let authorities: TrustedAuthorities?
@@ -32,6 +28,7 @@ final class RegistryConnection: Sendable {
     /// `nodes`: the nodes that `get` and `post` ask. `page` needs none.
     init(_ nodes: [Endpoint]) throws(CommandFailure) {
         self.nodes = nodes
+        failover = Mutex(Failover(nodes))
         authorities = try RegistryConnection.authorities(for: nodes)
         do throws(LoopError) {
             group = try LoopGroup.start(
@@ -96,9 +93,7 @@ final class RegistryConnection: Sendable {
         var failures: [String] = []
         var refusal: Answer?
         var refusedByHTTP: [CommandFailure] = []
-        for place in nodes.indices {
-            let index = (present.load(ordering: .relaxed) + place) % nodes.count
-            let node = nodes[index]
+        for node in failover.withLock({ $0.order }) {
             let form = FormText.join(fields(node))
             var call = OutgoingCall(
                 method, route.path, at: CallAddress(node, authorities),
@@ -116,10 +111,7 @@ final class RegistryConnection: Sendable {
             if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }
             do throws(CommandFailure) {
                 let answer = try read(carryOut(call), of: node)
-                if !answer.isElsewhere {
-                    present.store(index, ordering: .relaxed)
-                    return answer
-                }
+                if Failover<Endpoint>.isFinal(code: answer.code) { return answer }
                 refusal = answer
             } catch {
                 // The refusal may come from a proxy without a node behind it, so the next node is
@@ -127,6 +119,7 @@ final class RegistryConnection: Sendable {
                 if case .refused = error { refusedByHTTP.append(error) }
                 failures.append("\(node): \(error)")
             }
+            failover.withLock { $0.moveOn(from: node) }
         }
         if let refusal { return refusal }
         if let first = refusedByHTTP.first, refusedByHTTP.count == nodes.count { throw first }
