@@ -61,6 +61,17 @@ extension SideBySideTests {
             #expect(codes == [code, isLeft ? 0 : code])
         }
 
+        @Test func `Prometheus sees from the status that no node responds`() throws {
+            let node = try NodeProcess()
+            let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
+            #expect(node.stop() == .exited(0))
+            let client = try HTTPClient(port: forwarder.port)
+            let statuses = try ["/prometheus/targets", "/discovery/nodes"].map {
+                try client.exchange(HTTPRequest.get($0)).status
+            }
+            #expect(statuses == [503, 200])
+        }
+
         @Test func `no method becomes another one`() throws {
             let node = try GoNodePeer()
             let forwarder = try ForwarderProcess(to: [node.address])

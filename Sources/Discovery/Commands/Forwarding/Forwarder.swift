@@ -151,8 +151,11 @@ final class Forwarder: LoopDelegate {
             JSONTree.Member(name: "code", value: .integer(-503)),
             JSONTree.Member(name: "message", value: .text(text)),
         ])
+        // Prometheus reads the status, all other clients the code.
+        let isTargets = request.route == .targets
         let head = ReplyHead(
-            status: 200, reason: "OK", contentType: "application/json; charset=utf-8")
+            status: isTargets ? 503 : 200, reason: isTargets ? "Service Unavailable" : "OK",
+            contentType: "application/json; charset=utf-8")
         loop.reply(request.ticket, head, SharedBody(Array(answer.json.utf8)))
     }
 
