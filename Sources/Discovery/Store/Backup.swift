@@ -10,6 +10,11 @@ package enum Backup {
         package let unreadableCount: Int
         /// The name of the folder's former file; nil if there was none.
         package let kept: String?
+
+        fileprivate init(_ contents: Contents, kept: String?) {
+            (stored, unreadableCount) = (contents.stored, contents.unreadable.count)
+            self.kept = kept
+        }
     }
 
     package static func exists(_ path: String) -> Bool { Files.status(path) != nil }
@@ -29,7 +34,9 @@ package enum Backup {
     /// Makes the file the store of the folder. Changes nothing unless the file can be read.
     package static func restore(_ path: String, into folder: String) throws -> Outcome {
         let contents = try read(path).contents
-        return try replace(StoreFolder(folder), with: contents, in: .current, keepingAs: "replaced")
+        let kept = try StoreFolder(folder)
+            .replace(with: contents, in: .current, keepingAs: "replaced", isCopy: false)
+        return Outcome(contents, kept: kept)
     }
 
     /// Rewrites the folder's store for release 1.0. Nil if that release reads it already.
@@ -39,7 +46,9 @@ package enum Backup {
         try folder.recover()
         let (contents, format) = try read(folder.file)
         if format == .v1 { return nil }
-        return try replace(folder, with: contents, in: .v1, keepingAs: "format\(format.rawValue)")
+        let label = "format\(format.rawValue)"
+        return Outcome(
+            contents, kept: try folder.replace(with: contents, in: .v1, keepingAs: label))
     }
 
     private static func read(
@@ -54,14 +63,5 @@ package enum Backup {
         }
         guard let format else { throw StoreError("\(path) is neither a backup nor a store") }
         return (contents, format)
-    }
-
-    private static func replace(
-        _ folder: StoreFolder, with contents: Contents, in format: StoreFormat,
-        keepingAs label: String
-    ) throws(StoreError) -> Outcome {
-        Outcome(
-            stored: contents.stored, unreadableCount: contents.unreadable.count,
-            kept: try folder.replace(with: contents, in: format, keepingAs: label))
     }
 }

@@ -147,7 +147,7 @@ package final class Store {
         guard let tables = try Tables(existingIn: database) else {
             return try Tables(creating: .current, in: database)
         }
-        try tables.stampFormat()
+        try tables.complete()
         return tables
     }
 }

@@ -49,10 +49,13 @@ final class StoreFolder {
 
     /// Puts a new file with these contents in the place of the present one, which must be closed.
     /// Returns the name under which that one is kept; nil if there was none.
+    ///
+    /// `isCopy`: the contents come from the present file. Otherwise that one may be unusable.
     func replace(
-        with contents: Contents, in format: StoreFormat, keepingAs label: String
+        with contents: Contents, in format: StoreFormat, keepingAs label: String,
+        isCopy: Bool = true
     ) throws(StoreError) -> String? {
-        try foldLogIn()
+        do { try foldLogIn() } catch { if isCopy, !error.isCorruption { throw error } }
         try StoreFile.create(successor, contents, in: format)
         let kept = Files.status(file) == nil ? nil : try keep(as: label)
         try Files.rename(successor, to: file)
@@ -93,12 +96,7 @@ final class StoreFolder {
     /// Writes the log that a killed node has left into the file, so that one rename moves all.
     private func foldLogIn() throws(StoreError) {
         if Files.status(file) == nil || Files.status("\(file)-wal") == nil { return }
-        do {
-            try Database(writing: file)
-                .run("PRAGMA locking_mode = EXCLUSIVE; PRAGMA wal_checkpoint(TRUNCATE)")
-        } catch {
-            // A restore must be able to replace a corrupt file.
-            if !error.isCorruption { throw error }
-        }
+        try Database(writing: file)
+            .run("PRAGMA locking_mode = EXCLUSIVE; PRAGMA wal_checkpoint(TRUNCATE)")
     }
 }

@@ -29,10 +29,8 @@ struct Tables {
     /// Nil for a file without tables. Throws for a format of a later release.
     init?(existingIn database: Database) throws(StoreError) {
         var number = try database.integer("PRAGMA user_version")
-        let names = "name IN ('records', 'events', 'last_write')"
-        let tableCount = try database.integer("SELECT count(*) FROM sqlite_master WHERE \(names)")
         if number == 0 {
-            if tableCount == 0 { return nil }
+            if try !database.hasTable("records") { return nil }
             // A dump of SQLite, by which operators salvage a file, leaves the number out.
             let kinds = "SELECT count(*) FROM pragma_table_info('records') WHERE name = 'kind'"
             number = try database.integer(kinds) == 0 ? 1 : 2
@@ -43,17 +41,25 @@ struct Tables {
                     + "\(StoreFormat.current.rawValue): run discovery downgrade-store of the "
                     + "release that wrote it")
         }
-        guard tableCount == 3 else {
-            throw StoreError("the file lacks a table", isCorruption: true)
+        guard try database.hasTable("records") else {
+            throw StoreError("the file lacks the table records", isCorruption: true)
         }
         (self.database, self.format) = (database, format)
     }
 
-    /// Writes the format into a file that lacks it, for the releases that go by that number alone.
-    func stampFormat() throws(StoreError) {
+    /// Adds what a salvaged file may lack. Release 1.0 goes by the number of the format alone.
+    func complete() throws(StoreError) {
+        try database.run(Self.sideTables)
         if try database.integer("PRAGMA user_version") != 0 { return }
         try database.run("PRAGMA user_version = \(format.rawValue)")
     }
+
+    /// A file without these tables still has all its records.
+    private static let sideTables = """
+        CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
+        CREATE TABLE IF NOT EXISTS last_write
+            (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL)
+        """
 
     init(creating format: StoreFormat, in database: Database) throws(StoreError) {
         (self.database, self.format) = (database, format)
@@ -65,9 +71,7 @@ struct Tables {
                 CREATE TABLE records
                     (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL\(kind))
                     WITHOUT ROWID;
-                CREATE TABLE events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
-                CREATE TABLE last_write
-                    (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
+                \(Self.sideTables);
                 PRAGMA user_version = \(format.rawValue)
                 """)
         }
@@ -87,9 +91,11 @@ struct Tables {
         var contents = Contents()
         // Without a time the instances count as old, but drains and tombstones are not lost.
         var stored = Transaction(time: 0)
-        let last = try database.prepare("SELECT time, missing FROM last_write")
-        let isWritten = try last.step()
-        if isWritten {
+        let last =
+            try database.hasTable("last_write")
+            ? database.prepare("SELECT time, missing FROM last_write") : nil
+        let isWritten = try last?.step() == true
+        if isWritten, let last {
             (stored.time, stored.missing) = (
                 last.integer(at: 0) ?? 0, Int(last.integer(at: 1) ?? 0)
             )
@@ -122,6 +128,7 @@ struct Tables {
     }
 
     private func events(unreadable: inout [UnreadableRow]) throws(StoreError) -> [Event] {
+        if try !database.hasTable("events") { return [] }
         var events: [Event] = []
         let query = try database.prepare("SELECT id, event FROM events ORDER BY id")
         while try query.step() {
@@ -216,5 +223,11 @@ struct Tables {
         insertion.bind(row.bytes, at: 4)
         insertion.bind(Array(row.reason.utf8), at: 5)
         try insertion.run()
+    }
+}
+
+extension Database {
+    fileprivate func hasTable(_ name: String) throws(StoreError) -> Bool {
+        try integer("SELECT count(*) FROM sqlite_master WHERE name = '\(name)'") > 0
     }
 }

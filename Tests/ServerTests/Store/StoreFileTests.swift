@@ -113,8 +113,23 @@ import Testing
         #expect(try column("PRAGMA user_version") == [Array("2".utf8)])
     }
 
-    @Test func `a file that lacks a table is corrupt`() throws {
-        try create(.v2, try transaction(1), then: "DROP TABLE events")
+    @Test(arguments: StoreFormat.allCases, ["events", "last_write"])
+    func `a file that lacks another table keeps its records`(format: StoreFormat, table: String)
+        throws
+    {
+        try create(format, try transaction(1, 2), then: "DROP TABLE \(table)")
+        do {
+            let store = try open()
+            #expect(try store.load()?.rows.count == 2)
+            var more = try transaction(3)
+            more.startsOver = true
+            #expect(try store.write(more) == .synced)
+        }
+        #expect(try open().load()?.rows.count == 1 && !names.contains("registry.broken.db"))
+    }
+
+    @Test func `a file without its records is corrupt`() throws {
+        try create(.v2, try transaction(1), then: "DROP TABLE records")
         #expect(try open().load() == nil && names.contains("registry.broken.db"))
     }
 
@@ -137,6 +152,18 @@ import Testing
         #expect(try names == ["lock", "registry.db", "registry.format2.db"])
         let kept = try StoreFile.read(folder.path(of: "registry.format2.db"), .widest)
         #expect(kept.contents.stored?.rows.count == 3)
+    }
+
+    @Test func `a restore replaces a store whose log cannot be opened`() throws {
+        let backup = try TemporaryFolder()
+        try Backup.write(try transaction(1, 2), to: backup.path(of: "backup.db"))
+        try leaveLog()
+        try FileManager.default.removeItem(atPath: file + "-wal")
+        try FileManager.default.createDirectory(
+            atPath: file + "-wal", withIntermediateDirectories: false)
+        let outcome = try Backup.restore(backup.path(of: "backup.db"), into: folder.path)
+        #expect(outcome.kept == "registry.replaced.db")
+        #expect(try open().load()?.rows.count == 2)
     }
 
     @Test func `a restore through a link finds the log`() throws {
