@@ -19,8 +19,12 @@ package enum Backup {
 
     package static func exists(_ path: String) -> Bool { Files.status(path) != nil }
 
-    /// Replaces an earlier backup only when the new one is complete.
-    package static func write(_ stored: Transaction, to path: String) throws(StoreError) {
+    /// Replaces an earlier backup only when the new one is complete. If the earlier one has a
+    /// running drain of which the new one knows nothing, the node has lost data: that backup then
+    /// stays under the path that is returned.
+    @discardableResult
+    package static func write(_ stored: Transaction, to path: String) throws(StoreError) -> String?
+    {
         // A log would be applied to the new file.
         if StoreFolder.owns(path) || Files.user(of: path) != nil
             || Files.status("\(path)-wal") != nil
@@ -28,7 +32,28 @@ package enum Backup {
             throw StoreError("\(path) is the file of a store, or is open in another program")
         }
         try Files.refuseSpecial(path)
+        var kept: String?
+        if let earlier = backup(at: path), hasDrain(earlier.stored, unknownTo: stored) {
+            let name = "\(path).\(stored.time / Duration.second)"
+            try StoreFile.create(name, earlier, in: .current)
+            kept = name
+        }
         try StoreFile.create(path, Contents(stored: stored), in: .current)
+        return kept
+    }
+
+    /// Nil if there is no file, or one that is no backup.
+    private static func backup(at path: String) -> Contents? {
+        do { return try read(path).contents } catch { return nil }
+    }
+
+    /// A node remembers an undrain for as long as the drain would have run, so that is known too.
+    private static func hasDrain(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
+        let known = Set(stored.rows.lazy.filter { $0.record?.drain != nil }.map(\.key))
+        return (earlier?.rows ?? []).contains { row in
+            guard let drain = row.record?.drain, let begin = row.heard else { return false }
+            return begin.addingSaturated(drain.length) > stored.time && !known.contains(row.key)
+        }
     }
 
     /// Makes the file the store of the folder. Changes nothing unless the file can be read.

@@ -113,7 +113,7 @@ extension SideBySideTests {
             let stopped = try NodeProcess()
             #expect(stopped.stop() == .exited(0))
             let nodes = [
-                (try NodeProcess(), "may lack instances"),
+                (try NodeProcess(), "just started"),
                 (try NodeProcess("enableprotect = true\n"), "not ready"),
                 (
                     try NodeProcess(flags: ["--store", "/proc/no-such-folder"]),
@@ -126,6 +126,30 @@ extension SideBySideTests {
                 #expect(refused.code == 3 && refused.errors.contains(cause), "\(refused.errors)")
             }
             #expect(folder.text("good.db") == "the last good backup")
+        }
+
+        @Test func `a node without its store is backed up into a new file`() throws {
+            let node = try NodeProcess(flags: ["--store", "/proc/no-such-folder"])
+            #expect(try node.register("h1").code == 0)
+            try node.drain("h1")
+            let ended = try backUp(node)
+            #expect(ended.code == 0 && ended.errors.contains("not read its store"))
+            #expect(ended.lines.first?.contains("1 instances, 1 drains") == true)
+        }
+
+        @Test func `the last backup of a lost drain is kept`() throws {
+            let source = try NodeProcess()
+            #expect(try source.register("h1").code == 0)
+            try source.drain("h1")
+            #expect(try backUp(source).code == 0)
+            let stored = try #require(try StoreFile.read(file, .widest).contents.stored)
+            #expect(try Backup.write(stored, to: file) == nil, "the drain is known")
+
+            let kept = try #require(try Backup.write(Transaction(time: stored.time), to: file))
+            #expect(try restore(kept).lines.first?.contains("1 drains") == true)
+
+            let later = Transaction(time: stored.time + 3_601_000_000_000)
+            #expect(try Backup.write(later, to: kept) == nil, "the drain has ended")
         }
 
         @Test func `a file that is no whole backup changes nothing`() throws {

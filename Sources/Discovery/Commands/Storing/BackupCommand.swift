@@ -14,8 +14,9 @@ struct BackupCommand: ClientCommand {
             node goes on serving, and needs no store for this. An existing file is replaced when \
             the new one is complete. discovery restore makes the file the store of a node.
 
-            A node that has started empty may lack instances for one lease. Its copy is taken \
-            only if no other node answers, and never replaces an existing file.
+            A node may lack records if it started empty less than a lease ago, or cannot read its \
+            store. Its copy is taken only if no other node answers, and never replaces an \
+            existing file.
 
             EXAMPLE
               $ discovery backup registry-backup.db
@@ -44,7 +45,12 @@ struct BackupCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let stored = try snapshot()
-        do { try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
+        let kept: String?
+        do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
+        if let kept {
+            StandardStream.error.write(
+                line: "warning: the node lacks drains of the earlier backup, which is now \(kept)")
+        }
         try CommandOutput.write(line: "\(file): \(stored.summary)")
     }
 
@@ -59,7 +65,9 @@ struct BackupCommand: ClientCommand {
                 let stored = try SnapshotCoding.read(body.span)
                 if stored.missing == 0 { return stored }
                 partial = stored
-                failures.append("\(address): the node has just started, and may lack instances")
+                failures.append(
+                    "\(address): the node may lack records: it has just started, "
+                        + "or has not read its store")
             } catch let error as Rejection {
                 failures.append("\(address): \(error.message); use the program of this node")
             } catch {

@@ -15,7 +15,7 @@ package struct Snapshot: Sendable {
     private let moment: Int64
     /// As in `Transaction`.
     package let time: Int64
-    package let missing: Int
+    package var missing: Int
 
     fileprivate init(of node: borrowing Node, at now: Moment) {
         (slots, origins) = (node.registry.slots, node.registry.origins)

@@ -37,19 +37,21 @@ final class BackupPage: Sendable {
             switch body {
             case .success(let body?): loop.reply(ticket, Self.snapshot, body)
             case .success(nil):
-                refuse("this node is not ready, or has not read its store: ask another node")
+                refuse("this node is not ready: ask another node")
             case .failure: refuse(MemoryShortage.sentence)
             }
         }
     }
 
-    /// Nil if the node knows that it lacks records.
+    /// Nil if the node is not ready.
     private func encodeSnapshot() throws(MemoryShortage) -> SharedBody? {
-        if store.isUnread { return nil }
+        // Read first: the store may be merged right after the snapshot.
+        let isUnread = store.isUnread
         let snapshot = queue.look { node in
             node.isJoining || node.isProtectedAtStart ? nil : node.snapshot(at: Clocks.now)
         }
-        guard let snapshot else { return nil }
+        guard var snapshot else { return nil }
+        if isUnread { snapshot.missing = .max }
         return try bodies.write(isSmall: false) { out, spill throws(MemoryShortage) in
             try SnapshotCoding.append(snapshot, to: &out, spill)
         }
