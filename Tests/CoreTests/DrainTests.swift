@@ -26,6 +26,23 @@ struct DrainTests {
         #expect(report?.told == ["d1"] && report?.untold == ["d2"])
     }
 
+    @Test func `a node whose outbox overflows with a drain is not among those that were told`() {
+        let cluster = TestCluster()
+        let peer = cluster.record("d2")
+        let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.outboxMax = 10 }
+        _ = node.register("h1")
+        cluster.wait(Duration.second)
+        // The next delivery stays under way, so later writes gather in the outbox.
+        peer.answer = { _ in nil }
+        _ = node.register("h2")
+        cluster.settle()
+        let request = node.draining("h1")
+        for number in 3...13 { _ = node.register("h\(number)") }
+        cluster.settle()
+        let report = node.report(request)
+        #expect(report?.told == ["d1"] && report?.untold == ["d2"])
+    }
+
     @Test func `a drained instance stays out of traffic whatever its program does`() {
         let node = TestNode()
         _ = node.register("h1")

@@ -46,7 +46,7 @@ struct Acknowledgements {
         return complete
     }
 
-    /// Keeps a peer that has refused these writes out of the nodes that an operator is told of.
+    /// Keeps a peer that will not get these writes out of the nodes that an operator is told of.
     mutating func noteRefusal(_ numbers: [UInt64], by address: String) {
         for number in numbers { waiting[number]?.drain?.untold.append(address) }
     }

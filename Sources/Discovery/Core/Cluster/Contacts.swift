@@ -59,7 +59,7 @@ extension Node {
             case nil: false
             }
         }
-        guard let heir else { return acknowledge(outbox.dropWrites()) }
+        guard let heir else { return dropped(outbox.dropWrites(), for: peer) }
         acknowledge(outbox.releaseWaiting())
         cluster.peers[heir].outbox.absorb(outbox)
         // The former contact may not have passed on everything. A comparison finds what is missing.

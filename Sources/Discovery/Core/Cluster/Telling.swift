@@ -146,13 +146,19 @@ extension Node {
     private mutating func boundOutbox(of peer: Int, at now: Moment) {
         let countMax = cluster.settings.outboxMax
         guard cluster.peers[peer].outbox.writeCount > countMax else { return }
-        acknowledge(cluster.peers[peer].outbox.dropWrites())
+        dropped(cluster.peers[peer].outbox.dropWrites(), for: peer)
         cluster.peers[peer].statistics.overflows += 1
         cluster.peers[peer].askSoon(at: now.monotonic.addingSaturated(Duration.second))
         if limitNotes.isDue("outbox_max", at: now.monotonic) {
             let address = cluster.peers[peer].address
             effects.append(.note(.outboxOverflowed(address, countMax: countMax)))
         }
+    }
+
+    /// The clients of writes that the peer will not be sent wait no longer.
+    mutating func dropped(_ numbers: [UInt64], for peer: Int) {
+        cluster.acknowledgements.noteRefusal(numbers, by: cluster.peers[peer].address)
+        acknowledge(numbers)
     }
 
     // MARK: Answers to deliveries
@@ -201,8 +207,7 @@ extension Node {
     mutating func refusedDelivery(
         _ delivery: Delivery, by peer: Int, _ reason: String, at now: Moment
     ) {
-        noteUntold(delivery.writes, by: peer)
-        acknowledge(delivery.writes.flatMap(\.write.waiting))
+        dropped(delivery.writes.flatMap(\.write.waiting), for: peer)
         let changes = delivery.changes
         let key = changes.records.first?.key ?? changes.renewals.first.map(changes.key)
         if let key { noteRefusal(of: key, by: peer, reason, at: now) }
