@@ -275,8 +275,8 @@ final class RequestHandler: LoopDelegate {
         }
     }
 
-    /// Counts replies that were just written. A request's time runs from the start of its turn
-    /// until now, whatever it has waited for. Only polls that outlast their turn are not timed.
+    /// Counts replies that were just written. A request's time runs from the start of the turn
+    /// that admits it until now. Only polls that outlast their turn are not timed.
     private func count(_ replies: [Turn.Reply]) {
         let (now, turnStart) = (Clocks.monotonic, loop.monotonicNanoseconds)
         counts.record { table in
