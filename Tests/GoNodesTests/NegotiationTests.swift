@@ -51,5 +51,7 @@ struct NegotiationTests {
         let (line, call) = line(to: .v2)
         for _ in 0..<2 { line.answer(.refused("no")) }
         #expect(line.take(call)?.outcome == .refused("no") && line.requests.isEmpty)
+        _ = line.call(question)
+        #expect(line.contents == [.exchange(question, .v2)], "the version was not the cause")
     }
 }

@@ -170,8 +170,8 @@ package struct Translator {
         case .exchanging(let version) where Translator.isRefusal(answer.outcome):
             if case .refused = answer.outcome, version != .v1 {
                 // The node may be back at release 1.0. Its next response says what it speaks.
-                nodes[call.address]?.version = .v1
-                return begin(call, at: now)
+                return send(
+                    .exchange(call.exchange, .v1), for: call, .exchanging(.v1), call.timeout)
             }
             var answer = answer
             answer.node = nodes[call.address]?.node
