@@ -43,6 +43,20 @@ struct DrainTests {
         #expect(report?.told == ["d1"] && report?.untold == ["d2"])
     }
 
+    @Test func `a message that comes after the end of its drain does not start it again`() throws {
+        let cluster = TestCluster()
+        let peer = cluster.record("d2")
+        let node = cluster.start("d1", seeds: ["d2"])
+        _ = node.register("h1")
+        cluster.wait(Duration.second)
+        _ = node.draining("h1", for: 5 * Duration.second, isForced: true)
+        cluster.settle()
+        let sent = try #require(peer.records.first { $0.key.isDrain })
+        cluster.wait(40 * Duration.second)
+        node.hear([sent], isSameZone: true)
+        #expect(node.node.drains(at: node.now).isEmpty)
+    }
+
     @Test func `a drained instance stays out of traffic whatever its program does`() {
         let node = TestNode()
         _ = node.register("h1")

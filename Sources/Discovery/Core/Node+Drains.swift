@@ -27,8 +27,10 @@ extension Node {
             }
             drain = Drain(length: 0, reason: old.reason, author: request.author)
         }
+        // Peers cut a longer time to the maximum, and would then hold another record.
+        drain.remembered = min(drain.length + Drain.grace, Drain.lengthMax)
         if let known, let old = known.drain {
-            drain.remembered = max(drain.length, old.remembered - known.silence)
+            drain.remembered = max(drain.remembered, old.remembered - known.silence)
         }
         let record = Record(
             key: key.drain, version: nextVersion(after: known?.version, at: now),

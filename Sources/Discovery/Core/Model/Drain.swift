@@ -15,6 +15,9 @@ package struct Drain: Equatable, Sendable {
 
     /// The longest drain. A forgotten one ends by itself.
     package static let lengthMax = 7 * Duration.day
+    /// How long a drain is remembered after its end. A message that was delayed for less than this
+    /// cannot start it again.
+    static let grace = Duration.minute
     package static let reasonBytesMax = 200
 
     package init(length: Int64, remembered: Int64 = 0, reason: [UInt8], author: [UInt8]) {
