@@ -38,7 +38,7 @@ done
 
 # They serve once they have heard each other; join_seconds is the most that may take.
 for id in "${!running[@]}"; do
-    until grep -q 'listening on' "$logs/${running[$id]}.log"; do
+    until grep -qs 'listening on' "$logs/${running[$id]}.log"; do
         kill -0 "$id" 2>/dev/null || fail "$id"
         sleep 0.1
     done
