@@ -132,9 +132,10 @@ asan: deps
 
 # Run all tests under ThreadSanitizer.
 tsan: deps
+	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	TSAN_OPTIONS="suppressions='$(CURDIR)/Tests/tsan.supp' \
 	    external_symbolizer_path='$(dir $(realpath $(shell command -v $(SWIFT))))llvm-symbolizer'" \
-	    $(SWIFT) test --sanitize=thread --scratch-path .build-tsan
+	    $(SWIFT) test --sanitize=thread --scratch-path .build-tsan --skip 'a key of any depth'
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
