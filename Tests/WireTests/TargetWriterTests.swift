@@ -68,6 +68,17 @@ struct TargetWriterTests {
         #expect(text.hasSuffix(#""__metrics_path__":\#(labels),"__scheme__":"http"}}]"#))
     }
 
+    @Test(arguments: ["env", "zone", "scheme", "appid"])
+    func `every parameter obeys the rules for names`(name: String) {
+        #expect(
+            refusal(Request(.targets, query: "\(name)=a%00&env=dev"))
+                == "\(name) must not contain control characters")
+        let long = String(repeating: "a", count: 256)
+        #expect(
+            refusal(Request(.targets, query: "\(name)=\(long)"))
+                == "\(name) may have at most 255 bytes, got 256")
+    }
+
     @Test func `an address with https is asked over TLS`() throws {
         let text = try targets([Sample(addrs: ["grpc://10.0.0.1:90", "https://10.0.0.1:443"])])
         #expect(text.contains(#""targets":["10.0.0.1:443"]"#))

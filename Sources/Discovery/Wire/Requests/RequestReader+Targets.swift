@@ -8,6 +8,7 @@ extension RequestReader {
         query.zone = array(try fields.optional(.zone, limits))
         query.scheme = array(try fields.optional(.scheme, limits))
         try fields.list(.appid, into: &items, countMax: limits.appsMax)
+        for item in items { try fields.check(.appid, item, bytesMax: limits.keyBytesMax) }
         query.appids = items.map { array($0) }
         return query
     }
