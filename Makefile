@@ -139,8 +139,9 @@ tsan: deps
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
-	FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
-	    CONFIG_FUZZ_SEED=$$(date +%s) $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
+	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
+	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
+	    $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files and of the exchange for FUZZ_SECONDS.
 fuzz-files: deps

@@ -1,7 +1,8 @@
 package import DiscoveryCore
 internal import Glibc
 
-/// The seed of a random test: from the environment, or drawn anew. Printed with every failure.
+/// The seed of a random test: from the environment, or else 1, so that every run of a commit tries
+/// the same cases. Printed with every failure.
 package struct Seed: CustomStringConvertible {
     package let value: UInt64
     package let variable: String
@@ -11,7 +12,7 @@ package struct Seed: CustomStringConvertible {
         if let text = unsafe getenv(variable), let value = unsafe UInt64(String(cString: text)) {
             self.value = value
         } else {
-            value = UInt64.random(in: 0..<UInt64.max)
+            value = 1
         }
     }
 

@@ -4,10 +4,10 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// No input traps, and what is accepted holds what Core relies on. `WIRE_FUZZ_SEED` repeats a run,
-/// `WIRE_FUZZ_SECONDS` lengthens it.
+/// No input traps, and what is accepted holds what Core relies on. `WIRE_FUZZ_SEED` chooses the
+/// cases, `WIRE_FUZZ_SECONDS` the length of a run.
 @Suite struct FuzzTests {
-    static let seed = environment("WIRE_FUZZ_SEED") ?? UInt64.random(in: 0 ... .max)
+    static let seed = environment("WIRE_FUZZ_SEED") ?? 1
     static let seconds = environment("WIRE_FUZZ_SECONDS") ?? 2
 
     private static func environment(_ name: String) -> UInt64? {
