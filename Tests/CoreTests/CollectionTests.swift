@@ -183,15 +183,29 @@ import Testing
     }
 }
 
-@Suite struct RareNewsTests {
-    @Test func `each is named once in ten minutes, and only a thousand of them`() {
-        var refusals = RareNews(pause: 600 * Duration.second)
-        let minute = 60 * Duration.second
-        let due = [0, 9, 10].map { refusals.isDue("shop", at: $0 * minute) }
-        #expect(due == [true, false, true])
-        let named = (0..<2_000).count { refusals.isDue("app \($0)", at: 11 * minute) }
-        #expect(named == 999)
-        let isDueAgain = refusals.isDue("pay", at: 21 * minute)
-        #expect(isDueAgain)
+@Suite struct LogThrottleTests {
+    @Test func `each subject has its own lines in a minute`() {
+        var throttle = LogThrottle<String>()
+        let lines: [(String, Int64)] = [("a", 0), ("b", 30), ("a", 59), ("a", 60), ("b", 60)]
+        let admitted = lines.map { throttle.admits($0, at: $1 * Duration.second) }
+        #expect(admitted == [true, true, false, true, false])
+        let suppressed = throttle.reset()
+        #expect(suppressed == ["a": 1, "b": 1] && throttle.subjectCount == 0)
+    }
+
+    @Test func `a thousand subjects get lines in a minute, and others in the next`() {
+        var throttle = LogThrottle<Int>()
+        let admitted = [0, 1].map { minute in
+            (0..<2_000).count {
+                throttle.admits($0 + 2_000 * minute, at: Int64(minute) * Duration.minute)
+            }
+        }
+        #expect(admitted == [1_000, 1_000])
+    }
+
+    @Test func `repeats do not use up the lines of a subject`() {
+        var throttle = LogThrottle<String>(linesMax: 6, repeatsMax: 2)
+        let admitted = [7, 7, 7, nil, nil, nil, 8, 9].map { throttle.admits("a", hash: $0, at: 0) }
+        #expect(admitted == [true, true, false, true, true, true, true, false])
     }
 }

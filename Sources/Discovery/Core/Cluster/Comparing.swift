@@ -219,7 +219,7 @@ extension Node {
         guard let first = large.first else { return }
         comparison.parts.removeAll { large.contains($0) }
         comparison.isComplete = false
-        if limitNotes.isDue("part", at: now) {
+        if limitNotes.admits("part", at: now) {
             let bytes = registry.keyBytes(in: first)
             effects.append(.note(.partTooLarge(bytes: bytes, bytesMax: bytesMax)))
         }
@@ -227,7 +227,7 @@ extension Node {
 
     private mutating func noteSkipped(_ count: Int, of peer: Int, at now: Moment) {
         cluster.peers[peer].statistics.skipped += count
-        if count > 0, limitNotes.isDue("skipped", at: now.monotonic) {
+        if count > 0, limitNotes.admits("skipped", at: now.monotonic) {
             effects.append(.note(.recordsSkipped(cluster.peers[peer].address, count: count)))
         }
     }

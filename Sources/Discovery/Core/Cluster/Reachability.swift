@@ -59,7 +59,7 @@ extension Node {
         guard case .answered = reply.outcome, reply.node != nil else { return }
         let address = cluster.peers[peer].address
         if reply.version.rawValue < cluster.peers[peer].version.rawValue,
-            limitNotes.isDue("version of \(address)", at: now.monotonic)
+            limitNotes.admits("version of \(address)", at: now.monotonic)
         {
             effects.append(.note(.earlierVersion(address, reply.version)))
         }

@@ -149,7 +149,7 @@ extension Node {
         dropped(cluster.peers[peer].outbox.dropWrites(), for: peer)
         cluster.peers[peer].statistics.overflows += 1
         cluster.peers[peer].askSoon(at: now.monotonic.addingSaturated(Duration.second))
-        if limitNotes.isDue("outbox_max", at: now.monotonic) {
+        if limitNotes.admits("outbox_max", at: now.monotonic) {
             let address = cluster.peers[peer].address
             effects.append(.note(.outboxOverflowed(address, countMax: countMax)))
         }
@@ -225,7 +225,7 @@ extension Node {
     ) {
         cluster.peers[peer].statistics.refused += 1
         let address = cluster.peers[peer].address
-        if limitNotes.isDue("refused by \(address)", at: now.monotonic) {
+        if limitNotes.admits("refused by \(address)", at: now.monotonic) {
             effects.append(.note(.writeRefused(key, by: address, reason: reason)))
         }
     }

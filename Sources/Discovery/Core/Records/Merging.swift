@@ -15,7 +15,7 @@ extension Node {
     mutating func merge(_ record: Record, at now: Moment) -> Merged {
         if isTooFarAhead(record.version, now) {
             statistics.refusedVersions += 1
-            if limitNotes.isDue("version", at: now.monotonic) {
+            if limitNotes.admits("version", at: now.monotonic) {
                 effects.append(.note(.versionRefused(record.key, version: record.version)))
             }
             return .refused(Node.tooFarAhead("dirty_timestamp"))

@@ -25,7 +25,7 @@ extension Connection {
             let bytesMin = loop.memory.isTight ? loop.limits.replyBytesMin : 1
             if unsent?.takenCount ?? 0 >= bytesMin { return startReplyTimeout() }
             loop.statistics.slowReadersClosed &+= 1
-            LimitLog.reached("a reply is read too slowly", by: source)
+            LoopLog.limitReached("a reply is read too slowly", by: source)
             close()
         case .postponed: parseOrQueue()
         // The client waits for the server.

@@ -310,7 +310,7 @@ internal import Glibc
     /// thrown away until the client closes or a limit is reached.
     func refuse(_ violation: Violation) {
         loop.statistics.countRejection(violation)
-        if violation.isLimit { LimitLog.reached(violation.sentence(loop.limits), by: source) }
+        if violation.isLimit { LoopLog.limitReached(violation.sentence(loop.limits), by: source) }
         // The answer has a few hundred bytes at most. If the socket does not take them, the client
         // does not read, and loses nothing that it would have seen.
         _ = send(violation.answer(loop.limits).span)

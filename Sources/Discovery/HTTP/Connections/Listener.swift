@@ -108,7 +108,7 @@ internal import Glibc
     /// Descriptors or memory have run out. Without a pause the loop would spin until they are back.
     private func pause() {
         loop.statistics.pausesWithoutDescriptors += 1
-        LimitLog.reached("no more files can be opened (ulimit -n)", by: loop.shares.most?.key)
+        LoopLog.limitReached("no more files can be opened (ulimit -n)", by: loop.shares.most?.key)
         wake(when: [])
         timeLimit = .until(loop.monotonicNanoseconds + Self.pauseNanoseconds)
     }

@@ -49,7 +49,7 @@ extension EventLoop {
                 newcomer.turnAway(sentence)
             }
         }
-        LimitLog.reached(
+        LoopLog.limitReached(
             "all \(limits.connectionsMax) connections are taken (limits.connections_max)",
             by: shares.largest)
     }
@@ -58,7 +58,7 @@ extension EventLoop {
     private func limitReserved(besides newcomer: Connection) {
         if shares.reserved.count <= limits.reservedConnectionsMax { return }
         statistics.connectionsGivenUp &+= 1
-        LimitLog.reached(
+        LoopLog.limitReached(
             "all \(limits.reservedConnectionsMax) connections to the admin port are taken",
             by: newcomer.source)
         (shares.reserved.filter(\.isIdle).max { $0.age < $1.age } ?? newcomer).close()

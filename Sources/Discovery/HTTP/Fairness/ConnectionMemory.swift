@@ -52,7 +52,8 @@ internal import Synchronization
         {
             surplus -= byteCount
             loop.statistics.connectionsOutOfMemory &+= 1
-            LimitLog.reached("all memory is taken (limits.memory_megabytes)", by: connection.source)
+            LoopLog.limitReached(
+                "all memory is taken (limits.memory_megabytes)", by: connection.source)
             connection.giveUp("the server has no memory left for this request")
         }
     }

@@ -10,6 +10,9 @@ package enum LoopLog {
         case message
         case warning
         case error
+        /// A limit is reached. Comes once for each request or connection, so the sink has to
+        /// throttle it. The address is nil if no client is the cause.
+        case limit(by: SourceAddress?)
         /// libevent cannot go on. The process aborts after this message.
         case fatal
     }
@@ -25,6 +28,11 @@ package enum LoopLog {
         self.sink.withLock { $0 = sink }
         unsafe event_set_log_callback(logged)
         event_set_fatal_callback(died)
+    }
+
+    /// `message` identifies the limit, so it must hold nothing that a client can choose.
+    package static func limitReached(_ message: String, by source: SourceAddress?) {
+        write(.limit(by: source), message)
     }
 
     static func write(_ severity: Severity, _ text: String) {

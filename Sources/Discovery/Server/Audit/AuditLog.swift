@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import Glibc
@@ -33,15 +34,8 @@ final class AuditLog: Sendable {
     private let logger: Logger
     private let file: AuditFile
     private let queue: LogQueue
-    private let counts = Mutex<[Share: Lines]>([:])
-
-    /// The lines of one share in this minute.
-    private struct Lines {
-        var written = 0
-        /// A hash of each refusal that was written.
-        var refusals: [Int] = []
-        var leftOut = 0
-    }
+    private let throttle = Mutex(
+        LogThrottle<Share>(linesMax: linesMax, repeatsMax: repeatsMax, subjectsMax: .max))
 
     /// With an empty path no file is written. `logger` is told of refusals in any case.
     init(path: String, logger: Logger) {
@@ -101,29 +95,21 @@ final class AuditLog: Sendable {
     private func admitsLine(
         about topic: Topic, from source: SourceAddress, refusal: String? = nil
     ) -> Bool {
-        let hash = refusal?.hashValue
-        return counts.withLock { counts in
+        let now = Clocks.now.monotonic
+        return throttle.withLock { throttle in
             var share = Share(topic: topic, source: source)
-            if counts.count >= Self.sharesMax, counts[share] == nil {
+            if throttle.subjectCount >= Self.sharesMax, !throttle.contains(share) {
                 share = Share(topic: topic, source: nil)
             }
-            var lines = counts.removeValue(forKey: share) ?? Lines()
-            let fits =
-                lines.written < Self.linesMax
-                && lines.refusals.count(where: { $0 == hash }) < Self.repeatsMax
-            if fits { lines.written += 1 } else { lines.leftOut += 1 }
-            if fits, let hash { lines.refusals.append(hash) }
-            counts[share] = lines
-            return fits
+            return throttle.admits(share, hash: refusal?.hashValue, at: now)
         }
     }
 
     /// Says how many lines were left out, and lets every address begin anew.
     private func endMinute() {
-        let ended = counts.withLock { exchange(&$0, with: [:]) }
-        for (share, lines) in ended where lines.leftOut > 0 {
+        for (share, count) in throttle.withLock({ $0.reset() }) {
             let sentence =
-                "\(lines.leftOut) more \(share.topic.rawValue) from "
+                "\(count) more \(share.topic.rawValue) from "
                 + "\(share.source?.description ?? "other addresses") were left out"
             logger.warning("\(sentence)")
             note(sentence)

@@ -36,7 +36,7 @@ struct Daemon {
     /// Runs until SIGTERM or SIGINT. Throws if the node cannot start. Main thread only.
     func run() throws {
         let signals = blockSignals()
-        redirectLoopLog()
+        LoopLog.redirect(to: logger)
         let services = try NodeServices(configuration, logger: logger, level: level)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
@@ -231,19 +231,6 @@ struct Daemon {
             Clocks.now.monotonic - start < Daemon.save
         {
             usleep(Daemon.flushCheckMicroseconds)
-        }
-    }
-
-    private func redirectLoopLog() {
-        let logger = self.logger
-        LoopLog.redirect { severity, message in
-            switch severity {
-            case .debug: logger.debug("\(message)")
-            case .message: logger.info("\(message)")
-            case .warning: logger.warning("\(message)")
-            case .error: logger.error("\(message)")
-            case .fatal: logger.critical("\(message)")
-            }
         }
     }
 }

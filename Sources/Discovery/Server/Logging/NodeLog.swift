@@ -52,7 +52,7 @@ struct NodeLog: Sendable {
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")
         case .limitReached(let sentence):
-            LimitLog.reached("records are left out, because \(sentence)", by: nil)
+            LoopLog.limitReached("records are left out, because \(sentence)", by: nil)
         case .joined(let nodes, let of, let instances):
             logger.notice(
                 "joined the cluster",

@@ -206,7 +206,7 @@ final class RequestHandler: LoopDelegate {
 
     func refuse(_ ticket: Ticket, _ rejection: Rejection) {
         guard let source = loop.source(of: ticket) else { return }
-        if rejection.refusal == .overloaded { LimitLog.reached(rejection.message, by: source) }
+        if rejection.refusal == .overloaded { LoopLog.limitReached(rejection.message, by: source) }
         let start = turn.bytes.count
         AnswerWriter.append(rejection.answer, to: &turn.bytes)
         reply(ticket, ReplyCode(rejection.answer), .bytes(start..<turn.bytes.count))
