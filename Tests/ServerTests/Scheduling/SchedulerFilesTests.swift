@@ -2,6 +2,7 @@ import DiscoveryCore
 import DiscoveryWire
 import Foundation
 import Logging
+import Synchronization
 import TestSupport
 import Testing
 
@@ -320,15 +321,20 @@ private func == (
 }
 
 /// The queue that looks again and again.
-@Suite struct SchedulerWatchTests {
-    @Test func `what is looked at after the end is not taken`() throws {
+@Suite struct FileWatcherTests {
+    @Test func `a change is reported from the start until the stop`() throws {
         let folder = try TemporaryFolder()
         try folder.write("one.json", #"{"app_id":"a","env":"dev","clients":{}}"#)
         var settings = SchedulerSettings()
         settings.folder = folder.path
-        let watch = SchedulerWatch(settings: settings, logger: Logger(label: "test"))
-        watch.stop()
-        watch.start { _ in Issue.record("taken") }
-        #expect(watch.figures.schedules == 1 && watch.figures.digest != 0)
+        let watcher = FileWatcher(
+            try #require(SchedulerFolder(settings: settings, logger: Logger(label: "test"))))
+        let reported = Mutex(0)
+        watcher.start { changes in reported.withLock { $0 += changes.count } }
+        watcher.stop()
+        try folder.write("two.json", #"{"app_id":"b","env":"dev","clients":{}}"#)
+        watcher.update { $0.poll() }
+        #expect(reported.withLock { $0 } == 1)
+        #expect(watcher.status.schedules == 2 && watcher.status.digest != 0)
     }
 }

@@ -24,7 +24,7 @@ final class Rights: Sendable {
     }
 
     private let audit: AuditLog
-    private let file: WatchedFiles<Rules>
+    private let file: FileWatcher<FileSet<Rules>>
     /// Whether the mode is not `off`. Every request asks this, so it takes no lock.
     private let checks: Atomic<Bool>
     private let refusals = Atomic<UInt64>(0)
@@ -42,19 +42,19 @@ final class Rights: Sendable {
 
     init(_ rules: FileReading<Rules>, logger: Logger, audit: AuditLog) {
         self.audit = audit
-        file = WatchedFiles(rules, logger: logger, audit: audit)
+        file = FileWatcher(FileSet(rules, logger: logger, audit: audit))
         checks = Atomic(rules.value.mode != .off)
     }
 
     func replace(by rules: FileReading<Rules>) {
-        file.replace(by: rules)
+        file.update { $0.replace(by: rules) }
         checks.store(rules.value.mode != .off, ordering: .relaxed)
     }
 
     var isOn: Bool { checks.load(ordering: .relaxed) }
 
     /// nil if every client may do everything.
-    var principals: Principals? { isOn ? file.value.principals : nil }
+    var principals: Principals? { isOn ? file.status.value.principals : nil }
 
     /// Whether some clients may read only some apps.
     var hidesApps: Bool { principals?.hidesApps ?? false }
@@ -62,13 +62,13 @@ final class Rights: Sendable {
     /// `now` is in seconds since 1970.
     func figures(at now: Int) -> Figures {
         Figures(
-            refused: refusals.load(ordering: .relaxed), hasProblem: file.hasProblem,
-            nextEnd: file.value.principals?.nextEnd(after: now))
+            refused: refusals.load(ordering: .relaxed), hasProblem: file.status.hasProblem,
+            nextEnd: file.status.value.principals?.nextEnd(after: now))
     }
 
-    func watch() { file.watch() }
+    func watch() { file.start() }
 
-    var isEnforced: Bool { file.value.mode == .enforce }
+    var isEnforced: Bool { file.status.value.mode == .enforce }
 
     /// Notes that the principal may not write or read the app, or all apps if it is nil. Returns
     /// the answer to the caller; nil: the rights are not enforced, and the request goes on.

@@ -44,7 +44,7 @@ struct Daemon {
         let group = try startLoops(services, context)
         services.watchFiles()
         opening.prepare { listen(group, context) }
-        services.scheduler.start { tellNode(.scheduled($0), context) }
+        services.scheduler?.start { tellNode(.scheduled($0), context) }
         services.store.start { tellNode($0, context) }
         services.audit.note("started", ["version": Version.number])
         tellNode(.started, context)
@@ -52,7 +52,7 @@ struct Daemon {
         let signal = wait(for: signals, reloader)
 
         opening.cancel()
-        services.scheduler.stop()
+        services.scheduler?.stop()
         manager.tellStopping()
         logger.notice("stopping", metadata: ["signal": "\(signal)"])
         services.audit.note("stopping", ["signal": signal])
@@ -109,7 +109,7 @@ struct Daemon {
     /// Starts the loops. Only the admin port is open after this.
     private func startLoops(_ services: NodeServices, _ context: HandlerContext) throws -> LoopGroup
     {
-        var loops = configuration.loopConfiguration(services.tls?.value.certificate)
+        var loops = configuration.loopConfiguration(services.tls?.status.value.certificate)
         loops.memory = services.memory
         let group = try LoopGroup.start(context.loops, loops) { loop in
             RequestHandler(loop: loop, context: context)

@@ -4,12 +4,13 @@ internal import Logging
 
 /// The parts of a running node that are made before its registry and its loops.
 struct NodeServices: Sendable {
-    let scheduler: SchedulerWatch
+    /// nil: without a folder.
+    let scheduler: FileWatcher<SchedulerFolder>?
     let store: StoreWriter
     let audit: AuditLog
     let rights: Rights
     /// nil: without TLS.
-    let tls: WatchedFiles<NodeTLS>?
+    let tls: FileWatcher<FileSet<NodeTLS>>?
     let memory: MemoryBudget
     let loops: [LoopHandle]
     /// One for each loop.
@@ -19,14 +20,15 @@ struct NodeServices: Sendable {
     /// Throws if a file that the configuration names cannot be used.
     init(_ configuration: Configuration, logger: Logger, level: LogLevelSwitch) throws {
         self.level = level
-        scheduler = SchedulerWatch(settings: configuration.scheduler, logger: logger)
+        scheduler = SchedulerFolder(settings: configuration.scheduler, logger: logger)
+            .map(FileWatcher.init)
         store = try StoreWriter(
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
             if $0.value.certificate.hasExpired { logger.error("[tls]: \(NodeTLS.expired)") }
-            return WatchedFiles($0, logger: logger, audit: audit)
+            return FileWatcher(FileSet($0, logger: logger, audit: audit))
         }
         // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
@@ -37,7 +39,7 @@ struct NodeServices: Sendable {
     /// Takes new rights and certificates from their files from now on.
     func watchFiles() {
         rights.watch()
-        tls?.watch { for loop in loops { loop.replaceCertificate(by: $0.certificate) } }
+        tls?.start { for loop in loops { loop.replaceCertificate(by: $0.certificate) } }
     }
 
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.
@@ -55,7 +57,7 @@ struct NodeServices: Sendable {
         if hasChanged("audit.") { try audit.move(to: configuration.auditFile) }
 
         if hasChanged("auth.") { rights.replace(by: rules) }
-        if hasChanged("tls."), let certificates { tls?.replace(by: certificates) }
+        if hasChanged("tls."), let certificates { tls?.update { $0.replace(by: certificates) } }
         for loop in loops {
             loop.replaceLimits(by: configuration.http)
             loop.tell { $0.take(configuration) }
@@ -67,7 +69,7 @@ struct NodeServices: Sendable {
         if certificates?.value.certificate.hasExpired == true {
             warnings.append("[tls]: \(NodeTLS.expired)")
         }
-        if scheduler.figures.problems > 0 {
+        if let scheduler, scheduler.status.problems > 0 {
             warnings.append("[scheduler]: a file cannot be used; the log says why")
         }
         return warnings

@@ -19,7 +19,7 @@ struct MetricsPage: Sendable {
         let report = queue.report(at: Clocks.now)
         writeNode(report, &text)
         writePeers(report.peers, refused: report.membersRefused, &text)
-        writeScheduler(services.scheduler.figures, &text)
+        writeScheduler(services.scheduler?.status ?? SchedulerFolder.Status(), &text)
         writeStore(report, &text)
         writeRights(services.rights.figures(at: Int(Clocks.wall / 1_000_000_000)), &text)
         writeCertificate(&text)
@@ -207,7 +207,7 @@ struct MetricsPage: Sendable {
     }
 
     private func writeScheduler(
-        _ figures: SchedulerWatch.Figures, _ text: inout PrometheusText
+        _ figures: SchedulerFolder.Status, _ text: inout PrometheusText
     ) {
         text.gauge(
             "discovery_schedules", help: "Scheduler files in effect.", figures.schedules)
@@ -261,11 +261,11 @@ struct MetricsPage: Sendable {
         text.gauge(
             "discovery_certificate_expires_seconds",
             help: "When the certificate for TLS ends, in seconds since 1970.",
-            tls.value.certificate.expires)
+            tls.status.value.certificate.expires)
         text.gauge(
             "discovery_certificate_problem",
             help: "1 while the files of the certificate cannot be read or used.",
-            tls.hasProblem ? 1 : 0)
+            tls.status.hasProblem ? 1 : 0)
     }
 
     private func writeMemory(_ text: inout PrometheusText) {

@@ -10,7 +10,7 @@ internal import Dispatch
 final class PeerCaller {
     private unowned let loop: EventLoop
     private var headers: [(name: String, value: String)]
-    private let tls: WatchedFiles<NodeTLS>?
+    private let tls: FileWatcher<FileSet<NodeTLS>>?
     private let limits: WireLimits
     private var translator: Translator
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
@@ -28,7 +28,7 @@ final class PeerCaller {
     private static let replyBytesMax = 4 << 20
 
     init(
-        loop: EventLoop, node: NodeID, token: String, tls: WatchedFiles<NodeTLS>?,
+        loop: EventLoop, node: NodeID, token: String, tls: FileWatcher<FileSet<NodeTLS>>?,
         limits: WireLimits, settings: GoSettings
     ) {
         self.loop = loop
@@ -86,7 +86,7 @@ final class PeerCaller {
             let half = request.timeout / Duration.millisecond / 2
             headers.append((name: "x1-bmspy-timeout", value: "\(half)"))
         }
-        let security = tls?.value.calls
+        let security = tls?.status.value.calls
         var call = OutgoingCall(
             message.isPost ? .post : .get, message.target,
             at: CallAddress(

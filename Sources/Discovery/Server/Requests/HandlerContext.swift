@@ -18,7 +18,7 @@ struct HandlerContext: Sendable {
     let rights: Rights
     let audit: AuditLog
     /// nil: without TLS.
-    let tls: WatchedFiles<NodeTLS>?
+    let tls: FileWatcher<FileSet<NodeTLS>>?
     let wire: WireSettings
     let stalls = StallWatch()
     let backlogs = BacklogRooms()

@@ -16,11 +16,7 @@ struct SchedulerFiles {
     }
 
     private struct File {
-        var stamp: Folder.Stamp?
-        /// Whether the file was read again at the look after this stamp first appeared. Two changes
-        /// in the same moment leave the same stamp, so the first reading may have missed the second
-        /// change.
-        var isSettled = false
+        var detector = ChangeDetector()
         /// Whether the file was missing at the last look. Some editors, and deployments that delete
         /// and copy, remove a file for a moment.
         var isMissing = false
@@ -145,17 +141,13 @@ struct SchedulerFiles {
         let before = files[name]
         var file = before ?? File()
         do throws(TextFileError) {
-            let stamp = try folder.stamp(of: name)
-            if stamp == file.stamp, file.isSettled { return false }
-            file.isSettled = stamp == file.stamp
-            file.stamp = stamp
+            if try file.detector.look(at: [folder.path(of: name)]) == .unchanged { return false }
             file.take(try content(of: name))
         } catch {
-            // Without a stamp the next look reads the file again. The same fault is nothing new
-            // then.
+            // The next look reads the file again. The same fault is nothing new then.
             let fault = "cannot be read: \(error)"
-            if before?.fault == fault, before?.stamp == nil { return false }
-            file.stamp = nil
+            if before?.fault == fault, before?.detector.hasLooked == false { return false }
+            file.detector = ChangeDetector()
             file.fault = fault
         }
         files[name] = file
@@ -163,7 +155,7 @@ struct SchedulerFiles {
     }
 
     /// Returns the file's schedule, or why it is not valid. Throws only errors that may be gone at
-    /// the next look although the stamp is the same.
+    /// the next look although the file is the same.
     private func content(
         of name: String
     ) throws(TextFileError) -> Result<Scheduled, Rejection> {
