@@ -58,9 +58,9 @@ enum Rules {
             if module == "DiscoveryServer", !file.isUnder("Sources/Discovery/Program") {
                 return "only Sources/Discovery/Program may import the server: move it to Shared"
             }
-            // Foundation is large and slow to start.
-            if module.hasPrefix("Foundation") {
-                return "no Foundation in Sources: use Glibc or the standard library"
+            // The rest of Foundation brings 40 MB of Unicode tables.
+            if module.hasPrefix("Foundation"), module != "FoundationEssentials" {
+                return "\(module) is large and slow to start: import FoundationEssentials"
             }
             return nil
         }

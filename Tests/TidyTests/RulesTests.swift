@@ -41,7 +41,7 @@ import Testing
         #expect(lines(Rules.imports, server, "import CLibevent") == [1])
         #expect(lines(Rules.imports, server, "@preconcurrency import CLibevent") == [1])
         #expect(lines(Rules.imports, server, "import struct Foundation.URL\nimport Glibc") == [1])
-        #expect(lines(Rules.imports, server, "import FoundationEssentials") == [1])
+        #expect(lines(Rules.imports, server, "import FoundationEssentials") == [])
         #expect(lines(Rules.imports, "Sources/Discovery/HTTP/A.swift", "import CLibevent") == [])
         let line = "internal import DiscoveryServer"
         #expect(lines(Rules.imports, "Sources/Discovery/Commands/A.swift", line) == [1])

@@ -206,7 +206,7 @@ import Testing
         arguments: [
             ("Bearer abc", "abc"), ("bearer abc", "abc"), ("Basic eDphYmM=", "abc"),
             ("Basic eDphYjpj", "ab:c"), ("Basic eA==", nil), ("Basic ?", nil), ("abc", nil),
-            ("", nil),
+            ("", nil), ("Basic eDphYmM", "abc"),
             ("Digest abc", nil), ("Basic ", nil),
         ] as [(String, String?)])
     func `a token comes as bearer or as password`(_ row: (header: String, token: String?)) {

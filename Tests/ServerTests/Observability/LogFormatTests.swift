@@ -54,9 +54,7 @@ import Testing
             (9_223_372_036_854, "2262-04-11T23:47:16.854Z"),
         ] as [(Int64, String)])
     func `moments are written in UTC`(_ row: (Int64, String)) {
-        var bytes: [UInt8] = []
-        Timestamp.append(row.0 * 1_000_000, to: &bytes)
-        #expect(String(decoding: bytes, as: UTF8.self) == row.1)
+        #expect(LogFormat.timestamp(row.0 * 1_000_000) == row.1)
     }
 
     private final class Sink: Sendable {

@@ -1,6 +1,7 @@
 internal import COpenSSL
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import FoundationEssentials
 
 /// The secret by which a client shows who it is.
 package enum Token {
@@ -67,26 +68,14 @@ package enum Token {
         switch String(decoding: authorization[..<space], as: UTF8.self).lowercased() {
         case "bearer": return Array(rest)
         case "basic":
-            guard let pair = decodeBase64(rest), let colon = pair.firstIndex(of: UInt8(ascii: ":"))
+            // Clients may leave the padding out.
+            let padding = repeatElement(UInt8(ascii: "="), count: -rest.count & 3)
+            guard let pair = Data(base64Encoded: Data(rest + padding)),
+                let colon = pair.firstIndex(of: UInt8(ascii: ":"))
             else { return nil }
             return Array(pair[(colon + 1)...])
         default: return nil
         }
-    }
-
-    private static func decodeBase64(_ text: ArraySlice<UInt8>) -> [UInt8]? {
-        let digits = Array(
-            "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-        var bytes: [UInt8] = []
-        var (bits, count) = (UInt32(0), 0)
-        for byte in text where byte != UInt8(ascii: "=") {
-            guard let digit = digits.firstIndex(of: byte) else { return nil }
-            (bits, count) = (bits << 6 | UInt32(digit), count + 6)
-            if count < 8 { continue }
-            count -= 8
-            bytes.append(UInt8(truncatingIfNeeded: bits >> UInt32(count)))
-        }
-        return bytes
     }
 }
 

@@ -1,3 +1,4 @@
+internal import FoundationEssentials
 import Logging
 
 /// How a log event becomes a line of bytes. Pure: the time is a parameter.
@@ -15,7 +16,7 @@ enum LogFormat {
         line.reserveCapacity(160)
         switch format {
         case .text:
-            Timestamp.append(nanosecondsSince1970, to: &line)
+            line += timestamp(nanosecondsSince1970).utf8
             line.append(UInt8(ascii: " "))
             line += level.rawValue.uppercased().utf8
             line.append(UInt8(ascii: " "))
@@ -28,7 +29,7 @@ enum LogFormat {
             }
         case .json:
             line += "{\"time\":\"".utf8
-            Timestamp.append(nanosecondsSince1970, to: &line)
+            line += timestamp(nanosecondsSince1970).utf8
             line += "\",\"level\":\"".utf8
             line += level.rawValue.utf8
             line += "\",\"message\":".utf8
@@ -45,6 +46,15 @@ enum LogFormat {
         line.append(UInt8(ascii: "\n"))
         return line
     }
+
+    /// Like `2026-01-02T03:04:05.678Z`. Moments before 1970 are written as 1970.
+    static func timestamp(_ nanosecondsSince1970: Int64) -> String {
+        // A quarter more, so that the error of a `Double` cannot change the last digit.
+        let milliseconds = Double(max(nanosecondsSince1970, 0) / 1_000_000) + 0.25
+        return timeStyle.format(Date(timeIntervalSince1970: milliseconds / 1000))
+    }
+
+    private static let timeStyle = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 
     /// Quotes the value only if a reader could not see its end otherwise.
     private static func appendTextValue(_ value: String, to line: inout [UInt8]) {
