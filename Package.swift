@@ -18,6 +18,21 @@ let strict: [SwiftSetting] =
         .strictMemorySafety(),
     ] + warnings
 
+/// The APIs of a node, each a folder of Sources/Discovery/Protocols.
+let protocols: [Target] = [
+    api("Bilibili"),
+    api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
+    api("Prometheus"),
+]
+
+func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+    .target(
+        name: "Discovery\(folder)",
+        dependencies: ["DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire"]
+            + uses,
+        path: "Sources/Discovery/Protocols/\(folder)", exclude: exclude, swiftSettings: strict)
+}
+
 let package = Package(
     name: "discovery",
     // The library; the server runs on Linux.
@@ -65,8 +80,6 @@ let package = Package(
         .target(
             name: "DiscoveryStore", dependencies: ["CSQLite", "DiscoveryCore", "DiscoveryWire"],
             path: "Sources/Discovery/Store", swiftSettings: strict),
-        // The pages of the dashboard, as bytes of the program.
-        .target(name: "DashboardFiles", path: "Sources/Discovery/Dashboard", exclude: ["site"]),
         // TLS, and hashes of tokens.
         .systemLibrary(
             name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
@@ -81,14 +94,23 @@ let package = Package(
             name: "DiscoveryShared",
             dependencies: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"],
             path: "Sources/Discovery/Shared", swiftSettings: strict),
-        // A node: configuration, the serial queue, wiring, log and metrics.
+        // What a protocol is made of: routes, encoders and response bodies.
+        .target(
+            name: "DiscoveryProtocolKit",
+            dependencies: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"],
+            path: "Sources/Discovery/ProtocolKit", swiftSettings: strict),
+        // The pages of the dashboard, as bytes of the program.
+        .target(
+            name: "DashboardFiles", path: "Sources/Discovery/Protocols/Dashboard/Files",
+            exclude: ["site"]),
+        // A node: configuration, the gateway, the serial queue, log and metrics.
         .target(
             name: "DiscoveryServer",
             dependencies: [
                 "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
-                "DashboardFiles", "DiscoveryShared", "DiscoveryStore", "COpenSSL", "CTOML",
+                "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "COpenSSL", "CTOML",
                 .product(name: "Logging", package: "swift-log"),
-            ],
+            ] + protocols.map { .target(name: $0.name) },
             path: "Sources/Discovery/Server", swiftSettings: strict),
         // The commands that call nodes or work on their files. They know nothing of the server.
         .target(
@@ -165,7 +187,10 @@ let package = Package(
         // Fixtures are read from where they are: no bundle.
         .testTarget(
             name: "ServerTests",
-            dependencies: ["DiscoveryServer", "DiscoveryShared", "DiscoveryStore", "TestSupport"],
+            dependencies: [
+                "DiscoveryServer", "DiscoveryShared", "DiscoveryStore", "DiscoveryProtocolKit",
+                "TestSupport",
+            ] + protocols.map { .target(name: $0.name) },
             exclude: ["Fixtures"], swiftSettings: strict),
         .testTarget(
             name: "CommandTests",
@@ -193,6 +218,14 @@ let package = Package(
                 "DiscoveryClient", "DiscoveryTesting",
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: strict),
+        // A node with one more protocol: the example of docs/internals/protocols.md.
+        .executableTarget(
+            name: "example-node",
+            dependencies: [
+                "DiscoveryServer", "DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP",
+                "DiscoveryWire", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            path: "Tests/ExampleProtocol", swiftSettings: strict),
         // The programs of docs/guides/swift.md, compiled as a user would.
         .executableTarget(
             name: "client-example",
@@ -213,6 +246,8 @@ let package = Package(
     ],
     cxxLanguageStandard: .cxx17
 )
+
+package.targets += protocols
 
 // libFuzzer brings the `main` of this program, so only Tests/fuzz.sh can build it.
 if Context.environment["DISCOVERY_FUZZ"] == "1" {

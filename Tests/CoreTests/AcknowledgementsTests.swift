@@ -85,9 +85,9 @@ struct AcknowledgementsTests {
         cluster.wait(Duration.second)
         cluster.recorder("p1").answer = { _ in nil }
         let changes = ["h1", "h2"].map { SetRequest.Change(key: key($0), status: .waiting) }
-        let set = node.send { id, _ in .set(id, SetRequest(changes: changes)) }
+        let set = node.send { id, _ in .requested(id, .set(SetRequest(changes: changes))) }
         let cancel = node.send { id, batch in
-            .cancelled(id, Cancellation(key: append(key("h1").packed, to: &batch)))
+            .requested(id, .cancel(Cancellation(key: append(key("h1").packed, to: &batch))))
         }
         cluster.wait(99 * Duration.millisecond)
         for request in [set, cancel] { #expect(node.take(request) == nil) }

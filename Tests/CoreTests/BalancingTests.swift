@@ -147,8 +147,8 @@ import Testing
     }
 
     private func balance(_ test: TestNode, _ zone: String) -> [String] {
-        guard case .balanced(let view, let zone)? = test.balance(zone: zone) else { return [] }
-        let balanced = view.balanced(for: zone)
+        guard let view = test.balance()?.view else { return [] }
+        let balanced = view.balanced(for: Array(zone.utf8))
         return ["\(balanced.basis)"]
             + balanced.rows.map { "\($0.instance.host) \($0.weight)" }
     }
@@ -191,15 +191,14 @@ import Testing
         let test = makeNode()
         _ = test.register("h4", zone: "sh001", status: .waiting)
         #expect(balance(test, "sh001") == ["schedule", "h1 9", "h2 2", "h3 1"])
-        #expect(test.balance(app: "none", zone: "sh001")?.code == -404)
+        #expect(test.balance(app: "none")?.code == -404)
     }
 
     @Test func `the nodes can be balanced over too, from any env`() {
         let test = TestNode()
         test.announce("127.0.0.1:7171")
         guard
-            case .balanced(let view, _)? = test.balance(
-                app: "infra.discovery", env: "prod", zone: "sh001")
+            let view = test.balance(app: "infra.discovery", env: "prod")?.view
         else {
             Issue.record("no answer")
             return
@@ -209,12 +208,12 @@ import Testing
 
     @Test func `the same view answers until something changes`() throws {
         let test = makeNode()
-        let first = try #require(test.balance(zone: "sh001")?.view)
+        let first = try #require(test.balance()?.view)
         test.wait(10 * Duration.second)
         _ = test.renew("h1")
-        #expect(test.balance(zone: "sh001")?.view === first)
+        #expect(test.balance()?.view === first)
         _ = test.register("h5")
-        #expect(test.balance(zone: "sh001")?.view !== first)
+        #expect(test.balance()?.view !== first)
     }
 
     // MARK: Schedules that change
@@ -259,7 +258,7 @@ import Testing
     @Test func `a node that is protected tells nobody whom to use`() {
         let test = TestNode { $0.startupProtection = Duration.minute }
         _ = test.register("h1")
-        #expect(test.balance(zone: "sh001")?.code == -500)
+        #expect(test.balance()?.code == -500)
         test.wait(Duration.minute)
         #expect(balance(test, "sh001") == ["ownZone", "h1 10"])
     }

@@ -35,9 +35,9 @@ struct ComparingTests {
         var batch = Batch()
         for host in 0..<5_000 {
             batch.inputs.append(
-                .registered(
+                .requested(
                     RequestID(UInt64(1_000_000 + host)),
-                    Registration(key: key("h\(host)"), content: content(), status: .up)))
+                    .register(Registration(key: key("h\(host)"), content: content(), status: .up))))
         }
         nodes[0].step(batch)
         cluster.wait(15 * Duration.second)
@@ -182,7 +182,8 @@ struct ComparingTests {
         for host in 0..<20 { _ = node.register("h\(host)", metadata: [("a", large)]) }
         var batch = Batch()
         for id in 0..<50 as Range<UInt64> {
-            batch.inputs.append(.exchanged(RequestID(1_000 + id), .entries(Entries(parts: [0]))))
+            batch.inputs.append(
+                .requested(RequestID(1_000 + id), .exchange(.entries(Entries(parts: [0])))))
         }
         node.step(batch)
         #expect((1...2).contains(node.answers.count))

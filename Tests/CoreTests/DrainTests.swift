@@ -303,7 +303,7 @@ struct DrainTests {
 extension TestNode {
     /// The hosts that consumers see.
     fileprivate var up: [String] {
-        guard case .fetched(let view)? = fetch() else { return [] }
+        guard let view = fetch()?.view else { return [] }
         return view.hosts
     }
 
@@ -315,14 +315,14 @@ extension TestNode {
             env: Array("dev".utf8), appid: Array("a.b".utf8), zone: Array(zone.utf8),
             hostname: Array(host.utf8), length: length, reason: Array("disk".utf8),
             isForced: isForced)
-        return send { id, _ in .drained(id, request) }
+        return send { id, _ in .requested(id, .drain(request)) }
     }
 
     fileprivate func undraining(_ host: String) -> RequestID {
         let request = DrainRequest(
             env: Array("dev".utf8), appid: Array("a.b".utf8), zone: [], hostname: Array(host.utf8),
             length: nil)
-        return send { id, _ in .drained(id, request) }
+        return send { id, _ in .requested(id, .drain(request)) }
     }
 
     /// Nil if the request was refused.

@@ -113,7 +113,7 @@ struct EventTests {
             let place = Place()
             kept = place
             batch.places[id] = place
-            return .askedWhy(id, EventQuery(app: appKey("a.b")))
+            return .requested(id, .why(EventQuery(app: appKey("a.b"))))
         }
         nodes[0].hangUp(question)
         #expect(kept != nil)
@@ -142,19 +142,17 @@ struct EventTests {
         #expect(ring.events(from: 0).count == Event.countMax)
         #expect(ring.events(from: 999_998).map(\.version) == [999_998, 999_999])
         #expect(ring.latest(2) { _ in true }.map(\.version) == [999_999, 999_998])
-        let page = ring.latest(2, before: 999_999)
-        #expect(page.events.map(\.version) == [999_998, 999_997])
-        #expect(page.next == 999_997)
-        #expect(ring.latest(2, before: 1_000_000 - Event.countMax).events.isEmpty)
-        #expect(ring.latest(Event.countMax, before: .max).next == nil)
-        #expect(ring.events(from: 1_000_000).isEmpty)
+        let snapshot = ring
+        ring.append(Event(kind: .changed, key: key("h"), version: -1, time: 0))
+        #expect(snapshot.events(from: 0).map(\.version) == Array(950_000..<1_000_000))
+        #expect(snapshot.events(from: 1_000_000).isEmpty)
     }
 }
 
 extension TestNode {
     fileprivate func asking(_ host: String) -> RequestID {
         send { id, _ in
-            .askedWhy(id, EventQuery(app: appKey("a.b"), hostname: Array(host.utf8)))
+            .requested(id, .why(EventQuery(app: appKey("a.b"), hostname: Array(host.utf8))))
         }
     }
 

@@ -3,8 +3,8 @@ import Testing
 @testable import DiscoveryCore
 
 @Suite struct `Answering fetch/all` {
-    private func rows(_ answer: Answer?) -> Int? {
-        guard case .fetchedAll(let view)? = answer else { return nil }
+    private func rows(_ answer: Outcome?) -> Int? {
+        guard case .everything(let view)? = answer else { return nil }
         return view.rows.count
     }
 
@@ -14,12 +14,15 @@ import Testing
         for index in 0..<count {
             let registration = Registration(
                 key: key("h\(index)"), content: content(), status: .up)
-            batch.inputs.append(.registered(RequestID(UInt64(1 << 32 + index)), registration))
+            batch.inputs.append(
+                .requested(RequestID(UInt64(1 << 32 + index)), .register(registration)))
         }
         test.step(batch)
     }
 
-    private func ask(_ test: TestNode) -> RequestID { test.send { id, _ in .fetchedAll(id) } }
+    private func ask(_ test: TestNode) -> RequestID {
+        test.send { id, _ in .requested(id, .query(Query(.everything))) }
+    }
 
     /// Defect: all who asked within a second got the same answer.
     @Test func `the answer holds every write that was answered before`() {
@@ -60,15 +63,16 @@ import Testing
         for (number, host) in ["h19999", "h3"].enumerated() {
             let packed = append(key(host).packed, to: &batch)
             let id = RequestID(1 << 40 + UInt64(number))
-            batch.inputs.append(.cancelled(id, Cancellation(key: packed)))
+            batch.inputs.append(.requested(id, .cancel(Cancellation(key: packed))))
         }
         for (number, host) in ["h19999", "h3"].enumerated() {
             let registration = Registration(key: key(host), content: content(), status: .up)
-            batch.inputs.append(.registered(RequestID(1 << 41 + UInt64(number)), registration))
+            batch.inputs.append(
+                .requested(RequestID(1 << 41 + UInt64(number)), .register(registration)))
         }
         test.step(batch)
         while test.node.nextDeadline == .min { test.tick() }
-        guard case .fetchedAll(let view)? = test.take(asked) else {
+        guard case .everything(let view)? = test.take(asked) else {
             Issue.record("no answer")
             return
         }
@@ -87,10 +91,10 @@ import Testing
                 let name = key("r\(round)-\(number)")
                 let registration = Registration(key: name, content: content(), status: .up)
                 let id = UInt64(1 << 40 + round * 1_000 + number)
-                batch.inputs.append(.registered(RequestID(id), registration))
+                batch.inputs.append(.requested(RequestID(id), .register(registration)))
                 let packed = append(name.packed, to: &batch)
                 batch.inputs.append(
-                    .cancelled(RequestID(id + 500), Cancellation(key: packed)))
+                    .requested(RequestID(id + 500), .cancel(Cancellation(key: packed))))
             }
             test.step(batch)
         }
@@ -99,7 +103,7 @@ import Testing
 
     @Test func `a node that has just started and is protected refuses`() {
         let test = TestNode { $0.startupProtection = Duration.minute }
-        guard case .refused(.protected, _)? = test.take(ask(test)) else {
+        guard case .refused(.notReady, _)? = test.take(ask(test)) else {
             Issue.record("a node that knows nothing yet has told everything")
             return
         }

@@ -259,7 +259,8 @@ import Testing
         for number in 0..<1_500 {
             let name = key("h1", app: "a\(number)", zone: "z\(number)")
             let registration = Registration(key: name, content: content(), status: .up)
-            batch.inputs.append(.registered(RequestID(UInt64(1 << 40 + number)), registration))
+            batch.inputs.append(
+                .requested(RequestID(UInt64(1 << 40 + number)), .register(registration)))
         }
         test.step(batch)
         test.wait(100 * Duration.second)

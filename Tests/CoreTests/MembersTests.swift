@@ -25,7 +25,7 @@ struct MembersTests {
 
     @Test func `a node that is no longer configured stays only if it is announced`() {
         let node = makeNode(nodesMax: 1)
-        node.send { id, _ in .registered(id, join("p1")) }
+        node.send { id, _ in .requested(id, .register(join("p1"))) }
         configure(node, ["p1:7171", "p2:7171"])
         #expect(node.targets == ["p1:7171", "p2:7171"])
         configure(node, [])
@@ -46,13 +46,13 @@ struct MembersTests {
 
     @Test func `who has left makes room for who comes, in the same step too`() {
         let node = makeNode(nodesMax: 1)
-        node.send { id, _ in .registered(id, join("p1")) }
+        node.send { id, _ in .requested(id, .register(join("p1"))) }
         #expect(node.targets == ["p1:7171"])
         let gone = key("p1", app: "infra.discovery").packed
         node.send { id, batch in
             batch.inputs.append(
-                .cancelled(RequestID(900), Cancellation(key: append(gone, to: &batch))))
-            return .registered(id, join("p2"))
+                .requested(RequestID(900), .cancel(Cancellation(key: append(gone, to: &batch)))))
+            return .requested(id, .register(join("p2")))
         }
         #expect(node.targets == ["p2:7171"])
         #expect(node.node.membersRefused == 0)
@@ -62,7 +62,7 @@ struct MembersTests {
         let node = makeNode(nodesMax: 100)
         var batch = Batch()
         for host in 0..<1_100 as Range<UInt64> {
-            batch.inputs.append(.registered(RequestID(1_000 + host), join("p\(host)")))
+            batch.inputs.append(.requested(RequestID(1_000 + host), .register(join("p\(host)"))))
         }
         node.step(batch)
         #expect(node.node.membersRefused == 1_000)
@@ -74,10 +74,11 @@ struct MembersTests {
         let node = makeNode(nodesMax: 10)
         var batch = Batch()
         for host in 0..<30 as Range<UInt64> {
-            batch.inputs.append(.registered(RequestID(1_000 + host), join("false\(host)")))
+            batch.inputs.append(
+                .requested(RequestID(1_000 + host), .register(join("false\(host)"))))
         }
         for host in 0..<4 as Range<UInt64> {
-            batch.inputs.append(.registered(RequestID(2_000 + host), join("real\(host)")))
+            batch.inputs.append(.requested(RequestID(2_000 + host), .register(join("real\(host)"))))
         }
         node.step(batch)
         for _ in 0..<60 {
@@ -99,9 +100,10 @@ struct MembersTests {
         let node = makeNode(nodesMax: 256)
         var batch = Batch()
         for host in 0..<3_000 as Range<UInt64> {
-            batch.inputs.append(.registered(RequestID(1_000 + host), join("false\(host)")))
+            batch.inputs.append(
+                .requested(RequestID(1_000 + host), .register(join("false\(host)"))))
         }
-        batch.inputs.append(.registered(RequestID(9_000), join("real")))
+        batch.inputs.append(.requested(RequestID(9_000), .register(join("real"))))
         node.step(batch)
         for _ in 0..<300 where !node.node.nodes.contains(where: { $0.address == "real:7171" }) {
             for call in node.takeCalls() {

@@ -60,7 +60,7 @@ struct PollLimitTests {
             for host in 0..<10 { _ = test.register("h\(host)", app: app) }
         }
         let first = test.poll([("x", 0), ("y", 0), ("z", 0)])
-        guard case .polledMany(let views, let missing)? = test.take(first) else {
+        guard case .apps(let views, let missing)? = test.take(first) else {
             Issue.record("not answered")
             return
         }
@@ -68,11 +68,8 @@ struct PollLimitTests {
         let next = test.poll([("x", views[0].latest), ("y", views[1].latest), ("z", 0)])
         #expect(test.take(next)?.view?.hosts.count == 10)
         let all = test.send { id, batch in
-            for app in ["x", "y", "z"] {
-                let key = append(appKey(app).packed, to: &batch)
-                batch.askedApps.append(AskedApp(app: key, latest: 0))
-            }
-            return .fetchedMany(id, FetchMany(first: 0, count: 3, zone: .empty, statuses: 1))
+            let apps = batch.store(apps: ["x", "y", "z"].map { (appKey($0), 0) })
+            return .requested(id, .query(Query(.apps(apps))))
         }
         guard case .refused(.invalid, let message)? = test.take(all) else {
             Issue.record("a fetchs of any size was put together")

@@ -50,7 +50,7 @@ import Testing
         let second = test.poll([("y", times[1]), ("z", times[2])])
         _ = test.register("h2", app: "z")
         #expect(test.take(first) == nil)
-        guard case .polledMany(let views, let missing)? = test.take(second) else {
+        guard case .apps(let views, let missing)? = test.take(second) else {
             Issue.record("the poller of z was not told")
             return
         }
@@ -139,7 +139,7 @@ import Testing
         let poll = test.poll([("gone", times[0]), ("busy", times[1])])
         #expect(test.take(poll) == nil)
         _ = test.register("h2", app: "busy")
-        guard case .polledMany(let views, _)? = test.take(poll) else {
+        guard case .apps(let views, _)? = test.take(poll) else {
             Issue.record("not told")
             return
         }
@@ -155,11 +155,11 @@ import Testing
         _ = test.cancel("h1", app: "gone")
         _ = test.register("h1", app: "idle", status: .waiting)
         let poll = test.poll([("gone", times[0]), ("idle", times[1]), ("busy", 0), ("new", 0)])
-        guard case .polledMany(let views, let missing)? = test.take(poll) else {
+        guard case .apps(let views, let missing)? = test.take(poll) else {
             Issue.record("not told")
             return
         }
-        #expect(views.map(\.hosts) == [[], [], ["h1"]] && missing == [appKey("new")])
+        #expect(views.map(\.hosts) == [[], [], ["h1"]] && missing.map(\.key) == [appKey("new")])
         #expect(views.allSatisfy { $0.latest > 0 })
     }
 
@@ -169,7 +169,7 @@ import Testing
         test.wait(91 * Duration.second)
         for host in ["h1", "h2", "h3"] { _ = test.register(host, app: "large") }
         let poll = test.poll([("gone", 7), ("large", 0)])
-        guard case .polledMany(let views, _)? = test.take(poll) else {
+        guard case .apps(let views, _)? = test.take(poll) else {
             Issue.record("not told")
             return
         }
@@ -182,18 +182,18 @@ import Testing
         _ = test.register("h1")
         let held = test.poll([("nope", 0), ("a.b", test.latest())])
         #expect(test.take(held) == nil)
-        let single = test.poll([("nope", 0)], isSingle: true)
-        guard case .pollUnknown(let app)? = test.take(single) else {
+        let single = test.poll([("nope", 0)], .needsInstance)
+        guard case .apps(let none, let named)? = test.take(single) else {
             Issue.record("poll of a missing application was held")
             return
         }
-        #expect(app == appKey("nope"))
+        #expect(none.isEmpty && named == [MissingApp(appKey("nope"))])
         let partial = test.poll([("nope", 0), ("a.b", 0)])
-        guard case .polledMany(let views, let missing)? = test.take(partial) else {
+        guard case .apps(let views, let missing)? = test.take(partial) else {
             Issue.record("a poll with news was held")
             return
         }
-        #expect(views.count == 1 && missing == [appKey("nope")])
+        #expect(views.count == 1 && missing.map(\.key) == [appKey("nope")])
         _ = test.register("h1", app: "nope")
         #expect(test.take(held)?.view?.hosts == ["h1"])
     }
@@ -265,14 +265,14 @@ import Testing
         _ = test.register("h1", app: "x")
         _ = test.register("h1", app: "y")
         let (x, y) = (test.latest("x"), test.latest("y"))
-        let id = test.poll([("x", x), ("y", y), ("gone", 0)], wantsAll: true)
+        let id = test.poll([("x", x), ("y", y), ("gone", 0)], .includesUnchanged)
         _ = test.register("h2", app: "y")
-        guard case .polledMany(let views, let missing)? = test.take(id) else {
+        guard case .apps(let views, let missing)? = test.take(id) else {
             Issue.record("not told")
             return
         }
         #expect(views.map(\.hosts) == [["h1"], ["h1", "h2"]])
-        #expect(missing == [appKey("gone")])
+        #expect(missing.map(\.key) == [appKey("gone")])
     }
 
     @Test func `a poll of infra.discovery from zero is never held, in any env and zone`() throws {
@@ -280,11 +280,13 @@ import Testing
         test.announce("127.0.0.1:7171")
         for env in ["dev", "prod"] {
             let id = test.poll([("infra.discovery", 0), ("svc", 0)], env: env, zone: "sh777")
-            guard case .polledMany(let views, let missing)? = test.take(id) else {
+            guard case .apps(let views, let missing)? = test.take(id) else {
                 Issue.record("held in \(env)")
                 continue
             }
-            #expect(views.map(\.hosts) == [["localhost"]] && missing == [appKey("svc", env: env)])
+            #expect(
+                views.map(\.hosts) == [["localhost"]]
+                    && missing.map(\.key) == [appKey("svc", env: env)])
             let latest = views[0].latest
             let next = test.poll([("infra.discovery", latest)], env: env)
             #expect(test.take(next) == nil)
@@ -303,7 +305,7 @@ import Testing
         #expect(test.take(test.poll([("a.b", 0)]))?.code == -500)
         #expect(test.fetch(app: "infra.discovery")?.code == 0)
         #expect(test.take(test.poll([("infra.discovery", 0)]))?.code == 0)
-        #expect(test.take(test.send { id, _ in .askedForNodes(id) })?.code == 0)
+        #expect(test.take(test.send { id, _ in .requested(id, .nodes()) })?.code == 0)
         test.wait(Duration.minute)
         #expect(test.fetch()?.code == 0)
         let ended = test.notes.contains {
@@ -329,10 +331,10 @@ import Testing
         let apps = ["x", "y", "z"]
         for app in apps { for host in 0..<10 { _ = test.register("h\(host)", app: app) } }
         func poll(_ latest: (String) -> Int64) -> RequestID {
-            test.poll(apps.map { ($0, latest($0)) }, wantsAll: true)
+            test.poll(apps.map { ($0, latest($0)) }, .includesUnchanged)
         }
         func counts(_ poll: RequestID) -> [Int]? {
-            guard case .polledMany(let views, _)? = test.take(poll) else { return nil }
+            guard case .apps(let views, _)? = test.take(poll) else { return nil }
             return views.map(\.hosts.count)
         }
         #expect(counts(poll { _ in 0 }) == [10, 10, 10])
@@ -367,7 +369,7 @@ import Testing
         let test = TestNode()
         let id = test.poll([("a.b", 0), ("a.b", 0)])
         _ = test.register("h1")
-        guard case .polledMany(let views, _)? = test.take(id) else {
+        guard case .apps(let views, _)? = test.take(id) else {
             Issue.record("not told")
             return
         }

@@ -121,7 +121,9 @@ struct SetTests {
         let changes = hosts.map { SetRequest.Change(key: key($0), status: .waiting) }
         let setting = SetRequest(changes: changes, sender: .client, version: 0)
         var batch = Batch()
-        for id in UInt64(1_000)..<1_005 { batch.inputs.append(.set(RequestID(id), setting)) }
+        for id in UInt64(1_000)..<1_005 {
+            batch.inputs.append(.requested(RequestID(id), .set(setting)))
+        }
         test.step(batch)
         #expect(test.answers.count == 1)
         #expect(test.renew("h0")?.code == 0)

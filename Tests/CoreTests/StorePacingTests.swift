@@ -21,7 +21,7 @@ import Testing
         let request = DrainRequest(
             env: Array("dev".utf8), appid: Array("a.b".utf8), zone: [], hostname: Array(host.utf8),
             length: Duration.hour, isForced: true)
-        return test.send { id, _ in .drained(id, request) }
+        return test.send { id, _ in .requested(id, .drain(request)) }
     }
 
     @Test func `no change waits longer than a second for a store that rests`() {

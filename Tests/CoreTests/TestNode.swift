@@ -6,7 +6,7 @@ final class TestNode {
     var now: Moment
     private(set) var notes: [Note] = []
     /// Answers that nobody has taken yet.
-    private(set) var answers: [RequestID: Answer] = [:]
+    private(set) var answers: [RequestID: Outcome] = [:]
     private var nextID: UInt64 = 1
 
     static let start = Moment(wall: 1_700_000_000_000_000_000, monotonic: 5 * Duration.hour)
@@ -95,7 +95,7 @@ final class TestNode {
         now.monotonic = end
     }
 
-    func take(_ id: RequestID) -> Answer? {
+    func take(_ id: RequestID) -> Outcome? {
         defer { answers[id] = nil }
         return answers[id]
     }
@@ -107,77 +107,79 @@ final class TestNode {
         status: InstanceStatus = .up, addrs: [String] = ["http://1.1.1.1:80"],
         release: String = "1", metadata: [(String, String)] = [], sender: Sender = .client,
         version: Int64 = 0, author: String = ""
-    ) -> Answer? {
+    ) -> Outcome? {
         var registration = Registration(
             key: key(host, app: app, env: env, zone: zone),
             content: content(addrs: addrs, version: release, metadata: metadata), status: status,
             sender: sender, version: version)
         registration.author = Array(author.utf8)
         let input = registration
-        return take(send { id, _ in .registered(id, input) })
+        return take(send { id, _ in .requested(id, .register(input)) })
     }
 
     /// Registers, and returns the request: its answer may wait for other nodes.
     func registering(_ host: String) -> RequestID {
         let registration = Registration(key: key(host), content: content(), status: .up)
-        return send { id, _ in .registered(id, registration) }
+        return send { id, _ in .requested(id, .register(registration)) }
     }
 
     func cancelling(_ host: String) -> RequestID {
         send { id, batch in
-            .cancelled(id, Cancellation(key: append(key(host).packed, to: &batch)))
+            .requested(id, .cancel(Cancellation(key: append(key(host).packed, to: &batch))))
         }
     }
 
     func renew(
         _ host: String, app: String = "a.b", env: String = "dev", zone: String = "sh001",
         sender: Sender = .client, version: Int64 = 0
-    ) -> Answer? {
+    ) -> Outcome? {
         let packed = key(host, app: app, env: env, zone: zone).packed
         return take(
             send { id, batch in
                 let key = append(packed, to: &batch)
-                return .renewed(id, Renewal(key: key, sender: sender, version: version))
+                return .requested(id, .renew(Renewal(key: key, sender: sender, version: version)))
             })
     }
 
     func cancel(
         _ host: String, app: String = "a.b", env: String = "dev", zone: String = "sh001",
         sender: Sender = .client, version: Int64 = 0
-    ) -> Answer? {
+    ) -> Outcome? {
         let packed = key(host, app: app, env: env, zone: zone).packed
         return take(
             send { id, batch in
                 let key = append(packed, to: &batch)
-                return .cancelled(id, Cancellation(key: key, sender: sender, version: version))
+                return .requested(
+                    id, .cancel(Cancellation(key: key, sender: sender, version: version)))
             })
     }
 
     func set(_ changes: [SetRequest.Change], sender: Sender = .client, version: Int64 = 0)
-        -> Answer?
+        -> Outcome?
     {
         let setting = SetRequest(changes: changes, sender: sender, version: version)
-        return take(send { id, _ in .set(id, setting) })
+        return take(send { id, _ in .requested(id, .set(setting)) })
     }
 
     func fetch(
         app: String = "a.b", env: String = "dev", zone: String = "", statuses: UInt8 = 1
-    ) -> Answer? {
-        let packed = appKey(app, env: env).packed
-        return take(
+    ) -> Outcome? {
+        take(
             send { id, batch in
-                let key = append(packed, to: &batch)
-                let zone = append(Array(zone.utf8), to: &batch)
-                return .fetched(id, Fetch(app: key, zone: zone, statuses: statuses))
+                let filter = Query.Filter(
+                    zone: batch.store(Array(zone.utf8)), statuses: statuses, needsRenewalTimes: true
+                )
+                let apps = batch.store(apps: [(appKey(app, env: env), 0)])
+                return .requested(id, .query(Query(.apps(apps, filter))))
             })
     }
 
-    func balance(app: String = "a.b", env: String = "dev", zone: String) -> Answer? {
-        let packed = appKey(app, env: env).packed
-        return take(
+    /// The query behind a `balance`.
+    func balance(app: String = "a.b", env: String = "dev") -> Outcome? {
+        take(
             send { id, batch in
-                let key = append(packed, to: &batch)
-                return .balanced(id, Balance(app: key, zone: append(Array(zone.utf8), to: &batch)))
+                let apps = batch.store(apps: [(appKey(app, env: env), 0)])
+                return .requested(id, .query(Query(.apps(apps))))
             })
     }
 
@@ -194,20 +196,15 @@ final class TestNode {
     /// Polls and returns the request; its answer is there at once, or later.
     func poll(
         _ apps: [(String, Int64)], env: String = "dev", zone: String = "",
-        hold: Int64 = 30 * Duration.second, isSingle: Bool = false, wantsAll: Bool = false
+        hold: Int64 = 30 * Duration.second, statuses: UInt8 = 1, hidden: [Int] = [],
+        _ options: Query.Wait.Options = []
     ) -> RequestID {
         send { id, batch in
-            let first = batch.askedApps.count
-            for (app, latest) in apps {
-                let key = append(appKey(app, env: env).packed, to: &batch)
-                batch.askedApps.append(AskedApp(app: key, latest: latest))
-            }
-            let zone = append(Array(zone.utf8), to: &batch)
-            return .polled(
-                id,
-                Poll(
-                    first: first, count: apps.count, zone: zone, hold: hold, isSingle: isSingle,
-                    wantsAll: wantsAll))
+            let asked = batch.store(apps: apps.map { (appKey($0, env: env), $1) })
+            for index in hidden { batch.askedApps[index].isHidden = true }
+            let filter = Query.Filter(zone: batch.store(Array(zone.utf8)), statuses: statuses)
+            let wait = Query.Wait(hold: hold, options: options)
+            return .requested(id, .query(Query(.apps(asked, filter), wait: wait)))
         }
     }
 
@@ -227,7 +224,9 @@ final class TestNode {
 
     /// What the node answers to another one.
     func answer(_ exchange: Exchange) -> ExchangeReply? {
-        guard case .exchanged(let reply, _)? = take(send { id, _ in .exchanged(id, exchange) })
+        guard
+            case .exchanged(let reply, _)? = take(
+                send { id, _ in .requested(id, .exchange(exchange)) })
         else {
             return nil
         }
@@ -255,7 +254,7 @@ final class TestNode {
 
     /// What a fetch of all statuses gives: host names in order, with their status.
     func hosts(app: String = "a.b", env: String = "dev", zone: String = "") -> [String] {
-        guard case .fetched(let view)? = fetch(app: app, env: env, zone: zone, statuses: 3) else {
+        guard let view = fetch(app: app, env: env, zone: zone, statuses: 3)?.view else {
             return []
         }
         return view.hosts
@@ -353,28 +352,25 @@ extension AppView {
     var zoneNames: [String] { zones.map { String(decoding: $0.name, as: UTF8.self) } }
 }
 
-extension Answer {
+extension Outcome {
     /// The wire's code, to compare outcomes by.
     var code: Int {
         switch self {
-        case .done, .renewed, .fetched, .fetchedMany, .fetchedAll, .balanced, .polled, .polledMany,
-            .nodes, .drained, .drains, .events, .exchanged:
+        case .apps(let views, _): views.isEmpty ? -404 : 0
+        case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
+            .inspection, .exchanged:
             0
         case .senderIsOlder: -409
-        case .senderIsNewer, .unknownHost, .unknownWithData, .unknown, .pollUnknown, .zoneUnknown:
-            -404
-        case .notModified: -304
-        case .refused(let refusal, _): refusal.rawValue
+        case .senderIsNewer, .notFound: -404
+        case .unchanged: -304
+        case .refused(.invalid, _): -400
+        case .refused(.forbidden, _): -403
+        case .refused(.notReady, _): -500
+        case .refused(.overloaded, _), .refused(.stopping, _): -503
         }
     }
 
-    var view: AppView? {
-        switch self {
-        case .fetched(let view), .polled(let view), .balanced(let view, _): view
-        case .polledMany(let views, _), .fetchedMany(let views): views.first
-        default: nil
-        }
-    }
+    var view: AppView? { if case .apps(let views, _) = self { views.first } else { nil } }
 
     var instance: Instance? {
         switch self {

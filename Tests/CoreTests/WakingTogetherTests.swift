@@ -12,20 +12,19 @@ import Testing
         let (app, other) = (("a.b", test.latest()), ("other", test.latest("other")))
         let inZone = ("a.b", test.take(test.poll([("a.b", 0)], zone: "z1"))?.view?.latest ?? 0)
         let polls = [
-            test.poll([app], isSingle: true), test.poll([app]), test.poll([app]),
-            test.poll([app, other], wantsAll: true), test.poll([app]),
+            test.poll([app], .needsInstance), test.poll([app]), test.poll([app]),
+            test.poll([app, other], .includesUnchanged), test.poll([app]),
             test.poll([inZone], zone: "z1"),
         ]
         #expect(test.node.waiterCount == polls.count)
         _ = test.register("h4", zone: "z1")
         let answers = polls.map { poll in
             switch test.take(poll) {
-            case .polled(let view): "\(view.hosts.count)"
-            case .polledMany(let views, _): "\(views.map(\.hosts.count))"
+            case .apps(let views, _): "\(views.map(\.hosts.count))"
             default: "none"
             }
         }
-        #expect(answers == ["3", "[3]", "[3]", "[3, 1]", "[3]", "[2]"])
+        #expect(answers == ["[3]", "[3]", "[3]", "[3, 1]", "[3]", "[2]"])
         #expect(test.node.waiterCount == 0)
     }
 

@@ -290,10 +290,10 @@ import Testing
     @Test func `a renewal of an unknown host tells whether its zone is known`() {
         let test = TestNode()
         _ = test.register("h1")
-        if case .unknownHost? = test.renew("h2") {} else { Issue.record("known zone") }
-        if case .unknownWithData? = test.renew("h1", zone: "x") {} else { Issue.record("zone") }
-        if case .unknownWithData? = test.renew("h1", app: "x") {} else { Issue.record("app") }
-        if case .unknownWithData? = test.renew("h1", env: "x") {} else { Issue.record("env") }
+        if case .notFound(true)? = test.renew("h2") {} else { Issue.record("known zone") }
+        if case .notFound(false)? = test.renew("h1", zone: "x") {} else { Issue.record("zone") }
+        if case .notFound(false)? = test.renew("h1", app: "x") {} else { Issue.record("app") }
+        if case .notFound(false)? = test.renew("h1", env: "x") {} else { Issue.record("env") }
     }
 
     /// Defect: each write and read looked through all zones, of which clients may make up any.
@@ -335,11 +335,11 @@ import Testing
     @Test func `fetch of a zone the application is not in tells its timestamp`() {
         let test = TestNode()
         _ = test.register("h1")
-        guard case .zoneUnknown(let latest)? = test.fetch(zone: "sh009") else {
-            Issue.record("not zoneUnknown")
+        guard case .apps(let views, let missing)? = test.fetch(zone: "sh009") else {
+            Issue.record("no list")
             return
         }
-        #expect(latest > 0)
+        #expect(views.isEmpty && missing.map(\.latestElsewhere) == [test.latest()])
     }
 
     @Test func `a fetch is fresh within a second and shared until then`() throws {

@@ -121,6 +121,18 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
+        @Test func `the page waits for a change in its env, and its requests are counted`() throws {
+            let node = try NodeProcess()
+            let since = try node.adminPage("/ui/apps?env=uat").json["changes"].string
+            let browser = try HTTPClient(port: node.adminPort)
+            try browser.send(
+                "GET /ui/changes?env=uat&since=\(since) HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            #expect(try node.holds(1) && node.register("h1", [("env", "uat")]).code == 0)
+            #expect(try browser.reply().status == 200)
+            #expect(try node.metric("discovery_poll_wake_total", ["reason": "change"]) == 1)
+            #expect(try node.metric("discovery_requests_total", ["route": "ui/apps"]) == 1)
+        }
+
         @Test func `the page takes nothing from elsewhere`() throws {
             let node = try NodeProcess()
             let page = try node.adminPage("/")

@@ -34,8 +34,8 @@ struct GoHoldingsTests {
         changes.records = records
         var batch = Batch()
         batch.inputs = [
-            .exchanged(RequestID(1), .changes(changes)),
-            .exchanged(RequestID(2), .compare(sum: 0)),
+            .requested(RequestID(1), .exchange(.changes(changes))),
+            .requested(RequestID(2), .exchange(.compare(sum: 0))),
         ]
         var effects: [Effect] = []
         node.step(batch, at: now, effects: &effects)

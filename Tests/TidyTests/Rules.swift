@@ -58,6 +58,13 @@ enum Rules {
             if module == "DiscoveryServer", !file.isUnder("Sources/Discovery/Program") {
                 return "only Sources/Discovery/Program may import the server: move it to Shared"
             }
+            if ["Bilibili", "Dashboard", "Prometheus"].contains(where: {
+                module == "Discovery\($0)"
+            }),
+                !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift"
+            {
+                return "only Server/Protocols.swift names a protocol: go through the gateway"
+            }
             // The rest of Foundation brings 40 MB of Unicode tables.
             if module.hasPrefix("Foundation"), module != "FoundationEssentials" {
                 return "\(module) is large and slow to start: import FoundationEssentials"

@@ -107,7 +107,7 @@ import Testing
         let renewal = try #require(reading.renewal)
         #expect(reading.fields(renewal.key) == "dev a.b sh001 h1")
         #expect(renewal.sender == .client && renewal.version == 0)
-        #expect(reading.shape == .byZone)
+        #expect(reading.format.shape == .byZone)
     }
 
     @Test func `a Go node renews and cancels with flags and versions`() throws {
@@ -158,31 +158,27 @@ import Testing
     @Test(arguments: polls)
     func `every client polls the same applications`(_ sent: Polls) throws {
         let reading = try read(Request(.polls, query: sent.query))
-        let poll = try #require(reading.poll)
-        #expect(reading.targets(poll.first, poll.count) == sent.targets)
-        #expect(text(reading.batch.bytes[poll.zone.range]) == sent.zone)
-        #expect(poll.wantsAll == sent.wantsAll)
-        #expect(!poll.isSingle)
+        #expect(reading.targets == sent.targets)
+        #expect(reading.zone == sent.zone)
+        #expect(reading.query?.wait?.options == (sent.wantsAll ? .includesUnchanged : []))
     }
 
     @Test func `brpc fetches with flags pasted into the query`() throws {
         let plain = try read(Request(.fetchs, query: "appid=a.b&env=prod&status=1&zone=sh001"))
-        let fetch = try #require(plain.fetchMany)
-        #expect(plain.targets(fetch.first, fetch.count) == ["prod a.b@0"])
-        #expect(text(plain.batch.bytes[fetch.zone.range]) == "sh001")
-        #expect(fetch.statuses == 1)
-        #expect(plain.shape == .byZone)
+        #expect(plain.targets == ["prod a.b@0"])
+        #expect(plain.zone == "sh001")
+        #expect(plain.filter?.statuses == 1)
+        #expect(plain.format.shape == .byZone)
         let array = try read(Request(.fetchs, query: "appid=a.b&env=prod&status=1&format=array"))
-        #expect(array.shape == .array)
+        #expect(array.format.shape == .array)
     }
 
     @Test func `the Python SDK fetches with a hostname and a region`() throws {
         let query = "appid=a&env=dev&hostname=h&region=sh&status=1&zone=sh001"
         let reading = try read(Request(.fetch, query: query))
-        let fetch = try #require(reading.fetch)
-        #expect(reading.fields(fetch.app) == "dev a")
-        #expect(text(reading.batch.bytes[fetch.zone.range]) == "sh001")
-        #expect(reading.shape == .byZone)
+        #expect(reading.targets == ["dev a@0"])
+        #expect(reading.zone == "sh001")
+        #expect(reading.format.shape == .byZone)
     }
 
     @Test func `SDKs set one host, Go nodes set several`() throws {

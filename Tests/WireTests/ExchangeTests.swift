@@ -148,12 +148,11 @@ import Testing
         let body = Self.written(.compare(sum: 3))
         for type in ["multipart/form-data", "application/json", "application/octet-stream"] {
             batch.removeAll()
-            let shape = try reader.read(
-                route: .exchange, id: RequestID(9), query: bytes("a=b&zone=%zz").span,
+            let (operation, _) = try reader.read(
+                route: .exchange, query: bytes("a=b&zone=%zz").span,
                 body: body.span, contentType: bytes(type).span, holdHeader: nil, into: &batch)
-            #expect(shape == .byZone)
-            guard case .exchanged(RequestID(9), .compare(sum: 3), .v1) = batch.inputs.last else {
-                Issue.record("not read: \(batch.inputs)")
+            guard case .exchange(.compare(sum: 3), .v1) = operation else {
+                Issue.record("not read: \(operation)")
                 continue
             }
         }

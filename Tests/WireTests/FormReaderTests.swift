@@ -109,9 +109,9 @@ func formPairs(_ form: [UInt8], limits: WireLimits = WireLimits()) throws(Reject
         var capacities: [Int] = []
         for _ in 0..<100 {
             batch.removeAll()
-            for id in 0..<8 {
+            for _ in 0..<8 {
                 _ = try reader.read(
-                    route: .renew, id: RequestID(UInt64(id)), query: Span(), body: form.span,
+                    route: .renew, query: Span(), body: form.span,
                     contentType: nil, holdHeader: nil, into: &batch)
             }
             capacities.append(

@@ -78,68 +78,58 @@ import Testing
             for route in Route.allCases {
                 batch.removeAll()
                 do {
-                    _ = try reader.read(
-                        route: route, id: RequestID(1), query: query.span, body: form.span,
+                    let (operation, format) = try reader.read(
+                        route: route, query: query.span, body: form.span,
                         contentType: type.span, holdHeader: hold.span, into: &batch)
                     accepted += 1
-                    check(batch)
+                    check(operation, batch)
+                    if case .balance(let zone) = format { checkKey([UInt8(zone.count)] + zone, 1) }
                 } catch {
-                    #expect(batch.inputs.isEmpty && batch.bytes.isEmpty)
                     checkAnswer(error)
                 }
             }
-            _ = Route.find(path: form.span)
+            _ = PathText.cleaned(form.span)
         }
         #expect(accepted > 100)
     }
 
     private func checkAnswer(_ rejection: Rejection) {
         var out: [UInt8] = []
-        AnswerWriter.append(rejection.answer, to: &out)
+        AnswerWriter.append(rejection.outcome, to: &out)
         #expect(String(validating: out, as: UTF8.self) != nil)
         #expect(!out.contains { $0 < 0x20 })
         #expect(!rejection.message.isEmpty && out.count < 1024)
     }
 
-    private func check(_ batch: Batch) {
-        #expect(batch.inputs.count == 1)
-        switch batch.inputs[0] {
-        case .registered(_, let registration):
+    private func check(_ operation: DiscoveryCore.Operation, _ batch: Batch) {
+        switch operation {
+        case .register(let registration):
             checkKey(registration.key.packed, 4)
             let parts = registration.content.unpacked
             #expect(!parts.addrs.isEmpty && registration.version >= 0)
             for field in [parts.region, parts.version] + parts.addrs { checkText(field) }
             for entry in parts.metadata { checkText(entry.key + entry.value) }
-        case .renewed(_, let renewal): checkKey(Array(batch.bytes[renewal.key.range]), 4)
-        case .cancelled(_, let cancellation):
+        case .renew(let renewal): checkKey(Array(batch.bytes[renewal.key.range]), 4)
+        case .cancel(let cancellation):
             checkKey(Array(batch.bytes[cancellation.key.range]), 4)
-        case .set(_, let setting):
+        case .set(let setting):
             #expect(!setting.changes.isEmpty)
             for change in setting.changes { checkKey(change.key.packed, 4) }
-        case .fetched(_, let fetch):
-            checkKey(Array(batch.bytes[fetch.app.range]), 2)
-            #expect((1...3).contains(fetch.statuses))
-            checkText(Array(batch.bytes[fetch.zone.range]))
-        case .balanced(_, let balance):
-            checkKey(Array(batch.bytes[balance.app.range]), 2)
-            #expect(!balance.zone.isEmpty)
-            checkText(Array(batch.bytes[balance.zone.range]))
-        case .fetchedMany(_, let fetch): checkTargets(batch, fetch.first, fetch.count)
-        case .polled(_, let poll):
-            checkTargets(batch, poll.first, poll.count)
-            #expect(poll.hold >= 0 && poll.hold <= 30_000_000_000)
-            checkText(Array(batch.bytes[poll.zone.range]))
-        case .drained(_, let drain):
+        case .query(let query):
+            guard case .apps(let apps, let filter) = query.scope else { return }
+            checkTargets(batch, apps.lowerBound, apps.count)
+            #expect((1...3).contains(filter.statuses))
+            #expect((0...30_000_000_000).contains(query.wait?.hold ?? 0))
+            checkText(Array(batch.bytes[filter.zone.range]))
+        case .drain(let drain):
             checkText(drain.env + drain.appid + drain.zone + drain.hostname + drain.reason)
             #expect((drain.length ?? 1) > 0)
-        case .askedWhy(_, let query):
+        case .why(let query):
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
-        case .fetchedAll, .askedForNodes, .askedForDrains: break
-        case .exchanged(_, let exchange, _): check(exchange)
-        case .clientLeft, .ticked, .stopping, .peerReplied, .peerHungUp, .restored, .saved,
-            .started, .announced, .scheduled, .reconfigured:
-            Issue.record("no request means that")
+        case .nodes, .drains: break
+        case .exchange(let exchange, _): check(exchange)
+        case .inspect: Issue.record("no request means that")
         }
     }
 

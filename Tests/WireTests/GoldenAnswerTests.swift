@@ -37,13 +37,14 @@ import Testing
 
     @Test func `what is not found answers in four shapes`() throws {
         #expect(
-            answerText(.unknownHost)
+            answerText(.notFound(hasSiblings: true), as: .renew)
                 == #"{"code":-404,"message":"-404","ttl":1,"data":\#(Self.blank)}"#)
         #expect(
-            answerText(.unknownWithData) == #"{"code":-404,"message":"-404","ttl":1,"data":null}"#)
-        #expect(answerText(.unknown) == #"{"code":-404,"message":"-404","ttl":1}"#)
+            answerText(.notFound(), as: .renew)
+                == #"{"code":-404,"message":"-404","ttl":1,"data":null}"#)
+        #expect(answerText(.notFound()) == #"{"code":-404,"message":"-404","ttl":1}"#)
         #expect(
-            answerText(.pollUnknown(try appKey("dev", "zz")))
+            answerText(.apps([], missing: [MissingApp(try appKey("dev", "zz"))]), as: .poll)
                 == #"{"code":-404,"message":"zz not found"}"#)
     }
 
@@ -52,23 +53,29 @@ import Testing
         let fragment =
             #"{"instances":{"sh001":[\#(Self.instance)]},"latest_timestamp":\#(Self.stamp)}"#
         let head = #"{"code":0,"message":"0","ttl":1,"data":"#
-        #expect(answerText(.fetched(try view(zones: [("sh001", [row])]))) == head + fragment + "}")
-        #expect(answerText(.polled(try view(zones: [("sh001", [row])]))) == head + fragment + "}")
         #expect(
-            answerText(.fetched(try view(zones: [("sh001", [])])))
+            answerText(.apps([try view(zones: [("sh001", [row])])]), as: .fetch(.byZone)) == head
+                + fragment + "}")
+        #expect(
+            answerText(.apps([try view(zones: [("sh001", [row])])]), as: .poll) == head + fragment
+                + "}")
+        #expect(
+            answerText(.apps([try view(zones: [("sh001", [])])]), as: .fetch(.byZone))
                 == head + #"{"instances":{"sh001":[]},"latest_timestamp":\#(Self.stamp)}}"#)
         #expect(
-            answerText(.zoneUnknown(latest: 5))
+            answerText(
+                .apps([], missing: [MissingApp(try appKey("dev", "a"), latestElsewhere: 5)]),
+                as: .fetch(.byZone))
                 == #"{"code":-404,"message":"-404","ttl":1,"#
                 + #""data":{"instances":{},"latest_timestamp":5}}"#)
     }
 
     @Test func `a fetchs answers with a map of applications, by name`() throws {
         let head = #"{"code":0,"message":"0","ttl":1,"data":"#
-        #expect(answerText(.fetchedMany([])) == head + "{}}")
+        #expect(answerText(.apps([]), as: .fetchs(.byZone)) == head + "{}}")
         let views = [try view("q2", latest: 2, zones: []), try view("q1", latest: 1, zones: [])]
         #expect(
-            answerText(.fetchedMany(views)) == head
+            answerText(.apps(views), as: .fetchs(.byZone)) == head
                 + #"{"q1":{"instances":{},"latest_timestamp":1},"#
                 + #""q2":{"instances":{},"latest_timestamp":2}}}"#)
     }
@@ -78,18 +85,20 @@ import Testing
         let app =
             #""a.b":{"instances":{"sh001":[\#(Self.instance)]},"latest_timestamp":\#(Self.stamp)}"#
         #expect(
-            answerText(.polledMany([try view(zones: [("sh001", [row])])], missing: []))
+            answerText(.apps([try view(zones: [("sh001", [row])])], missing: []), as: .polls)
                 == #"{"code":0,"data":{\#(app)},"error":{"-404":null},"message":"0"}"#)
         #expect(
             answerText(
-                .polledMany(
+                .apps(
                     [try view(zones: [("sh001", [row])])],
-                    missing: [try appKey("dev", "nope"), try appKey("dev", "b")]))
+                    missing: [try appKey("dev", "nope"), try appKey("dev", "b")].map {
+                        MissingApp($0)
+                    }), as: .polls)
                 == #"{"code":0,"data":{\#(app)},"error":{"-404":["nope","b"]},"message":"0"}"#)
     }
 
     @Test func `a poll held to its end answers -304`() {
-        #expect(answerText(.notModified) == #"{"code":-304,"message":"-304","ttl":1}"#)
+        #expect(answerText(.unchanged) == #"{"code":-304,"message":"-304","ttl":1}"#)
     }
 
     @Test func `nodes answers address, status and zone`() {
@@ -109,7 +118,7 @@ import Testing
             answerText(.refused(.invalid, "zone is required"))
                 == #"{"code":-400,"message":"zone is required","ttl":1}"#)
         #expect(
-            answerText(.refused(.protected, "-500")) == #"{"code":-500,"message":"-500","ttl":1}"#)
+            answerText(.refused(.notReady, "-500")) == #"{"code":-500,"message":"-500","ttl":1}"#)
     }
 
     @Test func `the array shape is what brpc reads`() throws {
@@ -118,48 +127,52 @@ import Testing
         let two = try view(zones: [("sh001", [here]), ("sh002", [there])])
         let other = Self.instance.replacingFirst("sh001", with: "sh002")
         #expect(
-            answerText(.fetched(two), shape: .array)
+            answerText(.apps([two]), as: .fetch(.array))
                 == #"{"code":0,"message":"0","ttl":1,"data":{"#
                 + #""instances":[\#(Self.instance),\#(other)],"#
                 + #""zone_instances":{"sh001":[\#(Self.instance)],"sh002":[\#(other)]},"#
                 + #""latest_timestamp":\#(Self.stamp)}}"#)
         #expect(
-            answerText(.fetchedMany([two]), shape: .array)
+            answerText(.apps([two]), as: .fetchs(.array))
                 .hasPrefix(#"{"code":0,"message":"0","ttl":1,"data":{"a.b":{"instances":[{"#))
     }
 
     @Test func `a view made for another env writes that env`() throws {
         let view = try view(zones: [("sh001", [try Sample().row()])], env: "prod")
-        #expect(answerText(.fetched(view)).contains(#""env":"prod","appid":"a.b""#))
-        #expect(!answerText(.fetched(view)).contains(#""env":"dev""#))
+        #expect(
+            answerText(.apps([view]), as: .fetch(.byZone)).contains(#""env":"prod","appid":"a.b""#))
+        #expect(!answerText(.apps([view]), as: .fetch(.byZone)).contains(#""env":"dev""#))
     }
 
     @Test func `an application has the same bytes in every answer about it`() throws {
         let view = try view(zones: [("sh001", [try Sample().row()])])
         var fragment: [UInt8] = []
         ViewWriter.appendFragment(of: view, shape: .byZone, to: &fragment) { _ in }
-        for answer in [
-            Answer.fetched(view), .polled(view), .fetchedMany([view, view]),
-            .polledMany([view], missing: [try appKey("dev", "zz")]),
-        ] {
-            #expect(answerText(answer).contains(text(fragment)))
+        for format in [ResponseFormat.fetch(.byZone), .poll, .fetchs(.byZone), .polls] {
+            #expect(answerText(.apps([view]), as: format).contains(text(fragment)))
         }
     }
 
     @Test func `the code of an answer is the code in its body`() throws {
         let instance = try Sample().instance()
         let view = try view(zones: [])
-        let answers: [Answer] = [
-            .done, .renewed(instance, renewed: 1), .senderIsOlder(instance, renewed: 1),
-            .senderIsNewer(instance, renewed: 1), .unknownHost, .unknownWithData, .unknown,
-            .pollUnknown(try appKey("dev", "zz")), .fetched(view), .zoneUnknown(latest: 1),
-            .fetchedMany([view]), .fetchedAll(RegistryView(rows: [])), .polled(view),
-            .balanced(view, zone: []), .polledMany([view], missing: []), .notModified, .nodes([]),
-            .refused(.invalid, "a"),
-            .refused(.protected, "a"), .refused(.overloaded, "a"),
+        let app = try appKey("dev", "zz")
+        let outcomes: [Outcome] =
+            [
+                .done, .renewed(instance, renewed: 1), .senderIsOlder(instance, renewed: 1),
+                .senderIsNewer(instance, renewed: 1), .notFound(), .notFound(hasSiblings: true),
+                .apps([view]), .apps([], missing: [MissingApp(app)]),
+                .apps([], missing: [MissingApp(app, latestElsewhere: 1)]),
+                .everything(RegistryView(rows: [])), .unchanged, .nodes([]),
+            ] + Refusal.allCases.map { .refused($0, "a") }
+        let formats: [ResponseFormat] = [
+            .plain, .renew, .fetch(.array), .fetchs(.byZone), .poll, .polls, .balance(zone: []),
         ]
-        for answer in answers {
-            #expect(answerText(answer).hasPrefix(#"{"code":\#(answer.code),"#))
+        for outcome in outcomes {
+            for format in formats {
+                let code = format.code(of: outcome)
+                #expect(answerText(outcome, as: format).hasPrefix(#"{"code":\#(code),"#))
+            }
         }
     }
 }

@@ -102,9 +102,11 @@ import Testing
         }
         #expect(record.key == instance.key && record.version == instance.version)
         #expect(record.state?.content == instance.content && record.silence == 0)
-        let refused = answerText(Rejection("zone is required").answer)
+        let refused = answerText(Rejection("zone is required").outcome)
         #expect(outcome(.write, refused) == .answered(code: -400, nil))
-        #expect(outcome(.write, answerText(.unknownHost)) == .answered(code: -404, nil))
+        #expect(
+            outcome(.write, answerText(.notFound(hasSiblings: true), as: .renew))
+                == .answered(code: -404, nil))
     }
 
     // MARK: HTTP
@@ -260,7 +262,7 @@ import Testing
             return try sample.row()
         }
         var body: [UInt8] = []
-        AnswerWriter.append(.fetchedAll(RegistryView(rows: rows)), to: &body)
+        AnswerWriter.append(.everything(RegistryView(rows: rows)), to: &body)
         guard case .all(let holdings) = reading(.fetchAll, body) else {
             Issue.record("not read")
             return
@@ -292,7 +294,7 @@ import Testing
     }
 
     @Test func `a refused exchange is refused, and any other JSON is no answer`() {
-        let refused = answerText(Rejection("there is no exchange of kind 9").answer)
+        let refused = answerText(Rejection("there is no exchange of kind 9").outcome)
         #expect(
             outcome(.exchange, refused)
                 == .refused("answered code -400: there is no exchange of kind 9"))

@@ -102,7 +102,7 @@ import Testing
 
     private func reread(_ content: PeerRequest.Content) throws -> Reading {
         let message = PeerRequestWriter.write(content)
-        let found = Route.find(path: bytes(message.target).span)
+        let found = Route.allCases.first { bytes($0.path) == bytes(message.target) }
         let route = try #require(found)
         #expect(route.isPost == message.isPost)
         var sent = Request(route)
@@ -138,8 +138,8 @@ import Testing
 
     @Test func `reads and random exchanges are read back as they were`() throws {
         FuzzTests.tellSeed()
-        guard case .askedForNodes = try reread(.nodes).input,
-            case .fetchedAll = try reread(.fetchAll).input
+        guard case .nodes = try reread(.nodes).operation,
+            case .everything = try reread(.fetchAll).query?.scope
         else {
             Issue.record("not read back")
             return
@@ -147,7 +147,7 @@ import Testing
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<100 {
             let exchange = values.exchange()
-            guard case .exchanged(_, exchange, .v2) = try reread(.exchange(exchange, .v2)).input
+            guard case .exchange(exchange, .v2) = try reread(.exchange(exchange, .v2)).operation
             else {
                 Issue.record("not read back: \(exchange)")
                 continue

@@ -15,7 +15,7 @@ import Testing
 
     @Test func `an empty registry is an empty map`() {
         #expect(
-            answerText(.fetchedAll(RegistryView(rows: [])))
+            answerText(.everything(RegistryView(rows: [])))
                 == #"{"code":0,"message":"0","ttl":1,"data":{}}"#)
     }
 
@@ -27,7 +27,7 @@ import Testing
                 whole.dropFirst(#"{"code":0,"message":"0","ttl":1,"data":"#.count).dropLast())
         }
         #expect(
-            answerText(.fetchedAll(RegistryView(rows: rows)))
+            answerText(.everything(RegistryView(rows: rows)))
                 == #"{"code":0,"message":"0","ttl":1,"data":{"a":[\#(json(0)),\#(json(1))],"#
                 + #""b":[\#(json(2)),\#(json(3))]}}"#)
     }
@@ -40,8 +40,8 @@ import Testing
         )
         for rows in [[old, new], [new, old]] {
             #expect(
-                answerText(.fetchedAll(RegistryView(rows: rows)))
-                    == answerText(.fetchedAll(RegistryView(rows: [new]))))
+                answerText(.everything(RegistryView(rows: rows)))
+                    == answerText(.everything(RegistryView(rows: [new]))))
         }
     }
 
@@ -55,7 +55,7 @@ import Testing
             piece = []
             pieces += 1
         }
-        #expect(text(whole + piece) == answerText(.fetchedAll(view)))
+        #expect(text(whole + piece) == answerText(.everything(view)))
         #expect(pieces == (pieceBytes == 1 ? 5 : pieceBytes < 1000 ? pieces : 1))
     }
 }

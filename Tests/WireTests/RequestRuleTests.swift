@@ -42,7 +42,7 @@ import Testing
         ("1", 1), ("2", 2), ("3", 3), ("9", 1), ("%2B2", 2), ("4611686018427387905", 1),
     ])
     func `the status of a fetch is a mask`(status: String, mask: Int) throws {
-        let fetch = try read(.plain(.fetch, "env=e&appid=a&status=" + status)).fetch
+        let fetch = try read(.plain(.fetch, "env=e&appid=a&status=" + status)).filter
         #expect(fetch?.statuses == UInt8(mask))
     }
 
@@ -110,17 +110,16 @@ import Testing
     func `a client's own time limit shortens a poll`(header: String?, hold: Int64) throws {
         let query = "env=e&appid=a&latest_timestamp=0"
         for route in [Route.poll, .polls] {
-            let poll = try read(Request(route, query: query, hold: header)).poll
+            let poll = try read(Request(route, query: query, hold: header)).query?.wait
             #expect(poll?.hold == hold * 1_000_000)
         }
     }
 
     @Test func `a poll asks for one application, whatever its name`() throws {
         let reading = try read(Request(.poll, query: "env=e&appid=a,b&appid=c&zone=z"))
-        let poll = try #require(reading.poll)
-        #expect(poll.isSingle && !poll.wantsAll)
-        #expect(reading.targets(poll.first, poll.count) == ["e a,b@0"])
-        #expect(text(reading.batch.bytes[poll.zone.range]) == "z")
+        #expect(reading.query?.wait?.options == .needsInstance)
+        #expect(reading.targets == ["e a,b@0"])
+        #expect(reading.zone == "z")
     }
 
     @Test(arguments: [
@@ -144,13 +143,11 @@ import Testing
                 .polls,
                 query: "env=e&appid=\(names.joined(separator: ","))&latest_timestamp="
                     + stamps.joined(separator: ",")))
-        let poll = try #require(reading.poll)
         let expected = (0..<count).filter { $0 == 0 || $0 % 3 != 0 }
-        #expect(reading.targets(poll.first, poll.count) == expected.map { "e app\($0)@\($0)" })
+        #expect(reading.targets == expected.map { "e app\($0)@\($0)" })
         let many = try read(
             Request(.fetchs, query: "env=e&status=1&appid=" + names.joined(separator: "&appid=")))
-        let fetch = try #require(many.fetchMany)
-        #expect(many.targets(fetch.first, fetch.count) == expected.map { "e app\($0)@0" })
+        #expect(many.targets == expected.map { "e app\($0)@0" })
     }
 
     @Test func `body comes before query, and an empty value gives way`() throws {
@@ -163,9 +160,9 @@ import Testing
     @Test func `a GET does not look at its body`() throws {
         let query = "env=e&appid=a&status=1"
         let request = Request(.fetch, query: query, body: "zone=b", type: "multipart/form-data")
-        #expect(try read(request).fetch?.zone.isEmpty == true)
-        #expect(try read(Request(.nodes)).batch.inputs.count == 1)
-        #expect(try read(Request(.fetchAll, query: "x=%")).batch.inputs.count == 1)
+        #expect(try read(request).zone == "")
+        #expect(refusal(Request(.nodes)) == nil)
+        #expect(refusal(Request(.fetchAll, query: "x=%")) == nil)
     }
 
     @Test(arguments: [
@@ -238,18 +235,18 @@ import Testing
         }
     }
 
-    @Test func `a refused request leaves the batch as it was`() throws {
+    @Test func `a refused request can be taken back from the batch`() throws {
         var reader = RequestReader()
         var batch = try reader.read(.plain(.renew, Self.key)).batch
-        let before = (batch.bytes, batch.askedApps.count, batch.inputs.count)
+        let before = (bytes: batch.bytes, mark: batch.mark)
         let query = bytes("env=e&appid=a,b&latest_timestamp=1,x")
         #expect(throws: Rejection.self) {
             try reader.read(
-                route: .polls, id: RequestID(1), query: query.span, body: Span(), contentType: nil,
+                route: .polls, query: query.span, body: Span(), contentType: nil,
                 holdHeader: nil, into: &batch)
         }
-        #expect(batch.bytes == before.0)
-        #expect(batch.askedApps.count == before.1 && batch.inputs.count == before.2)
+        batch.rewind(to: before.mark)
+        #expect(batch.bytes == before.bytes && batch.askedApps.isEmpty)
     }
 
     @Test func `messages repeat 64 printable bytes at most`() {
@@ -261,12 +258,10 @@ import Testing
     }
 
     @Test func `the shape of fetches can be set`() throws {
-        var settings = WireSettings()
-        settings.shape = .array
-        var reader = RequestReader(settings: settings)
+        var reader = RequestReader(shape: .array)
         let query = "env=e&appid=a&status=1&latest_timestamp=0"
-        #expect(try reader.read(Request(.fetchs, query: query)).shape == .array)
-        #expect(try reader.read(Request(.fetch, query: query)).shape == .array)
-        #expect(try reader.read(Request(.polls, query: query)).shape == .byZone)
+        #expect(try reader.read(Request(.fetchs, query: query)).format.shape == .array)
+        #expect(try reader.read(Request(.fetch, query: query)).format.shape == .array)
+        #expect(try reader.read(Request(.polls, query: query)).format.shape == .byZone)
     }
 }

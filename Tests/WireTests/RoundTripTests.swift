@@ -86,9 +86,9 @@ import Testing
             dirty_timestamp: sample.stamp, latest_timestamp: sample.stamp)
     }
 
-    private func body(_ answer: Answer, _ shape: InstancesShape = .byZone) -> Data {
+    private func body(_ answer: Outcome, as format: ResponseFormat = .plain) -> Data {
         var out: [UInt8] = []
-        AnswerWriter.append(answer, shape: shape, to: &out)
+        AnswerWriter.append(answer, as: format, to: &out)
         return Data(out)
     }
 
@@ -96,7 +96,7 @@ import Testing
         var random = SplitMix64(seed: 42)
         for _ in 0..<500 {
             let sample = sample(&random)
-            let answer = Answer.renewed(try sample.instance(), renewed: sample.stamp)
+            let answer = Outcome.renewed(try sample.instance(), renewed: sample.stamp)
             let renewed = try JSONDecoder().decode(Renewed.self, from: body(answer))
             #expect(renewed.code == 0)
             #expect(renewed.data == read(sample))
@@ -114,7 +114,8 @@ import Testing
             let one = try view("one\"", latest: 1, zones: zones)
             let two = try view("two", latest: 2, zones: [("z", [try samples[3].row()])])
             let missing = [try appKey("dev", "\u{1}"), try appKey("dev", "x")]
-            let answer = body(.polledMany([two, one], missing: missing))
+            let answer = body(
+                .apps([two, one], missing: missing.map { MissingApp($0) }), as: .polls)
             let polled = try JSONDecoder().decode(Polled.self, from: answer)
             let isInOrder = try samples[0].instance().key.isHostPreceding(samples[1].instance().key)
             let sorted = isInOrder ? [samples[0], samples[1]] : [samples[1], samples[0]]
@@ -125,7 +126,7 @@ import Testing
             #expect(polled.data["one\""]?.latest_timestamp == 1)
             #expect(polled.error == ["-404": ["\u{1}", "x"]])
             #expect(polled.message == "0")
-            let fetched = body(.fetchedMany([one, two]), .array)
+            let fetched = body(.apps([one, two]), as: .fetchs(.array))
             let array = try JSONSerialization.jsonObject(with: fetched) as? [String: Any]
             let data = array?["data"] as? [String: Any]
             let app = data?["one\""] as? [String: Any]
@@ -141,7 +142,7 @@ import Testing
             let samples = try (0..<count).map { _ in sample(&random) }
                 .sorted { try $0.instance().key.isListed(before: try $1.instance().key) }
             let view = RegistryView(rows: try samples.shuffled(using: &random).map { try $0.row() })
-            let all = try JSONDecoder().decode(All.self, from: body(.fetchedAll(view)))
+            let all = try JSONDecoder().decode(All.self, from: body(.everything(view)))
             #expect(all.data == Dictionary(grouping: samples.map(read), by: \.appid))
         }
     }

@@ -75,13 +75,13 @@ import Testing
         let shown = text(try #require(schedule).encoded)
         let fragment = #"{"instances":{"sh001":[]},"scheduler":\#(shown),"latest_timestamp":7}"#
         #expect(
-            answerText(.fetched(view))
+            answerText(.apps([view]), as: .fetch(.byZone))
                 == #"{"code":0,"message":"0","ttl":1,"data":\#(fragment)}"#)
         #expect(
-            answerText(.polledMany([view], missing: []))
+            answerText(.apps([view], missing: []), as: .polls)
                 == #"{"code":0,"data":{"a.b":\#(fragment)},"error":{"-404":null},"message":"0"}"#)
         #expect(
-            answerText(.fetchedMany([view]), shape: .array)
+            answerText(.apps([view]), as: .fetchs(.array))
                 == #"{"code":0,"message":"0","ttl":1,"data":{"a.b":{"instances":[],"#
                 + #""zone_instances":{"sh001":[]},"scheduler":\#(shown),"latest_timestamp":7}}}"#)
     }
@@ -214,7 +214,7 @@ import Testing
         let row = try Sample().row()
         let scheduled = try view(
             latest: 7, zones: [("sh001", [row, row]), ("sh002", [row])], schedule: schedule)
-        let answer = answerText(.balanced(scheduled, zone: bytes("sh001")))
+        let answer = answerText(.apps([scheduled]), as: .balance(zone: bytes("sh001")))
         #expect(answer.hasPrefix(#"{"code":0,"message":"0","ttl":1,"data":{"basis":"scheduler","#))
         #expect(answer.hasSuffix(#""total_weight":8,"latest_timestamp":7}}"#))
         let first = """
@@ -222,12 +222,13 @@ import Testing
             "grpc://1.1.1.1:90"],"version":"1","metadata":{"w":"10"},"weight":3},
             """
         #expect(answer.contains(first), "\(answer)")
-        let elsewhere = answerText(.balanced(scheduled, zone: bytes("bj001")))
+        let elsewhere = answerText(.apps([scheduled]), as: .balance(zone: bytes("bj001")))
         #expect(elsewhere.contains(#""basis":"all_zones""#))
         #expect(elsewhere.contains(#""total_weight":30"#))
         let own = try view(zones: [("sh001", [row])])
         #expect(
-            answerText(.balanced(own, zone: bytes("sh001"))).contains(#""basis":"own_zone""#))
+            answerText(.apps([own]), as: .balance(zone: bytes("sh001"))).contains(
+                #""basis":"own_zone""#))
     }
 
     @Test(arguments: [

@@ -37,27 +37,28 @@ struct Request {
 /// What a request was read as.
 struct Reading {
     var batch: Batch
-    var shape: InstancesShape
-    var input: Input? { batch.inputs.last }
+    var operation: Operation
+    var format: ResponseFormat
 
     var registration: Registration? {
-        if case .registered(_, let value) = input { value } else { nil }
+        if case .register(let value) = operation { value } else { nil }
     }
-    var renewal: Renewal? { if case .renewed(_, let value) = input { value } else { nil } }
+    var renewal: Renewal? { if case .renew(let value) = operation { value } else { nil } }
     var cancellation: Cancellation? {
-        if case .cancelled(_, let value) = input { value } else { nil }
+        if case .cancel(let value) = operation { value } else { nil }
     }
-    var setting: SetRequest? { if case .set(_, let value) = input { value } else { nil } }
-    var fetch: Fetch? { if case .fetched(_, let value) = input { value } else { nil } }
-    var fetchMany: FetchMany? { if case .fetchedMany(_, let value) = input { value } else { nil } }
-    var poll: Poll? { if case .polled(_, let value) = input { value } else { nil } }
+    var setting: SetRequest? { if case .set(let value) = operation { value } else { nil } }
+    var query: Query? { if case .query(let value) = operation { value } else { nil } }
+    var filter: Query.Filter? { if case .apps(_, let value) = query?.scope { value } else { nil } }
+    var zone: String? { filter.map { text(batch.bytes[$0.zone.range]) } }
 
     /// The fields of a packed key, joined by spaces.
     func fields(_ range: ByteRange) -> String { packedFields(Array(batch.bytes[range.range])) }
 
     /// `env appid@latest` of each application asked for.
-    func targets(_ first: Int, _ count: Int) -> [String] {
-        batch.askedApps[first..<first + count].map { "\(fields($0.app))@\($0.latest)" }
+    var targets: [String] {
+        guard case .apps(let apps, _) = query?.scope else { return [] }
+        return batch.askedApps[apps].map { "\(fields($0.app))@\($0.latest)" }
     }
 }
 
@@ -75,14 +76,13 @@ func packedFields(_ packed: [UInt8]) -> String {
 extension RequestReader {
     mutating func read(_ request: Request) throws(Rejection) -> Reading {
         var batch = Batch()
-        let shape: InstancesShape
         let type = bytes(request.type ?? "")
         let hold = bytes(request.hold ?? "")
-        shape = try read(
-            route: request.route, id: RequestID(7), query: request.query.span,
+        let (operation, format) = try read(
+            route: request.route, query: request.query.span,
             body: request.body.span, contentType: request.type == nil ? nil : type.span,
             holdHeader: request.hold == nil ? nil : hold.span, into: &batch)
-        return Reading(batch: batch, shape: shape)
+        return Reading(batch: batch, operation: operation, format: format)
     }
 }
 
@@ -153,8 +153,8 @@ func view(
         env: env.map { bytes($0) }, schedule: schedule, filter: nil, statuses: 1, made: 0)
 }
 
-func answerText(_ answer: Answer, shape: InstancesShape = .byZone) -> String {
+func answerText(_ outcome: Outcome, as format: ResponseFormat = .plain) -> String {
     var out: [UInt8] = []
-    AnswerWriter.append(answer, shape: shape, to: &out)
+    AnswerWriter.append(outcome, as: format, to: &out)
     return text(out)
 }

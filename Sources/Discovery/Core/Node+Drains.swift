@@ -9,7 +9,7 @@ extension Node {
             let isNotDrained = request.length == nil && keys.isEmpty
             effects.append(
                 .answer(
-                    id, isNotDrained ? .unknown : .refused(.invalid, sentence(request, keys))))
+                    id, isNotDrained ? .notFound() : .refused(.invalid, sentence(request, keys))))
             return
         }
         let known = registry.drains.record(of: key.drain, at: now.monotonic)
@@ -22,7 +22,7 @@ extension Node {
             drain = Drain(length: length, reason: request.reason, author: request.author)
         } else {
             guard let old = known?.drain, registry.drains.isOn(key) else {
-                effects.append(.answer(id, .unknown))
+                effects.append(.answer(id, .notFound()))
                 return
             }
             drain = Drain(length: 0, reason: old.reason, author: request.author)
@@ -73,7 +73,7 @@ extension Node {
             + zones.joined(separator: ", ")
     }
 
-    private func refusal(of request: DrainRequest, _ key: InstanceKey, isKnown: Bool) -> Answer? {
+    private func refusal(of request: DrainRequest, _ key: InstanceKey, isKnown: Bool) -> Outcome? {
         if request.appid == Node.nodesAppID {
             return .refused(.invalid, "the nodes of the registry cannot be drained")
         }

@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+package import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import Logging
 
@@ -7,8 +8,11 @@ package enum Server {
     /// Runs a node until it is stopped. `file` is the path of the configuration, if there is one.
     /// Throws `ConfigurationProblems`, or the `LoopError` that kept the node from starting. Main
     /// thread only.
-    package static func run(file: String?, flags: ConfigurationFlags) throws {
-        let loaded = try load(file, flags)
+    package static func run(
+        file: String?, flags: ConfigurationFlags,
+        protocols: [any RegistryProtocol.Type] = Protocols.builtIn
+    ) throws {
+        let loaded = try load(file, flags, protocols)
         let settings = loaded.configuration.log
         let log = LogQueue(settings.format) { StandardStream.error.write($0) }
         // A second is enough for a log collector that reads. One that does not read must not delay
@@ -22,14 +26,14 @@ package enum Server {
         report(loaded, to: logger)
         try Daemon(loaded: loaded, logger: logger, log: log, level: level) {
             () throws(ConfigurationProblems) in
-            try load(file, flags)
+            try load(file, flags, protocols)
         }.run()
     }
 
     /// The settings in effect as lines of TOML, followed by comments about unwise, deprecated and
     /// ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
-        let loaded = try load(file, ConfigurationFlags())
+        let loaded = try load(file, ConfigurationFlags(), Protocols.builtIn)
         // Also while rights are off: an operator checks the file before turning them on.
         let rights = loaded.configuration.auth.file
         if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
@@ -79,13 +83,13 @@ package enum Server {
     }
 
     private static func load(
-        _ file: String?, _ flags: ConfigurationFlags
+        _ file: String?, _ flags: ConfigurationFlags, _ protocols: [any RegistryProtocol.Type]
     ) throws(ConfigurationProblems) -> Configuration.Loaded {
         try Configuration.load(
             file: file.map { path throws(ConfigurationProblems) in
                 try ConfigurationFile(path: path)
             },
-            flags: flags, environment: .current(), machine: .current())
+            flags: flags, environment: .current(), machine: .current(), protocols: protocols)
     }
 
     /// Logs what an operator should know before the first request. Raises the limit of open files.

@@ -16,7 +16,7 @@ actor InMemoryNode: Transport {
     private var reader = RequestReader()
     private var isReachable = true
     /// Requests that are not answered yet.
-    private var waiting: [RequestID: CheckedContinuation<[UInt8], any Error>] = [:]
+    private var waiting: [RequestID: CheckedContinuation<Outcome, any Error>] = [:]
     private var lastID: UInt64 = 0
     /// Runs the node when something is due.
     private var timer: Task<Void, Never>?
@@ -65,12 +65,14 @@ actor InMemoryNode: Transport {
         lastID += 1
         let id = RequestID(lastID)
         var batch = Batch()
+        let (operation, format): (Operation, ResponseFormat)
         do {
-            try read(request, id, into: &batch)
+            (operation, format) = try read(request, into: &batch)
         } catch {
-            return Self.bytes(error.answer)
+            return Self.bytes(error.outcome, as: .plain)
         }
-        return try await withTaskCancellationHandler {
+        batch.inputs.append(.requested(id, operation))
+        let outcome = try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 waiting[id] = continuation
                 run(batch)
@@ -79,19 +81,20 @@ actor InMemoryNode: Transport {
         } onCancel: {
             Task { await self.giveUp(id, CancellationError()) }
         }
+        return Self.bytes(outcome, as: format)
     }
 
     private func read(
-        _ request: RegistryRequest, _ id: RequestID, into batch: inout Batch
-    ) throws(Rejection) {
+        _ request: RegistryRequest, into batch: inout Batch
+    ) throws(Rejection) -> (operation: Operation, format: ResponseFormat) {
         guard let route = Route.allCases.first(where: { $0.name == request.route }) else {
             preconditionFailure("the in-memory registry has no route \(request.route)")
         }
         let form = Array(request.form.utf8)
         let hold = request.holdMilliseconds.map { Array("\($0)".utf8) } ?? []
         let (query, body) = route.isPost ? ([], form) : (form, [])
-        _ = try reader.read(
-            route: route, id: id, query: query.span, body: body.span, contentType: nil,
+        return try reader.read(
+            route: route, query: query.span, body: body.span, contentType: nil,
             holdHeader: hold.isEmpty ? nil : hold.span, into: &batch)
     }
 
@@ -109,8 +112,8 @@ actor InMemoryNode: Transport {
     private func run(_ batch: Batch) {
         var effects: [Effect] = []
         node.step(batch, at: Self.now, effects: &effects)
-        for case .answer(let id, let answer) in effects {
-            waiting.removeValue(forKey: id)?.resume(returning: Self.bytes(answer))
+        for case .answer(let id, let outcome) in effects {
+            waiting.removeValue(forKey: id)?.resume(returning: outcome)
         }
         timer?.cancel()
         guard let due = node.nextDeadline else { return }
@@ -127,9 +130,9 @@ actor InMemoryNode: Transport {
         run(batch)
     }
 
-    private static func bytes(_ answer: Answer) -> [UInt8] {
+    private static func bytes(_ outcome: Outcome, as format: ResponseFormat) -> [UInt8] {
         var bytes: [UInt8] = []
-        AnswerWriter.append(answer, to: &bytes)
+        AnswerWriter.append(outcome, as: format, to: &bytes)
         return bytes
     }
 

@@ -11,5 +11,5 @@ package struct Rejection: Error, Equatable, Sendable {
         self.message = message
     }
 
-    package var answer: Answer { .refused(refusal, message) }
+    package var outcome: Outcome { .refused(refusal, message) }
 }

@@ -28,7 +28,7 @@ extension SideBySideTests {
             // Every caller on loopback is an operator.
             case .drain, .undrain:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
-            case .fetch, .fetchs, .poll, .polls, .balance, .why, .targets:
+            case .fetch, .fetchs, .poll, .polls, .balance, .why:
                 [.token, .address, .certificate, .node]
             case .fetchAll, .drains: [.token, .node]
             case .exchange: [.node]
@@ -84,8 +84,7 @@ extension SideBySideTests {
                     let isBinary = route == .exchange && caller == .node
                     let head = "\(reply.header("Kratos-Status-Code") ?? "") \(reply.headerNames)"
                     let body = isBinary ? "" : reply.text.replacing(changing, with: "")
-                    let status = route == .targets && head.hasPrefix("-403") ? 403 : 200
-                    #expect(reply.status == status && !body.contains("-400"), "\(route): \(body)")
+                    #expect(reply.status == 200 && !body.contains("-400"), "\(route): \(body)")
                     return (route, caller, head + body)
                 }
             }

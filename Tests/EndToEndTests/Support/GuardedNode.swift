@@ -25,7 +25,9 @@ struct GuardedNode {
     }
 
     /// `rights` are further tables of the file with rights, and `more` are further settings.
-    init(mode: String = "enforce", rights: String = "", more: String = "") throws {
+    init(mode: String = "enforce", rights: String = "", more: String = "", program: String? = nil)
+        throws
+    {
         folder = try TemporaryFolder()
         try folder.write("auth.toml", Self.table("shop", token: Self.token) + rights)
         settings = """
@@ -36,7 +38,7 @@ struct GuardedNode {
             \(more)
 
             """
-        node = try NodeProcess(settings)
+        node = try NodeProcess(settings, program: program)
     }
 
     var audit: String { folder.text("audit.log") }

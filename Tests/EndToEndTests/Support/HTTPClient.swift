@@ -153,7 +153,7 @@ struct HTTPReply: Equatable {
         while end + 4 <= bytes.count, bytes[end..<end + 4] != [13, 10, 13, 10] { end += 1 }
         if end + 4 > bytes.count { return nil }
         var reply = HTTPReply(head: String(decoding: bytes[..<end], as: UTF8.self), body: [])
-        if reply.status == 100 { return (reply, end + 4) }
+        if [100, 204, 304].contains(reply.status) { return (reply, end + 4) }
         guard let length = Int(reply.header("Content-Length") ?? "") else {
             throw Failure("a reply without length:\n\(reply.head)")
         }

@@ -13,29 +13,11 @@ import Testing
         return peers.admits(remote: remote, token: token.utf8.span)
     }
 
-    private func admitsOperator(
-        _ peers: PeerGuard, _ remote: String, _ token: String? = nil
-    ) -> Bool {
-        guard let token else { return peers.admitsOperator(remote: remote, token: nil) }
-        return peers.admitsOperator(remote: remote, token: token.utf8.span)
-    }
-
     @Test func `without token and addresses everybody is admitted`() throws {
         let peers = try guarding()
         #expect(peers.isOpen)
         #expect(admits(peers, "192.0.2.1"))
         #expect(admits(peers, "", "anything"))
-    }
-
-    @Test func `only operators drain: on the node's machine, by address or by token`() throws {
-        let open = try guarding()
-        #expect(admitsOperator(open, "127.0.0.1"))
-        #expect(admitsOperator(open, "::1"))
-        #expect(!admitsOperator(open, "192.0.2.1"))
-        let closed = try guarding(token: "0123456789abcdef", allow: ["10.0.0.1"])
-        #expect(admitsOperator(closed, "10.0.0.1"))
-        #expect(!admitsOperator(closed, "10.0.0.2", "0123"))
-        #expect(admitsOperator(closed, "10.0.0.2", "0123456789abcdef"))
     }
 
     @Test func `the right token admits from everywhere, a wrong one from nowhere`() throws {

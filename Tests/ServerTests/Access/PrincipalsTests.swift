@@ -30,7 +30,7 @@ import Testing
             write = ["dev/*"]
             """)
         func name(_ token: String?, _ remote: String) -> String {
-            let caller = Caller(token: token.map { Array($0.utf8) }, remote: remote)
+            let caller = Credentials(token: token.map { Array($0.utf8) }, remote: remote)
             return principals.principal(caller, at: 0).name
         }
         #expect(name("right", "10.2.0.1") == "shop")
@@ -40,8 +40,10 @@ import Testing
         #expect(name("wrong", "10.3.0.1") == "Others")
         #expect(name(nil, "") == "Others")
         #expect(
-            principals.principal(Caller(remote: ""), at: 0).write.map(\.description) == ["dev/*"])
-        #expect(Principals([]).principal(Caller(remote: ""), at: 0).write.isEmpty)
+            principals.principal(Credentials(remote: ""), at: 0).write.map(\.description) == [
+                "dev/*"
+            ])
+        #expect(Principals([]).principal(Credentials(remote: ""), at: 0).write.isEmpty)
     }
 
     @Test func `a certificate counts less than a token, and more than an address`() throws {
@@ -55,7 +57,7 @@ import Testing
             addresses = ["10.2.0.0/16"]
             """)
         func name(_ token: String?, _ certified: String) -> String {
-            let caller = Caller(
+            let caller = Credentials(
                 token: token.map { Array($0.utf8) }, remote: "10.2.0.1", names: [certified])
             return principals.principal(caller, at: 0).name
         }
@@ -78,7 +80,7 @@ import Testing
             read = []
             """)
         func mayRead(_ remote: String, _ env: String, _ appid: String) throws -> Bool {
-            principals.principal(Caller(remote: remote), at: 0).mayRead(try app(env, appid))
+            principals.principal(Credentials(remote: remote), at: 0).mayRead(try app(env, appid))
         }
         #expect(principals.hidesApps)
         #expect(try mayRead("10.2.0.1", "prod", "pay.api"))
@@ -100,7 +102,7 @@ import Testing
             write = ["dev/*"]
             """
         )
-        let stranger = principals.principal(Caller(remote: "10.2.0.1"), at: 0)
+        let stranger = principals.principal(Credentials(remote: "10.2.0.1"), at: 0)
         #expect(!stranger.mayRead(try app("prod", "shop")))
         #expect(stranger.mayRead(try app("dev", "shop")))
     }
@@ -127,18 +129,18 @@ import Testing
             """)
         let day = 86_400
         func shop(at now: Int) -> Principals.Principal {
-            principals.principal(Caller(token: Array("right".utf8), remote: ""), at: now)
+            principals.principal(Credentials(token: Array("right".utf8), remote: ""), at: now)
         }
         #expect(try shop(at: 2 * day - 1).mayWrite(app("prod", "shop").packed))
         let ended = shop(at: 2 * day)
         #expect(ended.name == "others (the rights of shop have ended)")
         #expect(ended.write.map(\.description) == ["dev/*"])
         func office(at now: Int) -> [String] {
-            principals.principal(Caller(remote: "10.2.3.4"), at: now).write.map(\.description)
+            principals.principal(Credentials(remote: "10.2.3.4"), at: now).write.map(\.description)
         }
         #expect(office(at: 0) == ["dev/office", "dev/temp"])
         #expect(office(at: 2 * day) == ["dev/office"], "and nothing of the others")
-        let late = principals.principal(Caller(remote: ""), at: 40 * day)
+        let late = principals.principal(Credentials(remote: ""), at: 40 * day)
         #expect(late.write.isEmpty, "the table of the others ends too")
         #expect(principals.nextEnd(after: 0)?.description == "1970-01-03")
         #expect(principals.nextEnd(after: 2 * day)?.description == "1970-02-01")
@@ -229,7 +231,7 @@ import Testing
             for: "shop-team", write: ["prod/shop.*"], read: ["prod/*"], expires: "2027-06-01")
         #expect(token.utf8.count == 64)
         let principal = try read(lines).principal(
-            Caller(token: Array(token.utf8), remote: ""), at: 0)
+            Credentials(token: Array(token.utf8), remote: ""), at: 0)
         #expect(principal.name == "shop-team" && principal.expires?.start == 1_811_808_000)
         #expect(principal.mayWrite(try app("prod", "shop.api").packed))
         #expect(principal.mayRead(try app("prod", "pay")))

@@ -20,7 +20,7 @@ final class ListChecker: Checker {
             let isDown = !world.hosts.contains { $0.isRunning && $0.isListening }
             if isDown, !world.options.faults.contains(.blackouts) { forgotten = world.now }
         case .received(_, _, let request): note(request, world)
-        case .answered(let host, _, let request, .polledMany(let views, missing: _)):
+        case .answered(let host, _, let request, .apps(let views, missing: _)):
             return judge(views, request, host, world)
         default: break
         }

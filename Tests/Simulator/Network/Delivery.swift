@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryGoNodes
+import DiscoveryWire
 
 /// Turns requests and answers into what the receiving node reads, without writing their bytes.
 enum Delivery {
@@ -17,21 +18,21 @@ enum Delivery {
 
     private static func put(_ request: ClientRequest, _ id: RequestID, into batch: inout Batch) {
         switch request {
-        case .register(let registration): batch.inputs.append(.registered(id, registration))
+        case .register(let registration):
+            batch.inputs.append(.requested(id, .register(registration)))
         case .renew(let key):
             let range = append(key.packed, to: &batch)
-            batch.inputs.append(.renewed(id, Renewal(key: range)))
+            batch.inputs.append(.requested(id, .renew(Renewal(key: range))))
         case .cancel(let key):
             let range = append(key.packed, to: &batch)
-            batch.inputs.append(.cancelled(id, Cancellation(key: range)))
-        case .set(let change): batch.inputs.append(.set(id, SetRequest(changes: [change])))
+            batch.inputs.append(.requested(id, .cancel(Cancellation(key: range))))
+        case .set(let change):
+            batch.inputs.append(.requested(id, .set(SetRequest(changes: [change]))))
         case .poll(let app, let latest, let zone, let hold):
-            let range = append(Names.app(app).packed, to: &batch)
-            let zoneRange = append(Array(zone.utf8), to: &batch)
-            let first = batch.askedApps.count
-            batch.askedApps.append(AskedApp(app: range, latest: latest))
-            batch.inputs.append(
-                .polled(id, Poll(first: first, count: 1, zone: zoneRange, hold: hold)))
+            let apps = batch.store(apps: [(Names.app(app), latest)])
+            let filter = Query.Filter(zone: batch.store(Array(zone.utf8)))
+            let query = Query(.apps(apps, filter), wait: Query.Wait(hold: hold))
+            batch.inputs.append(.requested(id, .query(query)))
         }
     }
 
@@ -40,13 +41,14 @@ enum Delivery {
         into batch: inout Batch
     ) {
         switch request {
-        case .nodes: batch.inputs.append(.askedForNodes(id))
-        case .fetchAll: batch.inputs.append(.fetchedAll(id))
-        case .exchange(let exchange): batch.inputs.append(.exchanged(id, exchange, version))
+        case .nodes: batch.inputs.append(.requested(id, .nodes()))
+        case .fetchAll: batch.inputs.append(.requested(id, .query(Query(.everything))))
+        case .exchange(let exchange):
+            batch.inputs.append(.requested(id, .exchange(exchange, version)))
         case .set(let changes, let version, let isSameZone):
             let setting = SetRequest(
                 changes: changes, sender: isSameZone ? .ownZone : .otherZone, version: version)
-            batch.inputs.append(.set(id, setting))
+            batch.inputs.append(.requested(id, .set(setting)))
         case .write(let write):
             let sender: Sender = write.isSameZone ? .ownZone : .otherZone
             switch write.action {
@@ -55,15 +57,18 @@ enum Delivery {
                     key: write.key,
                     content: isFromGo ? split(state.content) : state.content,
                     status: state.status, sender: sender, version: write.version)
-                batch.inputs.append(.registered(id, registration))
+                batch.inputs.append(.requested(id, .register(registration)))
             case .renew:
                 let key = append(write.key.packed, to: &batch)
                 batch.inputs.append(
-                    .renewed(id, Renewal(key: key, sender: sender, version: write.version)))
+                    .requested(
+                        id, .renew(Renewal(key: key, sender: sender, version: write.version))))
             case .cancel:
                 let key = append(write.key.packed, to: &batch)
                 batch.inputs.append(
-                    .cancelled(id, Cancellation(key: key, sender: sender, version: write.version)))
+                    .requested(
+                        id, .cancel(Cancellation(key: key, sender: sender, version: write.version)))
+                )
             }
         }
     }
@@ -78,7 +83,7 @@ enum Delivery {
 
     /// What the calling node reads from the answer. `wall`: the time of the answering node, which
     /// comes with every answer.
-    static func reply(_ answer: Answer, to request: NodeRequest, from node: NodeID, wall: Int64)
+    static func reply(_ answer: Outcome, to request: NodeRequest, from node: NodeID, wall: Int64)
         -> PeerAnswer
     {
         // Only answers to nodes and exchange name the node, and refusals never do.
@@ -93,11 +98,11 @@ enum Delivery {
     }
 
     private static func outcome(
-        _ answer: Answer, _ request: NodeRequest, _ wall: Int64
+        _ answer: Outcome, _ request: NodeRequest, _ wall: Int64
     ) -> PeerAnswer.Outcome {
         switch answer {
         case .exchanged(let reply, _): return .exchanged(reply)
-        case .fetchedAll(let view):
+        case .everything(let view):
             return all(view.rows.map { record($0.instance, renewed: $0.renewed, wall) })
         case .renewed(let instance, let renewed), .senderIsOlder(let instance, let renewed),
             .senderIsNewer(let instance, let renewed):
@@ -106,7 +111,7 @@ enum Delivery {
             if case .exchange = request {
                 return refusal == .invalid ? .refused(sentence) : .unable(sentence)
             }
-            return .answered(code: refusal.rawValue, nil)
+            return .answered(code: refusal.code, nil)
         default: return .answered(code: code(answer), nil)
         }
     }
@@ -126,18 +131,7 @@ enum Delivery {
     }
 
     /// The `code` that the answer has in JSON.
-    static func code(_ answer: Answer) -> Int {
-        switch answer {
-        case .done, .renewed, .fetched, .fetchedMany, .fetchedAll, .balanced, .polled, .polledMany,
-            .nodes, .drained, .drains, .events, .exchanged:
-            0
-        case .senderIsOlder: -409
-        case .senderIsNewer, .unknownHost, .unknownWithData, .unknown, .pollUnknown, .zoneUnknown:
-            -404
-        case .notModified: -304
-        case .refused(let refusal, _): refusal.rawValue
-        }
-    }
+    static func code(_ answer: Outcome) -> Int { ResponseFormat.plain.code(of: answer) }
 
     /// The answer of a Go node tells the time, but does not name the node.
     static func reply(

@@ -8,7 +8,7 @@ enum Observation {
     case stopped(Host)
     /// A request has come to a node of this project, but the node has not seen it yet.
     indirect case received(Host, RequestID, PendingRequest)
-    indirect case answered(Host, RequestID, PendingRequest, Answer)
+    indirect case answered(Host, RequestID, PendingRequest, Outcome)
     /// The node has answered a request for which nobody waits, or not any more.
     case answeredUnasked(Host, RequestID)
     indirect case sent(Host, NodeCall)

@@ -35,7 +35,7 @@ extension World {
     }
 
     /// The response of the host as other nodes read it.
-    func decode(_ answer: Answer, from host: Host) -> Answer {
+    func decode(_ answer: Outcome, from host: Host) -> Outcome {
         guard options.faults.contains(.releases), case .exchanged(let reply, let version) = answer
         else { return answer }
         do {

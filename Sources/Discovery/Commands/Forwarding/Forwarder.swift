@@ -24,6 +24,7 @@ final class Forwarder: LoopDelegate {
         var pending: PendingCall?
         /// nil: the node will answer that there is no such path.
         let route: Route?
+        let isTargets: Bool
         /// When the present node was asked.
         var began = Clocks.monotonic
         /// How the client calls this program.
@@ -73,13 +74,16 @@ final class Forwarder: LoopDelegate {
             let body = SharedBody(Array("Method Not Allowed".utf8))
             return loop.reply(request.ticket, Self.wrongMethod, body)
         }
-        let route = request.withTarget { path, _ in Route.find(path: path) }
+        let path = request.withTarget { path, _ in
+            String(decoding: PathText.cleaned(path), as: UTF8.self)
+        }
+        let route = Route.allCases.first { $0.path == path }
+        let isTargets = path == "/prometheus/targets"
         let time =
             switch route {
             // Held, or perhaps with many instances.
-            case .poll, .polls, .fetch, .fetchs, .balance, .fetchAll, .targets:
-                Self.longMilliseconds
-            default: Self.shortMilliseconds
+            case .poll, .polls, .fetch, .fetchs, .balance, .fetchAll: Self.longMilliseconds
+            default: isTargets ? Self.longMilliseconds : Self.shortMilliseconds
             }
         var call = OutgoingCall(
             // The loop leaves out the body of a response to HEAD.
@@ -99,7 +103,7 @@ final class Forwarder: LoopDelegate {
         }
         send(
             Forwarded(
-                ticket: request.ticket, call: call, route: route,
+                ticket: request.ticket, call: call, route: route, isTargets: isTargets,
                 host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0]))
     }
 
@@ -152,7 +156,7 @@ final class Forwarder: LoopDelegate {
             JSONTree.Member(name: "message", value: .text(text)),
         ])
         // Prometheus reads the status, all other clients the code.
-        let isTargets = request.route == .targets
+        let isTargets = request.isTargets
         let head = ReplyHead(
             status: isTargets ? 503 : 200, reason: isTargets ? "Service Unavailable" : "OK",
             contentType: "application/json; charset=utf-8")
@@ -177,8 +181,8 @@ final class Forwarder: LoopDelegate {
         case .nodes: break
         // No client looks for nodes there. Reading the whole registry would keep all others
         // waiting.
-        case .fetchAll, .targets: return body
-        default: if !body.span.contains(nodesApp) { return body }
+        case .fetchAll: return body
+        default: if request.isTargets || !body.span.contains(nodesApp) { return body }
         }
         do throws(Rejection) {
             let tree = try JSONTree.read(body.span, "the answer")

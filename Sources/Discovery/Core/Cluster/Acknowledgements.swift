@@ -91,7 +91,7 @@ extension Node {
         }
     }
 
-    private func answer(to write: Acknowledgements.Write) -> Answer {
+    private func answer(to write: Acknowledgements.Write) -> Outcome {
         write.drain.map { .drained(completed($0)) } ?? .done
     }
 }

@@ -95,6 +95,7 @@ extension Node {
         }
         latestTime = now.wall
         registry.clamp(to: now.wall)
+        catalogs.clamp(to: now.wall)
         let limit = now.wall.addingSaturated(settings.skewMax)
         cancels.renumber(after: limit, corrected)
         evictions.renumber(after: limit, corrected)

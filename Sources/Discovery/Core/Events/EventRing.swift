@@ -1,48 +1,48 @@
 /// The latest events that a node remembers. They are numbered from 0 in the order in which they
 /// happened.
 struct EventRing {
-    /// Event n is in place n modulo `Event.countMax`.
-    private var places: [Event] = []
+    /// Event n is in place n modulo `Event.countMax`. In blocks, so that the first event after a
+    /// snapshot copies one block and not all.
+    private var blocks: [[Event]] = []
+    private static let blockSize = 256
     /// How many events there have been.
     private(set) var total = 0
 
     mutating func append(_ event: Event) {
-        if places.count < Event.countMax {
-            places.append(event)
+        let (block, index) = Self.place(of: total)
+        if total >= Event.countMax {
+            blocks[block][index] = event
+        } else if index == 0 {
+            blocks.append([event])
         } else {
-            places[total % Event.countMax] = event
+            blocks[block].append(event)
         }
         total += 1
     }
 
-    /// The numbers of the remembered events before number `end`.
-    private func numbers(before end: Int) -> Range<Int> {
-        let first = total - places.count
-        return first..<min(max(first, end), total)
+    private static func place(of number: Int) -> (block: Int, index: Int) {
+        let place = number % Event.countMax
+        return (place / blockSize, place % blockSize)
     }
+
+    private subscript(number: Int) -> Event {
+        let (block, index) = Self.place(of: number)
+        return blocks[block][index]
+    }
+
+    /// The numbers of the remembered events.
+    private var numbers: Range<Int> { max(0, total - Event.countMax)..<total }
 
     /// The events from number `first` on, as far as they are remembered.
     func events(from first: Int) -> [Event] {
-        let start = min(max(first, numbers(before: total).lowerBound), total)
-        return (start..<total).map { places[$0 % Event.countMax] }
-    }
-
-    /// At most `countMax` events before number `end`, the latest first, and the number to go on
-    /// before; nil if that was the first one.
-    func latest(_ countMax: Int, before end: Int) -> (events: [Event], next: Int?) {
-        let numbers = numbers(before: end)
-        let taken = numbers.suffix(countMax)
-        return (
-            taken.reversed().map { places[$0 % Event.countMax] },
-            taken.startIndex > numbers.lowerBound ? taken.startIndex : nil
-        )
+        (min(max(first, numbers.lowerBound), total)..<total).map { self[$0] }
     }
 
     /// The latest `countMax` events that fit, the latest first.
     func latest(_ countMax: Int, where fits: (Event) -> Bool) -> [Event] {
         var found: [Event] = []
-        for number in numbers(before: total).reversed() {
-            let event = places[number % Event.countMax]
+        for number in numbers.reversed() {
+            let event = self[number]
             guard fits(event) else { continue }
             found.append(event)
             if found.count == countMax { break }

@@ -5,18 +5,6 @@ package struct RequestID: Hashable, Sendable {
     package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// The sender of a write: decides whether it gets a new version, and which nodes are told.
-package enum Sender: Sendable {
-    /// A client. Its write always takes effect.
-    case client
-    /// A node of this zone (`replication=true`).
-    case ownZone
-    /// A node of another zone (`from_zone=true`, `replication=false`).
-    case otherZone
-
-    package var isClient: Bool { self == .client }
-}
-
 /// The inputs of one step of a node, in order, with the bytes that they refer to.
 ///
 /// The keys of renewals, fetches and polls lie in one shared array, which saves an allocation for
@@ -24,7 +12,7 @@ package enum Sender: Sendable {
 package struct Batch: Sendable {
     /// Packed keys and zone names, addressed by the `ByteRange`s of the inputs.
     package var bytes: [UInt8] = []
-    /// The applications that a `Poll` or `FetchMany` asks for, from `first` on.
+    /// The apps of all queries, addressed by `Query.Scope.apps`.
     package var askedApps: [AskedApp] = []
     package var inputs: [Input] = []
     /// For inputs that wait in a `Backlog`: objects that the node keeps until the work is done or
@@ -32,6 +20,30 @@ package struct Batch: Sendable {
     package var places: [RequestID: any Sendable] = [:]
 
     package init() {}
+
+    /// The end of `bytes` and `askedApps`.
+    package var mark: (bytes: Int, apps: Int) { (bytes.count, askedApps.count) }
+
+    /// Takes back what was added for an operation that is refused.
+    package mutating func rewind(to mark: (bytes: Int, apps: Int)) {
+        bytes.removeLast(bytes.count - mark.bytes)
+        askedApps.removeLast(askedApps.count - mark.apps)
+    }
+
+    package mutating func store(_ value: [UInt8]) -> ByteRange {
+        defer { bytes += value }
+        return ByteRange(start: bytes.count, count: value.count)
+    }
+
+    /// Stores the apps of a query, each with the timestamp that the client has of it.
+    package mutating func store(apps: [(key: AppKey, latest: Int64)]) -> Range<Int> {
+        for app in apps {
+            askedApps.append(AskedApp(app: store(app.key.packed), latest: app.latest))
+        }
+        return askedApps.count - apps.count..<askedApps.count
+    }
+
+    func appKey(_ range: ByteRange) -> AppKey { AppKey(packed: Array(bytes[range.range])) }
 
     package mutating func removeAll() {
         bytes.removeAll(keepingCapacity: true)
@@ -42,26 +54,12 @@ package struct Batch: Sendable {
 }
 
 package enum Input: Sendable {
-    case registered(RequestID, Registration)
-    case renewed(RequestID, Renewal)
-    case cancelled(RequestID, Cancellation)
-    case set(RequestID, SetRequest)
-    case fetched(RequestID, Fetch)
-    case fetchedMany(RequestID, FetchMany)
-    case fetchedAll(RequestID)
-    case polled(RequestID, Poll)
-    case balanced(RequestID, Balance)
-    case askedForNodes(RequestID, ofAllZones: Bool = false)
-    case drained(RequestID, DrainRequest)
-    case askedForDrains(RequestID)
-    /// What do all nodes remember of an application or an instance?
-    case askedWhy(RequestID, EventQuery)
+    /// Gets one `Effect.answer`, unless its client leaves first.
+    case requested(RequestID, Operation)
     /// The client hung up before it was answered. The request needs no answer.
     case clientLeft(RequestID)
     /// The time `nextDeadline` has come.
     case ticked
-    /// A message from another node of this project. Go nodes never send one.
-    case exchanged(RequestID, Exchange, ExchangeVersion = .v1)
     /// The outcome of an `Effect.call`. The number is the `id` of the call.
     case peerReplied(UInt64, PeerReply)
     /// The node at this host:port has closed an idle connection, so it may have stopped.
@@ -90,141 +88,21 @@ extension Input {
     /// The address of the client, if the input is a client's write.
     var author: [UInt8] {
         switch self {
-        case .registered(_, let registration): registration.author
-        case .cancelled(_, let cancellation): cancellation.author
-        case .drained(_, let request): request.author
+        case .requested(_, .register(let registration)): registration.author
+        case .requested(_, .cancel(let cancellation)): cancellation.author
+        case .requested(_, .drain(let request)): request.author
         default: []
         }
     }
 
-    /// Whether a step applies this input after all writes of its turn, so that the answer has them.
-    /// `clientLeft` is among these inputs, so that it stays behind the poll that it ends.
+    /// Whether a step applies this input after all writes of its turn, so that the outcome has
+    /// them. `clientLeft` is among these inputs, so that it stays behind the query that it ends.
     var comesAfterWrites: Bool {
         switch self {
-        case .fetched, .fetchedMany, .balanced, .polled, .askedForDrains, .clientLeft: true
+        case .requested(_, .query), .requested(_, .drains), .requested(_, .inspect), .clientLeft:
+            true
         default: false
         }
-    }
-}
-
-package struct Registration: Sendable {
-    package var key: InstanceKey
-    package var content: InstanceContent
-    package var status: InstanceStatus
-    package var sender: Sender
-    /// The version that a relaying node gives; 0 if it gives none. Ignored if a client writes.
-    package var version: Int64
-    /// The address of the client; empty if another node tells.
-    package var author: [UInt8] = []
-
-    package init(
-        key: InstanceKey, content: InstanceContent, status: InstanceStatus,
-        sender: Sender = .client,
-        version: Int64 = 0
-    ) {
-        self.key = key
-        self.content = content
-        self.status = status
-        self.sender = sender
-        self.version = version
-    }
-}
-
-package struct Renewal: Sendable {
-    /// A packed instance key in `Batch.bytes`.
-    package var key: ByteRange
-    package var sender: Sender
-    /// The version that the relaying node holds. Ignored if a client renews.
-    package var version: Int64
-
-    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
-        self.key = key
-        self.sender = sender
-        self.version = version
-    }
-}
-
-package struct Cancellation: Sendable {
-    /// A packed instance key in `Batch.bytes`.
-    package var key: ByteRange
-    package var sender: Sender
-    /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
-    /// whatever version is stored.
-    package var version: Int64
-    /// The address of the client; empty if another node tells.
-    package var author: [UInt8] = []
-
-    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
-        self.key = key
-        self.sender = sender
-        self.version = version
-    }
-}
-
-/// A `set`: new status, new metadata, or both, for hosts of one application in one zone.
-package struct SetRequest: Sendable {
-    package enum Metadata: Equatable, Sendable {
-        case unchanged
-        /// Each entry is added, or replaces the one with the same key.
-        case merged([InstanceContent.Entry])
-        /// The client sent `null`: all metadata is removed.
-        case cleared
-    }
-
-    package struct Change: Equatable, Sendable {
-        package var key: InstanceKey
-        package var status: InstanceStatus?
-        package var metadata: Metadata
-
-        package init(
-            key: InstanceKey, status: InstanceStatus? = nil, metadata: Metadata = .unchanged
-        ) {
-            self.key = key
-            self.status = status
-            self.metadata = metadata
-        }
-    }
-
-    package var changes: [Change]
-    package var sender: Sender
-    /// The version a relaying node gives the change (`set_timestamp`); 0 if none.
-    package var version: Int64
-    /// The address of the client; empty if another node tells.
-    package var author: [UInt8] = []
-
-    package init(changes: [Change], sender: Sender = .client, version: Int64 = 0) {
-        self.changes = changes
-        self.sender = sender
-        self.version = version
-    }
-}
-
-/// The part of an application that a request asks for. An empty `zone` means all zones.
-package struct Fetch: Sendable {
-    /// A packed application key in `Batch.bytes`.
-    package var app: ByteRange
-    /// A zone name in `Batch.bytes`.
-    package var zone: ByteRange
-    /// Bits of `InstanceStatus.mask`; at least one.
-    package var statuses: UInt8
-
-    package init(app: ByteRange, zone: ByteRange, statuses: UInt8) {
-        self.app = app
-        self.zone = zone
-        self.statuses = statuses
-    }
-}
-
-/// Asks which instances of an application a caller in `zone` is to use.
-package struct Balance: Sendable {
-    /// A packed application key in `Batch.bytes`.
-    package var app: ByteRange
-    /// A zone name in `Batch.bytes`.
-    package var zone: ByteRange
-
-    package init(app: ByteRange, zone: ByteRange) {
-        self.app = app
-        self.zone = zone
     }
 }
 
@@ -236,62 +114,5 @@ package struct Scheduled: Sendable {
     package init(app: AppKey, schedule: ZoneSchedule?) {
         self.app = app
         self.schedule = schedule
-    }
-}
-
-package struct FetchMany: Sendable {
-    /// The index of the first application in `Batch.askedApps`. `latest` is ignored there.
-    package var first: Int
-    package var count: Int
-    package var zone: ByteRange
-    package var statuses: UInt8
-
-    package init(first: Int, count: Int, zone: ByteRange, statuses: UInt8) {
-        self.first = first
-        self.count = count
-        self.zone = zone
-        self.statuses = statuses
-    }
-}
-
-/// One of the applications that a fetchs or a polls asks for.
-package struct AskedApp: Sendable {
-    /// A packed application key in `Batch.bytes`.
-    package var app: ByteRange
-    /// The `latest_timestamp` the client has, 0 if it has nothing.
-    package var latest: Int64
-
-    package init(app: ByteRange, latest: Int64) {
-        self.app = app
-        self.latest = latest
-    }
-}
-
-package struct Poll: Sendable {
-    /// The index of the first application in `Batch.askedApps`.
-    package var first: Int
-    package var count: Int
-    package var zone: ByteRange
-    /// The hostname that the client gives, in `Batch.bytes`. It only tells operators who asks.
-    package var consumer = ByteRange.empty
-    /// How long the poll may be held, nanoseconds.
-    package var hold: Int64
-    /// Whether this is a `poll` instead of a `polls`: it asks for one application, and its answer
-    /// has another shape.
-    package var isSingle: Bool
-    /// Whether an answer must hold all applications asked for that exist, changed or not. Clients
-    /// that send a list as one comma-joined value need this: they replace all they know.
-    package var wantsAll: Bool
-
-    package init(
-        first: Int, count: Int, zone: ByteRange, hold: Int64, isSingle: Bool = false,
-        wantsAll: Bool = false
-    ) {
-        self.first = first
-        self.count = count
-        self.zone = zone
-        self.hold = hold
-        self.isSingle = isSingle
-        self.wantsAll = wantsAll
     }
 }

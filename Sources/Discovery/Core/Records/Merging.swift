@@ -9,7 +9,7 @@ extension Node {
         case same
         /// This node holds something newer: this record.
         case stale(Record)
-        case refused(Answer)
+        case refused(Outcome)
     }
 
     mutating func merge(_ record: Record, at now: Moment) -> Merged {

@@ -13,8 +13,7 @@ package final class AppView: Sendable {
     /// Sorted by name. A zone may be empty.
     package let zones: [Zone]
     /// The env to show instead of the application's own. Only for `infra.discovery`, which is
-    /// answered in every env. An empty env, which clients cannot name, also leaves out the
-    /// addresses of the nodes.
+    /// answered in every env.
     package let env: [UInt8]?
     /// The schedule that is shown beside the instances.
     package let schedule: ZoneSchedule?

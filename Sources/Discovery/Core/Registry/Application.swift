@@ -11,7 +11,7 @@ struct Application {
     private(set) var zones: [ZoneGroup] = []
     private(set) var instanceCount = 0
     /// The exclusive or of the `face` of every instance.
-    private var content: UInt64 = 0
+    private(set) var content: UInt64 = 0
     private(set) var schedule: ZoneSchedule?
     /// The views that readers asked for since the last write, one per kind of question.
     var views: [AppView] = []

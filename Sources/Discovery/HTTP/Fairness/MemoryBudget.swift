@@ -3,13 +3,13 @@ internal import Synchronization
 /// The memory that clients can make the process use: instances, answers, and requests that have not
 /// arrived completely. One budget for all threads.
 ///
-/// The budget is charged by `Node.byteCount` for the instances, `ViewBodies` for the views,
+/// The budget is charged by `Node.byteCount` for the instances, `BodyCache` for the views,
 /// `SharedBody` for the answers, `Connection.countOwn` for unfinished requests and unsent copies,
 /// and `CallConnection` for the replies of other nodes. A negative charge gives bytes back.
 ///
 /// When memory runs out, the least valuable goes first: cached answers (`NodeQueue`), then clients
 /// that read or send too slowly (`ConnectionMemory`). Meanwhile new requests for a large answer
-/// are refused (`AnswerBodies`). A renewal never is.
+/// are refused (`ResponseBody`). A renewal never is.
 package final class MemoryBudget: Sendable {
     package let bytesMax: Int
     private let charged = Atomic(0)

@@ -1,28 +1,25 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 
-/// The sender of a request, as far as the request shows it.
+/// The authenticated sender of an operation, whatever carried it.
 struct Caller {
-    /// The token that it sends; nil: none.
-    let token: [UInt8]?
-    /// The address that it comes from, an IP literal.
-    let remote: String
-    /// Names for which it has shown a certificate that was checked.
-    let names: Set<String>
+    let source: SourceAddress
+    /// An IP literal.
+    let address: String
+    /// It has shown `cluster.token`, or has an address in `cluster.allow`. False where neither is
+    /// configured, because nobody can show it then.
+    var isNode = false
+    /// It came through the admin listener.
+    var isAdmin = false
+    /// Nil if there are no ACLs, or the caller is a node.
+    var principal: Principals.Principal?
 
-    init(token: [UInt8]? = nil, remote: String, names: Set<String> = []) {
-        self.token = token
-        self.remote = remote
-        self.names = names
-    }
+    /// The principal whose ACLs apply; nil if none do.
+    var restricted: Principals.Principal? { isAdmin ? nil : principal }
 
-    /// Reads only what somebody in `principals` can be known by.
-    init(_ request: borrowing Request, among principals: Principals) {
-        var certified: Set<String> = []
-        for name in principals.certificates where request.isCertified(for: name) {
-            certified.insert(name)
-        }
-        self.init(
-            token: principals.hasTokens ? Token.sent(with: request) : nil,
-            remote: request.remoteAddress, names: certified)
-    }
+    /// Whether it may drain any instance.
+    var isOperator: Bool { isAdmin || isNode || IPAddress(address)?.isLoopback == true }
+
+    /// As the audit log names it.
+    var name: String { isNode ? "a node or its operator" : principal?.name ?? "others" }
 }

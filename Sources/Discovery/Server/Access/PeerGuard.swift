@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -29,17 +30,21 @@ struct PeerGuard: Sendable {
         self.init(token: settings.token, allow: settings.allow)
     }
 
-    /// The token that this node sends to the others; empty: none.
-    var ownToken: String { String(decoding: token, as: UTF8.self) }
-
     var isOpen: Bool { token.isEmpty && allow.isEmpty }
 
     /// Whether a caller with this address, an IP literal, and this token counts as a node.
     func admits(remote: String, token given: Span<UInt8>?) -> Bool {
         if isOpen { return true }
         if let given, !token.isEmpty, Token.isSame(token, given) { return true }
-        guard let address = IPAddress(remote) else { return false }
+        guard !allow.isEmpty, let address = IPAddress(remote) else { return false }
         return allow.contains { $0.contains(address) }
+    }
+
+    /// Whether the sender has shown that it is a node; see `Caller.isNode`.
+    func knows(_ request: borrowing Request) -> Bool {
+        if isOpen { return false }
+        let remote = request.remoteAddress
+        return request.withHeader(Self.header) { admits(remote: remote, token: $0) }
     }
 
     static let operatorRejection = Rejection(
@@ -47,10 +52,4 @@ struct PeerGuard: Sendable {
             + "an address in its cluster.allow, or send its cluster.token in the header "
             + "Discovery-Token",
         refusal: .forbidden)
-
-    /// Whether the caller may drain instances: on this machine, or admitted by token or address.
-    func admitsOperator(remote: String, token given: Span<UInt8>?) -> Bool {
-        if let address = IPAddress(remote), address.isLoopback { return true }
-        return !isOpen && admits(remote: remote, token: given)
-    }
 }

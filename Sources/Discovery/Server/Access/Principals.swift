@@ -41,12 +41,7 @@ final class Principals: Sendable {
         /// `key`: a packed key of the app, or of an instance of it.
         func mayWrite(_ key: [UInt8]) -> Bool { write.contains { $0.matches(key) } }
 
-        /// Every client may read which nodes there are.
-        func mayRead(_ app: AppKey) -> Bool {
-            guard let readable else { return true }
-            return readable.contains { $0.matches(app.packed) }
-                || app.packed[app.appid.range].elementsEqual(Node.nodesAppID)
-        }
+        func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
     }
 
     private let all: [Principal]
@@ -81,10 +76,10 @@ final class Principals: Sendable {
     /// Finds the principal that a caller is: by the token, or else by the certificate, or else by
     /// the address. An address that several principals have gets the rights of all of them. A table
     /// that has ended counts as deleted. `now` is in seconds since 1970.
-    func principal(_ caller: Caller, at now: Int) -> Principal {
+    func principal(_ caller: Credentials, at now: Int) -> Principal {
         if let token = caller.token, let owner = owner(of: token) {
             if owner.isInForce(at: now) { return owner }
-            let rest = principal(Caller(remote: caller.remote, names: caller.names), at: now)
+            let rest = principal(Credentials(remote: caller.remote, names: caller.names), at: now)
             return Principal(
                 name: "\(rest.name) (the rights of \(owner.name) have ended)", write: rest.write,
                 read: rest.read)
@@ -119,7 +114,7 @@ final class Principals: Sendable {
 
 /// The apps that a right is about: `prod/shop.api` is one app, `prod/shop.*` and `prod/*` are all
 /// whose name begins so.
-struct AppPattern: Sendable, Equatable, CustomStringConvertible {
+struct AppPattern: Sendable, Hashable, CustomStringConvertible {
     let description: String
     private let env: [UInt8]
     private let appid: [UInt8]
@@ -145,5 +140,13 @@ struct AppPattern: Sendable, Equatable, CustomStringConvertible {
         let name = key.extracting(PackedKey.field(1, of: key).range)
         return env.holdsSame(as: key.extracting(PackedKey.field(0, of: key).range))
             && appid.holdsSame(as: name.extracting(first: isPrefix ? appid.count : name.count))
+    }
+}
+
+extension [AppPattern] {
+    /// Every client may read which nodes there are.
+    func allowsReading(_ app: AppKey) -> Bool {
+        contains { $0.matches(app.packed) }
+            || app.packed[app.appid.range].elementsEqual(Node.nodesAppID)
     }
 }

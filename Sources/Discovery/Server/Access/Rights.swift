@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryHTTP
 internal import DiscoveryWire
 internal import Logging
 internal import Synchronization
@@ -73,9 +72,9 @@ final class Rights: Sendable {
     /// Notes that the principal may not write or read the app, or all apps if it is nil. Returns
     /// the answer to the caller; nil: the rights are not enforced, and the request goes on.
     func refuse(
-        _ principal: Principals.Principal, _ act: Act, _ app: AppKey?, to request: borrowing Request
+        _ principal: Principals.Principal, _ act: Act, _ app: AppKey?, to caller: Caller
     ) -> Rejection? {
-        let (name, remote) = (app?.fullName ?? "the list of all apps", request.remoteAddress)
+        let (name, remote) = (app?.fullName ?? "the list of all apps", caller.address)
         let patterns = act == .write ? principal.write : principal.readable ?? []
         let allowed = patterns.map(\.description).joined(separator: ", ")
         let sentence =
@@ -85,7 +84,7 @@ final class Rights: Sendable {
         refusals.add(1, ordering: .relaxed)
         audit.noteRefusal(
             "a \(act) \(isEnforced ? "refused" : "would be refused"): \(sentence)",
-            act == .read ? .refusedReads : .refusedWrites, from: request.source)
+            act == .read ? .refusedReads : .refusedWrites, from: caller.source)
         return isEnforced ? Rejection(sentence, refusal: .forbidden) : nil
     }
 }

@@ -50,16 +50,6 @@ package enum Token {
         request.withHeader(name) { value in if let value { value.copied } else { nil } }
     }
 
-    /// Whether the client has the token in the addresses of its nodes, `x:TOKEN@host:port`.
-    static func isPassword(of request: borrowing Request) -> Bool {
-        request.withHeader("Authorization") { value in
-            guard let value else { return false }
-            let scheme = Array("basic ".utf8)
-            return value.count > scheme.count
-                && scheme.indices.allSatisfy { value[$0] | 0x20 == scheme[$0] | 0x20 }
-        }
-    }
-
     /// Reads the header `Authorization`: `Bearer TOKEN`, or `Basic` with the token as password. Go
     /// clients send the latter if a node is configured as `x:TOKEN@host:port`.
     static func read(authorization: [UInt8]) -> [UInt8]? {

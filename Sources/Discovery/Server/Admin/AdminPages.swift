@@ -4,11 +4,10 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 
-/// The pages of the admin listener, for operators. Never on the public port. Used on the loop's
-/// thread.
+/// The pages of the admin listener that are about the process, not about the registry. They pass no
+/// gateway, so no budget keeps an operator from them. Used on the loop's thread.
 struct AdminPages: Sendable {
     let metrics: MetricsPage
-    let dashboard: Dashboard
     let backup: BackupPage
     /// Whether only this machine reaches the listener. Then no browser needs a name for it.
     let isOnLoopback: Bool
@@ -37,10 +36,19 @@ struct AdminPages: Sendable {
         case backup = "/backup"
     }
 
-    func action(_ request: borrowing Request) -> Route? {
-        guard request.method == .post else { return nil }
-        return request.withTarget { path, _ in
-            dashboard.action(String(decoding: path.copied, as: UTF8.self))
+    /// Responds and returns true if the request reads by a name that a stranger may own. Writes are
+    /// checked by their `Origin` instead.
+    func refuseForeignHost(_ request: borrowing Request, on loop: EventLoop) -> Bool {
+        guard isOnLoopback, request.method == .get || request.method == .head,
+            ![.metrics, .live, .ready].contains(page(of: request)), WebPages.hasForeignHost(request)
+        else { return false }
+        metrics.services.audit.noteWebPage(request, isWrite: false)
+        WebPages.refuseHost(of: request, on: loop)
+        return true
+    }
+
+    private func page(of request: borrowing Request) -> Page? {
+        request.withTarget { path, _ in Page(rawValue: String(decoding: path.copied, as: UTF8.self))
         }
     }
 
@@ -50,23 +58,13 @@ struct AdminPages: Sendable {
                 return reload(request.ticket, loop.handle)
             }
             // No page has a button for this, so a browser that sends it was led astray.
-            metrics.services.audit.noteWebPage(request)
+            metrics.services.audit.noteWebPage(request, isWrite: true)
         }
         guard request.method == .get || request.method == .head else {
             reply(request, "Method Not Allowed\n", AdminPages.wrongMethod, loop)
             return
         }
-        let (path, query) = request.withTarget { path, query in
-            (String(decoding: path.copied, as: UTF8.self), QueryText.values(query))
-        }
-        let page = Page(rawValue: path)
-        let isForMonitoring = page == .metrics || page == .live || page == .ready
-        if isOnLoopback, !isForMonitoring, WebPages.hasForeignHost(request) {
-            metrics.services.audit.noteWebPage(request)
-            return WebPages.refuseHost(of: request, on: loop)
-        }
-        if dashboard.answer(path, query, request.ticket, loop) { return }
-        switch page {
+        switch page(of: request) {
         case .metrics:
             let (ticket, handle, metrics) = (request.ticket, loop.handle, metrics)
             worker.async {

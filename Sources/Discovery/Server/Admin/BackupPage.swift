@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
@@ -10,7 +11,7 @@ internal import Synchronization
 final class BackupPage: Sendable {
     private let queue: NodeQueue
     private let store: StoreWriter
-    private let bodies: AnswerBodies
+    private let memory: MemoryBudget
     private let worker = DispatchQueue(label: "discovery.backup", qos: .utility)
     /// One snapshot at a time, because each keeps replaced instances in memory.
     private let isBusy = Atomic(false)
@@ -20,8 +21,8 @@ final class BackupPage: Sendable {
     private static let unavailable = ReplyHead(
         status: 503, reason: "Service Unavailable", contentType: "text/plain; charset=utf-8")
 
-    init(queue: NodeQueue, store: StoreWriter, bodies: AnswerBodies) {
-        (self.queue, self.store, self.bodies) = (queue, store, bodies)
+    init(queue: NodeQueue, store: StoreWriter, memory: MemoryBudget) {
+        (self.queue, self.store, self.memory) = (queue, store, memory)
     }
 
     func answer(_ ticket: Ticket, _ loop: LoopHandle) {
@@ -38,7 +39,7 @@ final class BackupPage: Sendable {
             case .success(let body?): loop.reply(ticket, Self.snapshot, body)
             case .success(nil):
                 refuse("this node is not ready: ask another node")
-            case .failure: refuse(MemoryShortage.sentence)
+            case .failure: refuse(MemoryShortage.message)
             }
         }
     }
@@ -52,8 +53,10 @@ final class BackupPage: Sendable {
         }
         guard var snapshot else { return nil }
         if isUnread { snapshot.missing = .max }
-        return try bodies.write(isSmall: false) { out, spill throws(MemoryShortage) in
+        var body = ResponseBody(.large, in: memory)
+        try body.stream { out, spill throws(MemoryShortage) in
             try SnapshotCoding.append(snapshot, to: &out, spill)
         }
+        return try body.finish()
     }
 }

@@ -85,10 +85,10 @@ final class AuditLog: Sendable {
     }
 
     /// Notes that a request was refused for its `Origin` or its `Host`; see `WebPages`.
-    func noteWebPage(_ request: borrowing Request) {
+    func noteWebPage(_ request: borrowing Request, isWrite: Bool) {
         noteRefusal(
             "a web page refused: \(request.remoteAddress) has sent a foreign Origin or Host",
-            request.method == .post ? .refusedWrites : .refusedReads, from: request.source)
+            isWrite ? .refusedWrites : .refusedReads, from: request.source)
     }
 
     /// Counts a line. Returns false if the line has to be left out.

@@ -1,16 +1,11 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryWire
 
 /// The audit lines of one loop's requests, from their arrival until their outcome is known.
 final class PendingAudit {
-    struct Line {
-        let message: String
-        let fields: [String: String]
-        let topic: AuditLog.Topic
-        let source: SourceAddress
-    }
-
-    enum Outcome {
-        case responded(ReplyCode)
+    enum Ending {
+        case finished(Outcome)
         /// The request was dropped after a stall, and has changed nothing.
         case abandoned
         /// The client left or the node stopped first. The write may have been carried out.
@@ -18,16 +13,17 @@ final class PendingAudit {
 
         fileprivate var fields: [String: String] {
             switch self {
-            case .responded(.ok): ["outcome": "done"]
-            case .responded(let code): ["outcome": "refused", "code": code.label]
-            case .abandoned: ["outcome": "abandoned"]
-            case .unknown: ["outcome": "unknown"]
+            case .finished(let outcome):
+                let code = ResponseFormat.plain.code(of: outcome)
+                return code == 0 ? ["outcome": "done"] : ["outcome": "refused", "code": "\(code)"]
+            case .abandoned: return ["outcome": "abandoned"]
+            case .unknown: return ["outcome": "unknown"]
             }
         }
     }
 
     private let log: AuditLog
-    private var lines: [Ticket: [Line]] = [:]
+    private var lines: [Ticket: [AuditLine]] = [:]
 
     init(_ log: AuditLog) { self.log = log }
 
@@ -35,14 +31,14 @@ final class PendingAudit {
 
     var isEmpty: Bool { lines.isEmpty }
 
-    func add(_ line: Line, for ticket: Ticket) {
-        if log.isOn { lines[ticket, default: []].append(line) }
+    func begin(_ operation: Operation, by caller: Caller, for ticket: Ticket) {
+        if log.isOn { lines[ticket] = AuditLine.lines(of: operation, by: caller) }
     }
 
-    /// Writes the lines of the request, if it has any. Only the first outcome counts.
-    func end(_ ticket: Ticket, _ outcome: Outcome) {
+    /// Writes the lines of the request, if it has any. Only the first ending counts.
+    func end(_ ticket: Ticket, _ ending: Ending) {
         for line in lines.removeValue(forKey: ticket) ?? [] {
-            let fields = line.fields.merging(outcome.fields) { $1 }
+            let fields = line.fields.merging(ending.fields) { $1 }
             log.note(line.message, fields, line.topic, from: line.source)
         }
     }

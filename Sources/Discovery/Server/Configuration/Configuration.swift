@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -18,9 +19,6 @@ struct Configuration: Sendable, Equatable {
     /// Where `/metrics`, `/livez` and `/readyz` are served. Nil serves them nowhere. Loopback by
     /// default because they tell a stranger too much.
     var admin: Endpoint? = Endpoint(host: "127.0.0.1", port: 7172)
-    /// Whether operators may drain instances from the dashboard. Off by default, because nobody has
-    /// to say who they are there.
-    var hasDashboardActions = false
     /// How many event loops share the listening port.
     var loops = 1
     /// The configured nodes of this zone. This node may be among them.
@@ -38,6 +36,7 @@ struct Configuration: Sendable, Equatable {
     var admission = NodeAdmission()
     var auth = AuthSettings()
     var tls = TLSSettings()
+    var protocols = Protocols()
     var scheduler = SchedulerSettings()
     var store = StoreSettings()
     /// Where `AuditLog` writes. Empty: nowhere.
@@ -62,10 +61,6 @@ struct Configuration: Sendable, Equatable {
         return registryAdvice + admission.advice(hasOthers: hasOthers)
     }
 }
-
-/// How `fetch` and `fetchs` write `instances`. Go nodes write a map of zones, but stock brpc reads
-/// only an array. A client of one kind breaks on the form of the other.
-private enum ShapeSetting: String, CaseIterable { case map, array }
 
 /// Name and place of the node: the `[env]` table, as in the file of a Go node.
 struct NodeIdentity: Sendable, Equatable {
@@ -119,7 +114,7 @@ extension Configuration {
     /// All mistakes are reported at once, so that a start is not repeated for each of them.
     static func load(
         file: ConfigurationFile?, flags: ConfigurationFlags, environment: ConfigurationEnvironment,
-        machine: Machine
+        machine: Machine, protocols: [any RegistryProtocol.Type] = Protocols.builtIn
     ) throws(ConfigurationProblems) -> Loaded {
         var reader = SettingReader(origin: file?.path ?? SettingReader.builtIn)
         if let file {
@@ -134,7 +129,7 @@ extension Configuration {
         }
         for entry in isTrial ? NodeIdentity.trial : [] { reader.fillGap(with: entry) }
 
-        let configuration = Configuration(reading: &reader, machine: machine)
+        let configuration = Configuration(reading: &reader, machine: machine, protocols: protocols)
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
             throw ConfigurationProblems(all: reader.problems)
@@ -145,7 +140,10 @@ extension Configuration {
             knownKeys: reader.knownKeys, givenKeys: reader.givenKeys, isTrial: isTrial)
     }
 
-    private init(reading reader: inout SettingReader, machine: Machine) {
+    private init(
+        reading reader: inout SettingReader, machine: Machine,
+        protocols: [any RegistryProtocol.Type]
+    ) {
         identity = NodeIdentity(reading: &reader, machine: machine)
         nodes = reader.endpoints("nodes", countMax: Self.nodesMax)
         let protectsStart = reader.boolean("enableprotect", default: false)
@@ -175,16 +173,13 @@ extension Configuration {
         readLimits(&reader, machine: machine, nodeCount: seedCount)
         advertise = Self.advertise(reading: &reader, listen: listen, machine: machine)
         admin = reader.optionalEndpoint("admin.listen", default: admin)
-        hasDashboardActions = reader.boolean(
-            "dashboard.actions", default: hasDashboardActions)
         readRegistry(&reader, protectsStart: protectsStart)
         readPolls(&reader, requestSeconds: requestMilliseconds / 1000)
         readCalls(&reader)
         readCluster(&reader)
         auth = AuthSettings(reading: &reader, admission: admission)
         tls = TLSSettings(reading: &reader)
-        let shape = reader.choice("compat.instances_shape", default: ShapeSetting.map)
-        wire.shape = shape == .array ? .array : .byZone
+        self.protocols = Protocols(protocols, reading: &reader)
         scheduler = SchedulerSettings(reading: &reader)
         store = StoreSettings(reading: &reader)
         auditFile = reader.path("audit.file")

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
@@ -69,50 +70,57 @@ struct Daemon {
     private func makeContext(
         _ services: NodeServices, reloader: SettingsReloader,
         onJoined: @escaping @Sendable () -> Void
-    ) -> HandlerContext {
+    ) -> LoopDriver.Context {
         let loops = services.loops
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
-        let bodies = AnswerBodies(memory: services.memory)
-        let wire = configuration.wire
+        let memory = services.memory
         var settings = configuration.node
         settings.hasStore = services.store.isOpen
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
-            makeAttachment: { ViewBodies(rowCount: $0, in: bodies.memory) })
-        let encoder = ReplyEncoder(
-            log: NodeLog(logger: logger), shape: wire.shape, bodies: bodies)
+            makeAttachment: { BodyCache(rowCount: $0, in: memory) })
         let queue = NodeQueue(
-            node: node, encoder: encoder, onJoined: onJoined, onSave: services.store.write)
+            node: node, log: NodeLog(logger: logger), memory: memory, onJoined: onJoined,
+            onSave: services.store.write)
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
             identity: configuration.identity, queue: queue, counts: counts, services: services,
             reloader: reloader, log: log, libevent: LoopLog.libeventVersion)
-        return HandlerContext(
-            queue: queue, loops: loops,
+        let large = LargeResponses(memory: memory) { response, ticket in
+            loops[ticket.loop].tell { driver in
+                guard let response else {
+                    return driver.gateway.deliver(Responder.outOfMemory, to: ticket)
+                }
+                driver.gateway.deliver(response, to: ticket)
+            }
+        }
+        let gateway = GatewayContext(
+            protocols: configuration.protocols,
+            protocolContext: ProtocolContext(id: id, node: settings, wire: configuration.wire),
             admin: AdminPages(
                 metrics: metrics,
-                dashboard: Dashboard(
-                    queue: queue, identity: configuration.identity,
-                    overdueAfter: settings.overdueAfter, lease: settings.lease,
-                    hasActions: configuration.hasDashboardActions),
-                backup: BackupPage(queue: queue, store: services.store, bodies: bodies),
+                backup: BackupPage(queue: queue, store: services.store, memory: memory),
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
-            adminListener: configuration.adminListener, heads: ReplyHeads(node: id),
-            large: LargeAnswers(bodies: bodies, loops: loops),
-            peers: PeerGuard(configuration.admission), rights: services.rights,
-            audit: services.audit,
-            tls: services.tls, wire: wire, counts: counts, rates: services.rates, id: id,
-            goNodes: configuration.goNodes)
+            adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),
+            rights: services.rights, audit: services.audit, memory: memory, large: large,
+            counts: counts, rates: services.rates)
+        return LoopDriver.Context(queue: queue, loops: loops, gateway: gateway) {
+            [configuration] loop in
+            PeerCaller(
+                loop: loop, node: id, token: configuration.admission.token, tls: services.tls,
+                limits: configuration.wire.limits, settings: configuration.goNodes)
+        }
     }
 
     /// Starts the loops. Only the admin port is open after this.
-    private func startLoops(_ services: NodeServices, _ context: HandlerContext) throws -> LoopGroup
+    private func startLoops(_ services: NodeServices, _ context: LoopDriver.Context) throws
+        -> LoopGroup
     {
         var loops = configuration.loopConfiguration(services.tls?.status.value.certificate)
         loops.memory = services.memory
         let group = try LoopGroup.start(context.loops, loops) { loop in
-            RequestHandler(loop: loop, context: context)
+            LoopDriver(loop: loop, context: context)
         }
         if var admin = configuration.admin, let position = configuration.adminListener {
             admin.port = group.ports[position]
@@ -122,20 +130,20 @@ struct Daemon {
     }
 
     /// Runs the node once, outside of the loops' turns.
-    private func tellNode(_ input: Input, _ context: HandlerContext) {
+    private func tellNode(_ input: Input, _ context: LoopDriver.Context) {
         var turn = Turn(loop: -1, loopCount: context.loops.count)
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
-        context.post(turn)
-        context.loops[RequestHandler.callingLoop].tell { [calls = turn.calls] handler in
-            handler.start(calls)
-            handler.runNode()
+        turn.post(to: context.loops)
+        context.loops[LoopDriver.callingLoop].tell { [calls = turn.calls] driver in
+            driver.start(calls)
+            driver.runNode()
         }
     }
 
     /// Opens the listeners of all loops, and waits until each has answered. Returns false if one
     /// cannot be opened.
-    private func openListeners(_ context: HandlerContext) -> Bool {
+    private func openListeners(_ context: LoopDriver.Context) -> Bool {
         let told = DispatchSemaphore(value: 0)
         let failures = Atomic(0)
         for loop in context.loops {
@@ -150,7 +158,7 @@ struct Daemon {
 
     /// Shows systemd every second that all loops and the node's queue still work. If one of them
     /// hangs, this hangs too, and systemd restarts the node.
-    private func showLife(_ context: HandlerContext) {
+    private func showLife(_ context: LoopDriver.Context) {
         if !manager.wantsSignsOfLife { return }
         repeatEvery(milliseconds: 1_000, "watchdog") { [self] in
             // All listeners are open already. This only waits until each loop has answered.
@@ -161,7 +169,7 @@ struct Daemon {
     }
 
     /// Opens the listeners and announces the node. Returns false if a listener cannot be opened.
-    private func listen(_ group: LoopGroup, _ context: HandlerContext) -> Bool {
+    private func listen(_ group: LoopGroup, _ context: LoopDriver.Context) -> Bool {
         if !openListeners(context) { return false }
         var listen = configuration.listen
         listen.port = group.ports[0]
@@ -214,7 +222,7 @@ struct Daemon {
         }
     }
 
-    private func stop(_ group: LoopGroup, _ context: HandlerContext, _ store: StoreWriter) {
+    private func stop(_ group: LoopGroup, _ context: LoopDriver.Context, _ store: StoreWriter) {
         let start = Clocks.now.monotonic
         tellNode(.stopping, context)
         while true {

@@ -3,11 +3,11 @@ internal import Synchronization
 
 /// Takes over changed settings while the node runs.
 final class SettingsReloader: Sendable {
-    /// The settings that take effect without a restart, besides the seeds. Certificates, rights and
-    /// scheduler files are read again by themselves.
+    /// The settings that take effect without a restart, besides the seeds and those of protocols.
+    /// Certificates, rights and scheduler files are read again by themselves.
     static let changeable: Set<String> = [
         "audit.file", "auth.file", "auth.mode", "cluster.allow", "cluster.compare_seconds",
-        "cluster.outbox_max", "cluster.token", "dashboard.actions", "httpClient.dial",
+        "cluster.outbox_max", "cluster.token", "httpClient.dial",
         "httpClient.keepAlive", "httpServer.timeout", "limits.address_percent",
         "limits.body_bytes_max", "limits.client_mode", "limits.client_requests_per_second",
         "limits.connections_max", "limits.head_bytes_max", "limits.head_seconds",
@@ -65,7 +65,7 @@ final class SettingsReloader: Sendable {
     ) throws(ConfigurationProblems) -> [String] {
         let new = Self.values(of: loaded)
         let changed = Set(values.keys).union(new.keys).filter { new[$0] != values[$0] }
-        var taken = changed.intersection(Self.changeable)
+        var taken = changed.intersection(Self.changeable.union(loaded.configuration.protocols.keys))
         // `nodes` are the nodes of this zone. If the zone has to wait, the seeds do too.
         if !changed.contains("env.zone") {
             taken.formUnion(changed.filter { $0 == "nodes" || $0.hasPrefix("zones.") })

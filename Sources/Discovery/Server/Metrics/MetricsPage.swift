@@ -42,25 +42,18 @@ struct MetricsPage: Sendable {
     }
 
     private func writeRequests(_ text: inout PrometheusText) {
-        var table = RequestTable()
-        for counts in counts { table.merge(counts.read()) }
-        for row in 0..<RequestTable.rows {
-            let route = RequestTable.name(row: row)
-            var byLabel: [String: UInt64] = [:]
-            for code in ReplyCode.allCases {
-                byLabel[code.label, default: 0] += table.count(row: row, code)
-            }
-            for (label, count) in byLabel where count > 0 {
+        for row in RequestCounts.sum(of: counts) {
+            for (code, count) in row.responses {
                 text.counter(
                     "discovery_requests_total",
                     help: "Answered requests, by route and code of the answer.",
-                    labels: ["route": route, "code": label], count)
+                    labels: ["route": row.name, "code": "\(code)"], count)
             }
-            if table.times[row].count > 0 {
+            if row.times.count > 0 {
                 text.histogram(
                     "discovery_request_seconds",
                     help: "Time from a request to its reply, without the time that a poll is held.",
-                    labels: ["route": route], table.times[row])
+                    labels: ["route": row.name], row.times)
             }
         }
     }

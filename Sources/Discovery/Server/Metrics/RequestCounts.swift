@@ -1,51 +1,61 @@
-internal import DiscoveryWire
+internal import DiscoveryProtocolKit
 internal import Synchronization
 
-/// Counts the answers of one loop by route and code, and how long they took. The loop writes once
+/// Counts the responses of one loop by route and code, and how long they took. The loop writes once
 /// per turn, and `/metrics` reads.
 final class RequestCounts: Sendable {
-    private let table = Mutex(RequestTable())
-
-    /// `fill` counts a whole turn, so that the lock is taken once per turn and not per request.
-    func record(_ fill: (inout RequestTable) -> Void) { table.withLock { fill(&$0) } }
-
-    func read() -> RequestTable { table.withLock { $0 } }
-}
-
-struct RequestTable: Sendable {
-    /// One row for each route, and one for requests without a route.
-    static let rows = Route.allCases.count + 1
-
-    private(set) var replies: [UInt64]
-    private(set) var times: [LatencyHistogram]
-
-    init() {
-        replies = Array(repeating: 0, count: RequestTable.rows * ReplyCode.allCases.count)
-        times = Array(repeating: LatencyHistogram(), count: RequestTable.rows)
+    struct Sample {
+        let row: Int
+        let code: ResponseCode
+        /// When the request arrived, monotonic; nil: it is not timed.
+        let start: UInt64?
     }
 
-    mutating func count(_ route: Route?, _ code: ReplyCode) {
-        replies[RequestTable.row(route) * ReplyCode.allCases.count + Int(code.rawValue)] += 1
+    /// All routes of one name.
+    struct Row: Sendable {
+        let name: String
+        /// A route has a handful of codes, so a walk beats a dictionary.
+        private(set) var responses: [(code: ResponseCode, count: UInt64)] = []
+        fileprivate(set) var times = LatencyHistogram()
+
+        fileprivate mutating func add(_ count: UInt64, to code: ResponseCode) {
+            guard let index = responses.firstIndex(where: { $0.code == code }) else {
+                return responses.append((code, count))
+            }
+            responses[index].count += count
+        }
     }
 
-    mutating func time(_ route: Route?, nanoseconds: Int64) {
-        times[RequestTable.row(route)].record(nanoseconds: nanoseconds)
+    private let rows = Mutex<[Row]>([])
+
+    /// The row for routes of this name. It stays the same when the routes are made anew.
+    func row(_ name: String) -> Int {
+        rows.withLock { rows in
+            if let known = rows.firstIndex(where: { $0.name == name }) { return known }
+            rows.append(Row(name: name))
+            return rows.count - 1
+        }
     }
 
-    func count(row: Int, _ code: ReplyCode) -> UInt64 {
-        replies[row * ReplyCode.allCases.count + Int(code.rawValue)]
+    func record(_ samples: [Sample], endingAt end: UInt64) {
+        rows.withLock { rows in
+            for sample in samples {
+                rows[sample.row].add(1, to: sample.code)
+                guard let start = sample.start else { continue }
+                rows[sample.row].times.record(nanoseconds: Int64(clamping: end &- start))
+            }
+        }
     }
 
-    mutating func merge(_ other: RequestTable) {
-        for index in replies.indices { replies[index] += other.replies[index] }
-        for index in times.indices { times[index].merge(other.times[index]) }
-    }
-
-    private static func row(_ route: Route?) -> Int {
-        route.map { Int($0.rawValue) } ?? rows - 1
-    }
-
-    static func name(row: Int) -> String {
-        row < Route.allCases.count ? Route.allCases[row].name : "other"
+    /// The rows of all loops together, sorted by name.
+    static func sum(of all: [RequestCounts]) -> [Row] {
+        var sums: [String: Row] = [:]
+        for row in all.flatMap({ counts in counts.rows.withLock { $0 } }) {
+            var sum = sums[row.name] ?? Row(name: row.name)
+            for (code, count) in row.responses { sum.add(count, to: code) }
+            sum.times.merge(row.times)
+            sums[row.name] = sum
+        }
+        return sums.values.sorted { $0.name < $1.name }
     }
 }

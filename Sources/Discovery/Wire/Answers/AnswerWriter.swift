@@ -9,11 +9,12 @@ package enum AnswerWriter {
     static let dataHead = #"{"code":0,"message":"0","ttl":1,"data":"#
     static let missingHead = #"{"code":-404,"message":"-404","ttl":1,"data":"#
 
-    /// `shape`: as `RequestReader` returned it for the request.
+    /// Writes the whole body. A node writes the instances of large outcomes piece by piece instead:
+    /// see `parts`, `BalanceWriter` and `RegistryWriter`.
     package static func append(
-        _ answer: Answer, shape: InstancesShape = .byZone, to out: inout [UInt8]
+        _ outcome: Outcome, as format: ResponseFormat = .plain, to out: inout [UInt8]
     ) {
-        switch answer {
+        switch outcome {
         case .done: out.append(#"{"code":0,"message":"0","ttl":1}"#)
         case .renewed(let instance, let renewed): append(instance, renewed, to: &out)
         case .senderIsOlder(let instance, let renewed):
@@ -22,53 +23,50 @@ package enum AnswerWriter {
         case .senderIsNewer(let instance, let renewed):
             out.append(missingHead)
             appendAlone(instance, renewed, to: &out)
-        case .unknownHost: out.append(missingHead + InstanceWriter.blank + "}")
-        case .unknownWithData: out.append(missingHead + "null}")
-        case .unknown: out.append(#"{"code":-404,"message":"-404","ttl":1}"#)
-        case .pollUnknown(let app): appendPollUnknown(app, to: &out)
-        case .fetched, .fetchedMany, .polled, .polledMany:
-            for part in parts(of: answer, shape: shape) {
-                switch part {
-                case .bytes(let bytes): out += bytes
-                case .fragment(let view, let shape):
-                    ViewWriter.appendFragment(of: view, shape: shape, to: &out) { _ in }
+        case .notFound(let hasSiblings) where format == .renew:
+            out.append(missingHead + (hasSiblings ? InstanceWriter.blank : "null") + "}")
+        case .notFound: out.append(#"{"code":-404,"message":"-404","ttl":1}"#)
+        case .apps(let views, let missing):
+            for part in parts(views, missing: missing, as: format) {
+                switch (part, format) {
+                case (.bytes(let bytes), _): out += bytes
+                case (.fragment(let view), .balance(let zone)):
+                    BalanceWriter.append(view, zone: zone, to: &out) { _ in }
+                case (.fragment(let view), _):
+                    ViewWriter.appendFragment(of: view, shape: format.shape, to: &out) { _ in }
                 }
             }
-        case .zoneUnknown(let latest): appendZoneUnknown(latest, shape, to: &out)
-        case .fetchedAll(let view): append(view, shape, to: &out) { _ in }
-        case .balanced(let view, let zone):
-            BalanceWriter.append(view, zone: zone, to: &out) { _ in }
-        case .notModified: out.append(#"{"code":-304,"message":"-304","ttl":1}"#)
+        case .everything(let view): RegistryWriter.append(view, to: &out) { _ in }
+        case .unchanged: out.append(#"{"code":-304,"message":"-304","ttl":1}"#)
         case .nodes(let nodes): append(nodes, to: &out)
         case .drained(let report): DrainWriter.append(report, to: &out)
         case .drains(let drains): DrainWriter.append(drains, to: &out)
         case .events(let report): EventWriter.append(report, to: &out)
         case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
+        case .catalog, .inspection: preconditionFailure("no route of this API asks for that")
         }
     }
 
-    /// Writes the answer about all instances. `spill`: see `ViewWriter`.
-    package static func append<Failure: Error>(
-        _ view: RegistryView, _ shape: InstancesShape, to out: inout [UInt8],
-        _ spill: ViewWriter.Spill<Failure>
-    ) throws(Failure) {
-        if case .targets(let query) = shape {
-            try TargetWriter.append(view, query, to: &out, spill)
+    /// The parts of the body for `Outcome.apps`.
+    package static func parts(
+        _ views: [AppView], missing: [MissingApp], as format: ResponseFormat
+    ) -> [AnswerPart] {
+        if format == .polls { return ViewWriter.parts(views, missing: missing.map(\.key)) }
+        if !format.isAboutOneApp { return ViewWriter.parts(views) }
+        if let view = views.first {
+            if case .balance = format { return [.fragment(view)] }
+            return ViewWriter.parts(view)
+        }
+        var out: [UInt8] = []
+        if format == .poll, let app = missing.first {
+            appendPollUnknown(app.key, to: &out)
+        } else if let latest = missing.first?.latestElsewhere {
+            appendZoneUnknown(latest, format.shape, to: &out)
         } else {
-            try RegistryWriter.append(view, to: &out, spill)
+            out.append(missingHead + "null}")
         }
-    }
-
-    /// The parts of an answer to fetch, fetchs, poll or polls. Empty for any other answer.
-    package static func parts(of answer: Answer, shape: InstancesShape) -> [AnswerPart] {
-        switch answer {
-        case .fetched(let view): ViewWriter.parts(view, shape)
-        case .fetchedMany(let views): ViewWriter.parts(views, shape)
-        case .polled(let view): ViewWriter.parts(view, .byZone)
-        case .polledMany(let views, let missing): ViewWriter.parts(views, missing: missing)
-        default: []
-        }
+        return [.bytes(out)]
     }
 
     /// Writes the answer to a renewal. It is more frequent than all other answers together, so room
@@ -104,7 +102,7 @@ package enum AnswerWriter {
     ) {
         out.append(missingHead)
         switch shape {
-        case .byZone, .targets: out.append(#"{"instances":{}"#)
+        case .byZone: out.append(#"{"instances":{}"#)
         case .array: out.append(#"{"instances":[],"zone_instances":{}"#)
         }
         out.append(#","latest_timestamp":"#)
@@ -128,7 +126,7 @@ package enum AnswerWriter {
 
     private static func append(_ refusal: Refusal, _ message: String, to out: inout [UInt8]) {
         out.append(#"{"code":"#)
-        out.append(number: Int64(refusal.rawValue))
+        out.append(number: Int64(refusal.code))
         out.append(#","message":"#)
         out.append(quoted: message.utf8.span)
         out.append(#","ttl":1}"#)

@@ -22,7 +22,7 @@ enum InstanceWriter {
     }
 
     /// `env`: written instead of the instance's own one, if given. An empty one leaves out the
-    /// addresses; see `AppView.env`.
+    /// addresses.
     static func write(
         _ instance: Instance, renewed: Int64, env: [UInt8]?, to out: inout OutputSpan<UInt8>
     ) {

@@ -36,7 +36,7 @@ package enum RegistryWriter {
 extension RegistryView {
     /// The rows that fit, in the order of Go nodes. An instance that was cancelled and registered
     /// again while the registry was being copied is there twice. Only the newer row counts.
-    func listed(_ fits: (InstanceKey) -> Bool) -> [Row] {
+    package func listed(_ fits: (InstanceKey) -> Bool) -> [Row] {
         let sorted = rows.filter { fits($0.instance.key) }
             .sorted { $0.instance.key.isListed(before: $1.instance.key) }
         var rows: [Row] = []

@@ -8,13 +8,15 @@ package enum ViewWriter {
 
     /// Writes `{"instances":…,"scheduler":…,"latest_timestamp":T}`, the part of one application in
     /// every answer. Calls `spill` each time that at least `pieceBytes` have been written.
+    /// `hidesAddresses`: each instance has an empty env and no addresses.
     package static func appendFragment<Failure: Error>(
-        of view: AppView, shape: InstancesShape, to out: inout [UInt8],
+        of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
+        to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
-        let rows = RowWriter(env: view.env, pieceBytes: pieceBytes)
+        let rows = RowWriter(env: hidesAddresses ? [] : view.env, pieceBytes: pieceBytes)
         switch shape {
-        case .byZone, .targets: out.append(#"{"instances":"#)
+        case .byZone: out.append(#"{"instances":"#)
         case .array:
             out.append(#"{"instances":["#)
             var isFirst = true
@@ -64,23 +66,23 @@ package enum ViewWriter {
     // MARK: Answers
 
     /// The answer to fetch and poll: one application.
-    static func parts(_ view: AppView, _ shape: InstancesShape) -> [AnswerPart] {
+    static func parts(_ view: AppView) -> [AnswerPart] {
         var parts = PartList(AnswerWriter.dataHead)
-        parts.append(view, shape)
+        parts.append(view)
         return parts.end(with: "}")
     }
 
     /// The answer to fetchs: the applications that exist, by name.
-    static func parts(_ views: [AppView], _ shape: InstancesShape) -> [AnswerPart] {
+    static func parts(_ views: [AppView]) -> [AnswerPart] {
         var parts = PartList(AnswerWriter.dataHead)
-        appendMap(views, shape, to: &parts)
+        appendMap(views, to: &parts)
         return parts.end(with: "}")
     }
 
     /// The answer to polls: the applications with news, and the names of those that do not exist.
     static func parts(_ views: [AppView], missing: [AppKey]) -> [AnswerPart] {
         var parts = PartList(#"{"code":0,"data":"#)
-        appendMap(views, .byZone, to: &parts)
+        appendMap(views, to: &parts)
         parts.bytes.append(#","error":{"-404":"#)
         if missing.isEmpty { parts.bytes.append("null") }
         for (index, app) in missing.enumerated() {
@@ -92,15 +94,13 @@ package enum ViewWriter {
     }
 
     /// Writes the applications sorted by appid, as Go writes maps.
-    private static func appendMap(
-        _ views: [AppView], _ shape: InstancesShape, to parts: inout PartList
-    ) {
+    private static func appendMap(_ views: [AppView], to parts: inout PartList) {
         parts.bytes.append("{")
         for (index, view) in sorted(views).enumerated() {
             if index > 0 { parts.bytes.append(",") }
             parts.bytes.append(quoted: view.app.appid, of: view.app.packed)
             parts.bytes.append(":")
-            parts.append(view, shape)
+            parts.append(view)
         }
         parts.bytes.append("}")
     }
@@ -117,9 +117,9 @@ package enum ViewWriter {
 /// A part of an answer about applications.
 package enum AnswerPart {
     case bytes([UInt8])
-    /// What `ViewWriter.appendFragment` writes. It is the same in every answer, so the caller may
-    /// keep it.
-    case fragment(AppView, InstancesShape)
+    /// What `ViewWriter.appendFragment` writes, or for a balance `BalanceWriter`. It is the same in
+    /// many answers, so the caller may keep it.
+    case fragment(AppView)
 }
 
 private struct PartList {
@@ -129,8 +129,8 @@ private struct PartList {
 
     init(_ head: String) { bytes = Array(head.utf8) }
 
-    mutating func append(_ view: AppView, _ shape: InstancesShape) {
-        parts += [.bytes(bytes), .fragment(view, shape)]
+    mutating func append(_ view: AppView) {
+        parts += [.bytes(bytes), .fragment(view)]
         bytes = []
     }
 

@@ -147,10 +147,10 @@ enum JSONBound {
 }
 
 extension [UInt8] {
-    mutating func append(_ text: String) { append(contentsOf: text.utf8) }
+    package mutating func append(_ text: String) { append(contentsOf: text.utf8) }
 
     /// Writes a string with its quotes.
-    mutating func append(quoted bytes: Span<UInt8>) {
+    package mutating func append(quoted bytes: Span<UInt8>) {
         append(addingCapacity: 2 + bytes.count * JSONBound.escaped) { out in
             out.append(UInt8(ascii: "\""))
             out.writeEscaped(bytes)

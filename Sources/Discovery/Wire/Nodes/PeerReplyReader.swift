@@ -48,7 +48,7 @@ package enum PeerReplyReader {
         _ body: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> PeerAnswer.Outcome {
         let answer = try decode(PeerJSON.Answer.self, body, limits.jsonBytesMax)
-        if answer.code == Refusal.forbidden.rawValue { return .notAdmitted(sentence(answer)) }
+        if answer.code == Refusal.forbidden.code { return .notAdmitted(sentence(answer)) }
         return .answered(code: answer.code, answer.instance?.record(at: nil, limits))
     }
 
@@ -81,12 +81,12 @@ package enum PeerReplyReader {
         }
         let answer = try decode(PeerJSON.Answer.self, body, limits.jsonBytesMax)
         let sentence = sentence(answer)
-        return switch Refusal(rawValue: answer.code) {
+        return switch Refusal.allCases.first(where: { $0.code == answer.code }) {
         case .invalid: .refused(sentence)
         case .forbidden: .notAdmitted(sentence)
         // The node has too much to do for a long answer.
-        case .overloaded: .exchanged(.later)
-        case .protected, nil: .unable(sentence)
+        case .overloaded, .stopping: .exchanged(.later)
+        case .notReady, nil: .unable(sentence)
         }
     }
 

@@ -2,7 +2,7 @@
 enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
     case latest, dirty, setTimestamp, replication, fromZone, format
-    case seconds, reason, force, since, scheme, allZones
+    case seconds, reason, force, since, allZones
 
     static let count = FieldName.allCases.count
 
@@ -30,7 +30,6 @@ enum FieldName: UInt8, CaseIterable {
         case .reason: "reason"
         case .force: "force"
         case .since: "since"
-        case .scheme: "scheme"
         case .allZones: "all_zones"
         }
     }
@@ -42,7 +41,7 @@ enum FieldName: UInt8, CaseIterable {
         case .zone: "zone is required; most clients take it from the variable ZONE"
         case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
             .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
-            .since, .scheme, .allZones:
+            .since, .allZones:
             "\(text) is required"
         }
     }

@@ -112,9 +112,9 @@ struct FormReader {
 }
 
 /// An escape: `%` and two hexadecimal digits.
-enum Percent {
+package enum Percent {
     /// Decodes a path. A `%` without two digits stays as it is, and so does a `+`.
-    static func decoded(_ path: Span<UInt8>) -> [UInt8] {
+    package static func decoded(_ path: Span<UInt8>) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(path.count)
         var index = 0

@@ -29,7 +29,7 @@ package enum Message {
         return shown
     }
 
-    static func quote(_ text: String) -> String { quote(Array(text.utf8).span) }
+    package static func quote(_ text: String) -> String { quote(Array(text.utf8).span) }
 
     private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {

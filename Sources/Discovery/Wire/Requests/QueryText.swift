@@ -1,12 +1,12 @@
 /// Reads the parameters of a query whose names are not known beforehand.
 package enum QueryText {
-    /// If a name is there twice, the last value counts.
-    package static func values(_ query: Span<UInt8>) -> [String: String] {
-        var values: [String: String] = [:]
+    /// Decoded, and in the order of the query.
+    package static func pairs(_ query: Span<UInt8>) -> [(name: String, value: String)] {
+        var pairs: [(name: String, value: String)] = []
         var (name, text): (String?, [UInt8]) = (nil, [])
         func end() {
-            values[name ?? String(decoding: text, as: UTF8.self)] =
-                name == nil ? "" : String(decoding: text, as: UTF8.self)
+            let last = String(decoding: text, as: UTF8.self)
+            if (name ?? last) != "" { pairs.append((name ?? last, name == nil ? "" : last)) }
             (name, text) = (nil, [])
         }
         var index = 0
@@ -24,7 +24,6 @@ package enum QueryText {
             }
         }
         end()
-        values[""] = nil
-        return values
+        return pairs
     }
 }

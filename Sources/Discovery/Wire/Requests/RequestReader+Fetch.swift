@@ -3,23 +3,24 @@ import DiscoveryCore
 /// Reads fetch, fetchs and balance. fetch and fetchs require env, appid and status, but no zone.
 /// balance requires env, appid and zone.
 extension RequestReader {
-    func fetch(_ batch: inout Batch) throws(Rejection) -> Fetch {
+    func fetch(_ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
         let appid = try fields.required(.appid, limits)
         let zone = try fields.optional(.zone, limits)
         let statuses = try statusMask()
-        return Fetch(
-            app: pack([env, appid], to: &batch), zone: copy(zone, to: &batch), statuses: statuses)
+        let filter = Query.Filter(
+            zone: copy(zone, to: &batch), statuses: statuses, needsRenewalTimes: true)
+        return Query(.apps(ask(env, appid, in: &batch), filter))
     }
 
-    func balance(_ batch: inout Batch) throws(Rejection) -> Balance {
+    func balance(_ batch: inout Batch) throws(Rejection) -> (Query, zone: [UInt8]) {
         let env = try fields.required(.env, limits)
         let appid = try fields.required(.appid, limits)
         let zone = try fields.required(.zone, limits)
-        return Balance(app: pack([env, appid], to: &batch), zone: copy(zone, to: &batch))
+        return (Query(.apps(ask(env, appid, in: &batch))), array(zone))
     }
 
-    mutating func fetchMany(_ batch: inout Batch) throws(Rejection) -> FetchMany {
+    mutating func fetchMany(_ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
         let zone = try fields.optional(.zone, limits)
         let statuses = try statusMask()
@@ -30,9 +31,9 @@ extension RequestReader {
             batch.askedApps.append(
                 AskedApp(app: pack([env, item], to: &batch), latest: 0))
         }
-        return FetchMany(
-            first: first, count: batch.askedApps.count - first, zone: copy(zone, to: &batch),
-            statuses: statuses)
+        let filter = Query.Filter(
+            zone: copy(zone, to: &batch), statuses: statuses, needsRenewalTimes: true)
+        return Query(.apps(first..<batch.askedApps.count, filter))
     }
 
     /// The statuses that are asked for, as bits: 1 up, 2 waiting. Other bits are ignored, as on Go

@@ -3,18 +3,14 @@ import DiscoveryCore
 /// Reads poll and polls. env and appid are required. A zone narrows the answer. hostname is not
 /// needed. (Go nodes require it, and confuse two polls with the same one.)
 extension RequestReader {
-    func poll(_ header: Span<UInt8>?, _ batch: inout Batch) throws(Rejection) -> Poll {
+    func poll(_ header: Span<UInt8>?, _ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
         let appid = try fields.required(.appid, limits)
         let zone = try fields.optional(.zone, limits)
         let latest = try fields.number(.latest)
-        let first = batch.askedApps.count
-        batch.askedApps.append(AskedApp(app: pack([env, appid], to: &batch), latest: latest))
-        var poll = Poll(
-            first: first, count: 1, zone: copy(zone, to: &batch), hold: hold(header),
-            isSingle: true)
-        poll.consumer = consumer(&batch)
-        return poll
+        return Query(
+            .apps(ask(env, appid, latest: latest, in: &batch), .init(zone: copy(zone, to: &batch))),
+            wait: .init(hold: hold(header), consumer: consumer(&batch), options: .needsInstance))
     }
 
     /// A hostname that is too long or odd counts as none, because no answer depends on it.
@@ -26,7 +22,7 @@ extension RequestReader {
         return isSound ? copy(range, to: &batch) : .empty
     }
 
-    mutating func polls(_ header: Span<UInt8>?, _ batch: inout Batch) throws(Rejection) -> Poll {
+    mutating func polls(_ header: Span<UInt8>?, _ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
         let zone = try fields.optional(.zone, limits)
         let valueCount = try readApps()
@@ -40,11 +36,11 @@ extension RequestReader {
             batch.askedApps.append(AskedApp(app: app, latest: 0))
         }
         try readTimestamps(appCount, first, &batch)
-        var poll = Poll(
-            first: first, count: batch.askedApps.count - first, zone: copy(zone, to: &batch),
-            hold: hold(header), wantsAll: valueCount == 1 && appCount > 1)
-        poll.consumer = consumer(&batch)
-        return poll
+        // Clients that send their list as one comma-joined value replace all they know.
+        let options: Query.Wait.Options = valueCount == 1 && appCount > 1 ? .includesUnchanged : []
+        return Query(
+            .apps(first..<batch.askedApps.count, .init(zone: copy(zone, to: &batch))),
+            wait: .init(hold: hold(header), consumer: consumer(&batch), options: options))
     }
 
     /// Reads one timestamp per application. Empty values do not count, as on Go nodes.

@@ -1,12 +1,13 @@
 package import DiscoveryCore
 
-/// Turns requests into the inputs of a node.
+/// Turns requests of the bilibili API into operations.
 ///
 /// Each event loop has one reader. It keeps its buffers between requests, so that renewals, fetches
 /// and polls of the usual size allocate nothing. The files named after the requests hold its other
 /// parts.
 package struct RequestReader: ~Copyable {
     let settings: WireSettings
+    private let shape: InstancesShape
     var fields = Fields()
     /// Buffer for the list that is being read.
     var items: [ByteRange] = []
@@ -14,10 +15,14 @@ package struct RequestReader: ~Copyable {
 
     var limits: WireLimits { settings.limits }
 
-    package init(settings: WireSettings = WireSettings()) { self.settings = settings }
+    /// `shape`: how fetch and fetchs are answered, unless the query has `format=array`.
+    package init(settings: WireSettings = WireSettings(), shape: InstancesShape = .byZone) {
+        self.settings = settings
+        self.shape = shape
+    }
 
-    /// Appends one input for the request, or throws and leaves the batch as it was. Returns the
-    /// shape that the answer is to be written in.
+    /// Returns the operation, and the format of its response. Names go into the batch, also if the
+    /// request is refused; see `Batch.rewind`.
     ///
     /// For a GET, body and content type are ignored. For a POST, body and query are merged, because
     /// kratos v2 and v3 send everything in the query. If a parameter that is no list has several
@@ -25,27 +30,37 @@ package struct RequestReader: ~Copyable {
     /// exchange only the body counts, whatever its content type. `holdHeader`: the value of
     /// `x1-bmspy-timeout`.
     package mutating func read(
-        route: Route, id: RequestID, query: Span<UInt8>, body: Span<UInt8>,
+        route: Route, query: Span<UInt8>, body: Span<UInt8>,
         contentType: Span<UInt8>?, holdHeader: Span<UInt8>?, into batch: inout Batch
-    ) throws(Rejection) -> InstancesShape {
+    ) throws(Rejection) -> (operation: Operation, format: ResponseFormat) {
         fields.removeAll()
         if route != .exchange {
             if route.isPost, !body.isEmpty { try readBody(body, contentType) }
             try form.read(query, into: &fields, limits: limits)
         }
-        let byteCount = batch.bytes.count
-        let appCount = batch.askedApps.count
-        do {
-            return try append(route, id, body, holdHeader, to: &batch)
-        } catch {
-            batch.bytes.removeLast(batch.bytes.count - byteCount)
-            batch.askedApps.removeLast(batch.askedApps.count - appCount)
-            throw error
+        switch route {
+        case .register: return (.register(try registration()), .plain)
+        case .renew: return (.renew(try renewal(&batch)), .renew)
+        case .cancel: return (.cancel(try cancellation(&batch)), .plain)
+        case .set: return (.set(try setting()), .plain)
+        case .fetch: return (.query(try fetch(&batch)), .fetch(requestedShape))
+        case .fetchs: return (.query(try fetchMany(&batch)), .fetchs(requestedShape))
+        case .fetchAll: return (.query(Query(.everything)), .plain)
+        case .poll: return (.query(try poll(holdHeader, &batch)), .poll)
+        case .polls: return (.query(try polls(holdHeader, &batch)), .polls)
+        case .balance:
+            let (query, zone) = try balance(&batch)
+            return (.query(query), .balance(zone: zone))
+        case .nodes: return (.nodes(ofAllZones: fields.flag(.allZones)), .plain)
+        case .drain: return (.drain(try drainRequest()), .plain)
+        case .undrain: return (.drain(try undrainRequest()), .plain)
+        case .drains: return (.drains, .plain)
+        case .why: return (.why(try eventQuery()), .plain)
+        case .exchange:
+            let version = try ExchangeReader.version(of: body)
+            return (.exchange(try ExchangeReader.exchange(body, limits), version), .plain)
         }
     }
-
-    /// Whether the write that was read last says that no node has passed it on.
-    package var isFromClient: Bool { fields.sender.isClient }
 
     private mutating func readBody(
         _ body: Span<UInt8>, _ contentType: Span<UInt8>?
@@ -58,46 +73,19 @@ package struct RequestReader: ~Copyable {
         }
     }
 
-    private mutating func append(
-        _ route: Route, _ id: RequestID, _ body: Span<UInt8>, _ holdHeader: Span<UInt8>?,
-        to batch: inout Batch
-    ) throws(Rejection) -> InstancesShape {
-        switch route {
-        case .register: batch.inputs.append(.registered(id, try registration()))
-        case .renew: batch.inputs.append(.renewed(id, try renewal(&batch)))
-        case .cancel: batch.inputs.append(.cancelled(id, try cancellation(&batch)))
-        case .set: batch.inputs.append(.set(id, try setting()))
-        case .fetch:
-            batch.inputs.append(.fetched(id, try fetch(&batch)))
-            return requestedShape
-        case .fetchs:
-            batch.inputs.append(.fetchedMany(id, try fetchMany(&batch)))
-            return requestedShape
-        case .fetchAll: batch.inputs.append(.fetchedAll(id))
-        case .poll: batch.inputs.append(.polled(id, try poll(holdHeader, &batch)))
-        case .polls: batch.inputs.append(.polled(id, try polls(holdHeader, &batch)))
-        case .balance: batch.inputs.append(.balanced(id, try balance(&batch)))
-        case .nodes: batch.inputs.append(.askedForNodes(id, ofAllZones: fields.flag(.allZones)))
-        case .drain: batch.inputs.append(.drained(id, try drainRequest()))
-        case .undrain: batch.inputs.append(.drained(id, try undrainRequest()))
-        case .drains: batch.inputs.append(.askedForDrains(id))
-        case .targets:
-            let query = try targetQuery()
-            batch.inputs.append(input(for: query, id, &batch))
-            return .targets(query)
-        case .why: batch.inputs.append(.askedWhy(id, try eventQuery()))
-        case .exchange:
-            let version = try ExchangeReader.version(of: body)
-            batch.inputs.append(.exchanged(id, try ExchangeReader.exchange(body, limits), version))
-        }
-        return .byZone
-    }
-
     /// The shape that `format=array` asks for. Users of brpc add this to a flag
     /// (`-discovery_status='1&format=array'`), which brpc sends unescaped.
     private var requestedShape: InstancesShape {
         let format = fields.bytes.span.extracting(fields.first(.format).range)
-        return format.holds("array") ? .array : settings.shape
+        return format.holds("array") ? .array : shape
+    }
+
+    /// Stores the only app of a query.
+    func ask(_ env: ByteRange, _ appid: ByteRange, latest: Int64 = 0, in batch: inout Batch)
+        -> Range<Int>
+    {
+        batch.askedApps.append(AskedApp(app: pack([env, appid], to: &batch), latest: latest))
+        return batch.askedApps.count - 1..<batch.askedApps.count
     }
 
     func copy(_ range: ByteRange, to batch: inout Batch) -> ByteRange {

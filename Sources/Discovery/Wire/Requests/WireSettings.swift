@@ -35,17 +35,12 @@ package enum InstancesShape: Hashable, Sendable {
     case byZone
     /// An array, and the map as `zone_instances`: the form that an unchanged brpc reads.
     case array
-    /// Targets for Prometheus. Only for all instances.
-    case targets(TargetQuery)
 }
 
 package struct WireSettings: Sendable, Equatable {
     package var limits = WireLimits()
     /// How long a poll is held without a header that shortens it, nanoseconds.
     package var pollHold = 30 * Duration.second
-    /// How fetch and fetchs are answered, unless the query has `format=array`. Polls are always
-    /// answered by zone: no client that polls reads anything else.
-    package var shape = InstancesShape.byZone
 
     package init() {}
 }

@@ -1,0 +1,83 @@
+extension Node {
+    /// Gives the catalog, or parks the query and returns nil.
+    mutating func readCatalog(
+        _ id: RequestID, of env: [UInt8], since known: Int64, _ wait: Query.Wait?, at now: Moment
+    ) -> Outcome? {
+        if wait != nil, isStopping { return Node.stopping }
+        if protectedUntil != nil { return Node.notReady }
+        let index = catalogs.ensure(env)
+        defer { catalogs.tidy(index) }
+        guard let wait else { return catalog(index) }
+        let latest = catalogs.latest(index)
+        if LatestTimestamp.isNews(latest, to: known), mayReport(index, to: known, at: now) {
+            statistics.answeredAtOnce += 1
+            return catalog(index)
+        }
+        let deadline = now.monotonic.addingSaturated(max(0, min(wait.hold, settings.pollHold)))
+        let subscription = Watchers.Subscription(
+            app: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
+            isNodesApp: false)
+        catalogs.watchers.park(
+            Watchers.Waiter(request: id, deadline: deadline), hostname: [], [subscription],
+            at: now.monotonic)
+        return nil
+    }
+
+    /// Ends the waits whose catalog has changed or whose time is over, up to `wakesPerStepMax`.
+    mutating func wakeCatalogWaiters(at now: Moment) {
+        var budget = settings.wakesPerStepMax
+        while budget > 0, let index = catalogs.watchers.dueApplication(at: now.monotonic) {
+            guard let waiting = catalogs.watchers.nextToWake(index, at: now.monotonic) else {
+                catalogs.watchers.finishWake(index, at: now.monotonic)
+                catalogs.tidy(index)
+                continue
+            }
+            budget -= 1
+            let latest = catalogs.latest(index)
+            if LatestTimestamp.differ(latest, waiting.latest), latest != waiting.latestHere {
+                statistics.wokenByChange += 1
+                endCatalogWait(waiting.waiter, with: catalog(index))
+            }
+        }
+        while budget > 0, let waiter = catalogs.watchers.popExpired(at: now.monotonic) {
+            budget -= 1
+            statistics.wokenByTimeout += 1
+            let waiting = catalogs.watchers.subscriptions(of: waiter)[0]
+            // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
+            let isChanged =
+                catalogs.latest(waiting.app) != waiting.latest
+                && mayReport(waiting.app, to: waiting.latest, at: now)
+            endCatalogWait(waiter, with: isChanged ? catalog(waiting.app) : .unchanged)
+        }
+    }
+
+    mutating func forgetCatalogWaiter(_ id: RequestID) {
+        guard catalogs.isWatched, let waiter = catalogs.watchers.waiter(of: id) else { return }
+        statistics.wokenByHangUp += 1
+        endCatalogWait(waiter, with: nil)
+    }
+
+    mutating func stopCatalogWaiters() {
+        while let waiter = catalogs.watchers.popEarliest() {
+            statistics.wokenByStop += 1
+            endCatalogWait(waiter, with: Node.stopping)
+        }
+    }
+
+    private func mayReport(_ index: UInt32, to known: Int64, at now: Moment) -> Bool {
+        !catalogs.isEmpty(index) || mayReportEmpty(to: known, at: now)
+    }
+
+    private mutating func catalog(_ index: UInt32) -> Outcome {
+        .catalog(catalogs.view(index, of: registry.applications, registry.makeAttachment))
+    }
+
+    private mutating func endCatalogWait(_ waiter: UInt32, with outcome: Outcome?) {
+        let index = catalogs.watchers.subscriptions(of: waiter)[0].app
+        if let outcome {
+            effects.append(.answer(catalogs.watchers.waiter(at: waiter).request, outcome))
+        }
+        catalogs.watchers.remove(waiter)
+        catalogs.tidy(index)
+    }
+}

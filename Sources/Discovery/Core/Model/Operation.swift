@@ -1,0 +1,63 @@
+/// All that a caller can ask of a node, in whatever protocol.
+package enum Operation: Sendable {
+    case register(Registration)
+    case renew(Renewal)
+    case cancel(Cancellation)
+    case set(SetRequest)
+    /// A drain, or its early end.
+    case drain(DrainRequest)
+    case query(Query)
+    case nodes(ofAllZones: Bool = false)
+    case drains
+    /// What all nodes remember of an app or an instance.
+    case why(EventQuery)
+    /// All instances and the state of the node, for an operator. `app`: one app in detail.
+    case inspect(env: [UInt8], app: AppKey? = nil)
+    /// A message from another node of this project. Go nodes never send one.
+    case exchange(Exchange, ExchangeVersion = .v1)
+
+    /// The apps that the operation names. Those of a query are in the order of `Batch.askedApps`.
+    package func apps(in batch: borrowing Batch) -> [AppKey] {
+        func app(of key: InstanceKey) -> AppKey {
+            AppKey(packed: Array(key.packed[key.application.range]))
+        }
+        switch self {
+        case .register(let registration): return [app(of: registration.key)]
+        case .renew(let renewal):
+            return [app(of: InstanceKey(packed: Array(batch.bytes[renewal.key.range])))]
+        case .cancel(let cancellation):
+            return [app(of: InstanceKey(packed: Array(batch.bytes[cancellation.key.range])))]
+        case .set(let setting):
+            var seen: Set<AppKey> = []
+            return setting.changes.map { app(of: $0.key) }.filter { seen.insert($0).inserted }
+        case .drain(let drain): return AppKey(env: drain.env, appid: drain.appid).map { [$0] } ?? []
+        case .query(let query):
+            guard case .apps(let indices, _) = query.scope else { return [] }
+            var apps: [AppKey] = []
+            for index in indices { apps.append(batch.appKey(batch.askedApps[index].app)) }
+            return apps
+        case .why(let query): return [query.app]
+        case .inspect(_, let app): return app.map { [$0] } ?? []
+        case .nodes, .drains, .exchange: return []
+        }
+    }
+
+    /// Names the address of the client in a write that no node has passed on, for `why`.
+    package mutating func attribute(to author: [UInt8]) {
+        switch self {
+        case .register(var registration) where registration.sender.isClient:
+            registration.author = author
+            self = .register(registration)
+        case .cancel(var cancellation) where cancellation.sender.isClient:
+            cancellation.author = author
+            self = .cancel(cancellation)
+        case .set(var setting) where setting.sender.isClient:
+            setting.author = author
+            self = .set(setting)
+        case .drain(var drain):
+            drain.author = author
+            self = .drain(drain)
+        default: break
+        }
+    }
+}

@@ -1,0 +1,42 @@
+/// A node's state in numbers, at one moment.
+package struct NodeReport: Sendable {
+    package let statistics: NodeStatistics
+    package let instances: Census
+    package let applications: Int
+    package let waiters: Int
+    package let tombstones: Int
+    package let tombstonesDropped: Int
+    package let drains: Int
+    package let expected: Int
+    package let overdue: Int
+    package let isSelfPreserving: Bool
+    package let isProtectedAtStart: Bool
+    package let isStopping: Bool
+    /// Whether the node does not listen yet, because it is still asking the other nodes what they
+    /// hold.
+    package let isJoining: Bool
+    /// Whether every reachable node has acknowledged everything.
+    package let isFlushed: Bool
+    /// Records that the store has not written yet.
+    package let unsaved: Int
+    /// How long the store has been behind, nanoseconds.
+    package let savingLag: Int64
+    package let peers: [PeerReport]
+    package let membersRefused: Int
+}
+
+extension Node {
+    package func report(at now: Moment) -> NodeReport {
+        NodeReport(
+            statistics: statistics, instances: census,
+            applications: applicationCount, waiters: waiterCount,
+            tombstones: tombstoneCount,
+            tombstonesDropped: tombstonesDropped, drains: drainCount,
+            expected: expectedCount,
+            overdue: overdueCount, isSelfPreserving: isSelfPreserving,
+            isProtectedAtStart: isProtectedAtStart, isStopping: isStopping,
+            isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
+            savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),
+            membersRefused: membersRefused)
+    }
+}

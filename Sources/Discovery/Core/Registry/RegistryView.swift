@@ -1,0 +1,30 @@
+/// A snapshot of all instances. There are many, so another queue sorts and encodes them.
+package final class RegistryView: Sendable {
+    package struct Row: Sendable {
+        package let instance: Instance
+        package let renewed: Int64
+
+        package init(instance: Instance, renewed: Int64) {
+            self.instance = instance
+            self.renewed = renewed
+        }
+    }
+
+    /// In no particular order. An instance that registered anew during the copy may be there twice.
+    package let rows: [Row]
+    /// For each row, how long ago its client was last heard of, nanoseconds.
+    package let silences: [Int64]
+    /// Each snapshot has a greater number than the one before.
+    package let number: Int
+    package let attachment: (any ViewAttachment)?
+
+    package init(
+        rows: [Row], silences: [Int64]? = nil, number: Int = 0,
+        attachment: (any ViewAttachment)? = nil
+    ) {
+        self.rows = rows
+        self.silences = silences ?? Array(repeating: 0, count: rows.count)
+        self.number = number
+        self.attachment = attachment
+    }
+}

@@ -1,0 +1,72 @@
+package import DiscoveryCore
+package import DiscoveryHTTP
+internal import Synchronization
+
+/// The responses and fragments that were encoded from one view, by encoder. They live as long as
+/// the view, so a change is encoded once for ten thousand waiters. Callable from any thread.
+package final class BodyCache: ViewAttachment {
+    /// Clients choose the parameters of encoders, so the number of entries needs a limit.
+    package static let entriesMax = 64
+
+    private let responses = Mutex(Entries<AnyEncoder, Response>())
+    private let fragments = Mutex(Entries<FragmentKey, SharedBody>())
+    private let memory: MemoryBudget?
+    private let rowBytes: Int
+
+    /// The rows of the view are charged to `memory` until the view is freed.
+    package init(rowCount: Int = 0, in memory: MemoryBudget? = nil) {
+        self.memory = memory
+        rowBytes = rowCount * AppView.rowBytes
+        memory?.charge(rowBytes)
+    }
+
+    deinit { memory?.charge(-rowBytes) }
+
+    package static func of(_ attachment: (any ViewAttachment)?) -> BodyCache? {
+        attachment as? BodyCache
+    }
+
+    package func response(_ encoder: AnyEncoder) -> Response? {
+        responses.withLock { $0.find(encoder) }
+    }
+
+    package func fragment(_ encoder: any FragmentEncoder) -> SharedBody? {
+        fragments.withLock { $0.find(FragmentKey(encoder: encoder)) }
+    }
+
+    /// Two threads may encode the same. Both then get the response of the first.
+    package func insert(_ response: Response, for encoder: AnyEncoder) -> Response {
+        responses.withLock { $0.insert(response, for: encoder) }
+    }
+
+    func insert(_ fragment: SharedBody, for encoder: any FragmentEncoder) -> SharedBody {
+        fragments.withLock { $0.insert(fragment, for: FragmentKey(encoder: encoder)) }
+    }
+}
+
+private struct FragmentKey: Equatable {
+    let encoder: any FragmentEncoder
+
+    static func == (one: FragmentKey, other: FragmentKey) -> Bool {
+        one.encoder.isEqual(to: other.encoder)
+    }
+}
+
+/// A few values. The one that was not used for the longest time makes room for a new one.
+private struct Entries<Key: Equatable, Value> {
+    /// The most recently used last.
+    private var entries: [(key: Key, value: Value)] = []
+
+    mutating func find(_ key: Key) -> Value? {
+        guard let index = entries.lastIndex(where: { $0.key == key }) else { return nil }
+        if index < entries.count - 1 { entries.append(entries.remove(at: index)) }
+        return entries[entries.count - 1].value
+    }
+
+    mutating func insert(_ value: Value, for key: Key) -> Value {
+        if let known = find(key) { return known }
+        if entries.count == BodyCache.entriesMax { entries.removeFirst() }
+        entries.append((key, value))
+        return value
+    }
+}

@@ -1,0 +1,41 @@
+package import DiscoveryCore
+package import DiscoveryHTTP
+package import DiscoveryWire
+
+/// One kind of request of a protocol.
+package struct HTTPRoute {
+    /// The label `route` in metrics.
+    package let name: String
+    package let methods: [Method]
+    /// A segment such as `{app}` stands for any one segment, and is a parameter of that name.
+    package let path: String
+    /// For refusals, and for outcomes unless the decoder chooses another one.
+    package let encoder: AnyEncoder
+    private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
+
+    package init(
+        _ name: String, _ methods: [Method], _ path: String, encoder: AnyEncoder,
+        decode: @escaping (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
+    ) {
+        self.name = name
+        self.methods = methods
+        self.path = path
+        self.encoder = encoder
+        decoder = decode
+    }
+
+    /// `path`: the parameters in the path. The decoder stores the names that the operation refers
+    /// to in the batch, and leaves the batch's inputs to the gateway.
+    package func decode(_ request: borrowing Request, _ path: Parameters, _ batch: inout Batch)
+        throws(Rejection) -> Decoded
+    {
+        try decoder(request, path, &batch)
+    }
+}
+
+package enum Decoded {
+    /// With the encoder for its outcome; nil: that of the route.
+    case operation(Operation, AnyEncoder? = nil)
+    /// A response that is the same for all callers and needs no registry, such as a file.
+    case response(Response)
+}

@@ -1,0 +1,54 @@
+package import DiscoveryCore
+package import DiscoveryWire
+
+/// An API of the registry: routes that decode requests into operations, and encoders for their
+/// outcomes. The gateway does all that lies between. A value holds the protocol's settings.
+package protocol RegistryProtocol: Equatable, Sendable {
+    /// By default the client ports.
+    static var listener: ListenerRole { get }
+
+    /// Headers of the gateway's own responses on that listener, 404 and 405. By default none.
+    static var routingErrorHeaders: [HTTPHeader] { get }
+
+    /// Called at the start and at each reload.
+    init(reading settings: inout some SettingsReader)
+
+    /// Called on each event loop, at the start and after each reload. Only that loop uses the
+    /// routes, so their decoders may share state without a lock.
+    func routes(in context: ProtocolContext) -> [HTTPRoute]
+}
+
+extension RegistryProtocol {
+    package static var listener: ListenerRole { .clients }
+    package static var routingErrorHeaders: [HTTPHeader] { [] }
+}
+
+package enum ListenerRole: Sendable {
+    /// `httpServer.addr` and `tls.listen`.
+    case clients
+    /// `admin.listen`. Its callers are operators: neither ACLs nor rate limits apply to them.
+    case admin
+}
+
+/// The node's configuration. A wrong value is reported to the operator, and the default returned.
+package protocol SettingsReader {
+    mutating func boolean(_ key: String, default standard: Bool) -> Bool
+
+    mutating func choice<Choice: RawRepresentable & CaseIterable>(
+        _ key: String, default standard: Choice
+    ) -> Choice where Choice.RawValue == String
+}
+
+/// What all protocols know of their node.
+package struct ProtocolContext: Sendable {
+    package let id: NodeID
+    package let node: NodeSettings
+    /// The limits of requests, and the longest wait.
+    package var wire: WireSettings
+
+    package init(id: NodeID, node: NodeSettings, wire: WireSettings) {
+        self.id = id
+        self.node = node
+        self.wire = wire
+    }
+}

@@ -1,0 +1,82 @@
+package import DiscoveryCore
+package import DiscoveryHTTP
+
+package typealias HTTPHeader = (name: String, value: String)
+
+/// A response that any number of connections can send.
+package struct Response: Sendable {
+    package let head: ResponseHead
+    package let body: SharedBody
+
+    package init(_ head: ResponseHead, _ body: SharedBody) {
+        self.head = head
+        self.body = body
+    }
+}
+
+/// The label `code` in metrics.
+package enum ResponseCode: Hashable, Sendable, CustomStringConvertible {
+    /// 0 for a success. Otherwise the HTTP status that fits the outcome, negated.
+    case outcome(Int)
+    /// The HTTP status for a request that has no route.
+    case routing(Int)
+
+    package var description: String {
+        switch self {
+        case .outcome(let code): "\(code)"
+        case .routing(let status): "http-\(status)"
+        }
+    }
+}
+
+package final class ResponseHead: Sendable {
+    package let http: ReplyHead
+    package let code: ResponseCode
+
+    /// `code`: only if the status does not tell the outcome. `headers`: see `ReplyHead`.
+    package init(
+        status: Int, contentType: String, headers: [HTTPHeader] = [], code: ResponseCode? = nil
+    ) {
+        http = ReplyHead(
+            status: status, reason: Self.reasons[status] ?? "", contentType: contentType,
+            headers: headers)
+        self.code = code ?? .outcome(status < 300 ? 0 : -status)
+    }
+
+    package static let json = "application/json; charset=utf-8"
+    package static let text = "text/plain; charset=utf-8"
+
+    private static let reasons = [
+        200: "OK", 204: "No Content", 304: "Not Modified", 400: "Bad Request", 403: "Forbidden",
+        404: "Not Found", 405: "Method Not Allowed", 409: "Conflict", 503: "Service Unavailable",
+    ]
+}
+
+extension Outcome {
+    /// The status that HTTP itself has for the outcome.
+    package var httpStatus: Int {
+        switch self {
+        case .done: 204
+        case .renewed, .apps, .catalog, .everything, .nodes, .drained, .drains, .events,
+            .inspection, .exchanged:
+            200
+        case .unchanged: 304
+        case .refused(.invalid, _): 400
+        case .refused(.forbidden, _): 403
+        case .notFound, .senderIsNewer: 404
+        case .senderIsOlder: 409
+        case .refused(.notReady, _), .refused(.overloaded, _), .refused(.stopping, _): 503
+        }
+    }
+}
+
+/// Responds with the HTTP status of the outcome, and the error message if there is one. Other
+/// encoders leave to it the outcomes for which their protocol has no form.
+package struct StatusEncoder: ResponseEncoder {
+    package init() {}
+
+    package func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        if case .refused(_, let message) = outcome { body.bytes += "\(message)\n".utf8 }
+        return ResponseHead(status: outcome.httpStatus, contentType: ResponseHead.text)
+    }
+}

@@ -1,0 +1,100 @@
+package import DiscoveryCore
+package import DiscoveryHTTP
+package import DiscoveryWire
+
+/// Thrown if there is no memory for another response.
+package struct MemoryShortage: Error {
+    package static let message = "this node has no memory left for a large answer: ask another node"
+
+    fileprivate init() {}
+}
+
+/// The body that an encoder writes. It is collected piece by piece, so a large one takes no more
+/// memory than its size, and is given up as soon as the memory is exhausted.
+package struct ResponseBody {
+    /// What a body may take of the node's memory.
+    package enum Allowance: Sendable {
+        /// What is left of the budget.
+        case large
+        /// The budget's reserve too, while the body has at most `smallBytesMax`.
+        case small
+        case unlimited
+    }
+
+    package static let smallBytesMax = 64 * 1024
+    /// So few bytes at the end are no reason to give a body up.
+    private static let negligibleBytes = 4 * 1024
+
+    /// The end of the body. Append to it.
+    package var bytes: [UInt8] = []
+    private var pieces: [SharedBody] = []
+    private var allowance: Allowance
+    private let memory: MemoryBudget
+
+    package init(_ allowance: Allowance, in memory: MemoryBudget) {
+        self.allowance = allowance
+        self.memory = memory
+    }
+
+    /// Lets a writer append many bytes. It calls the function that it is given now and then.
+    package mutating func stream(
+        _ write: (inout [UInt8], ViewWriter.Spill<MemoryShortage>) throws(MemoryShortage) -> Void
+    ) throws(MemoryShortage) {
+        var end = exchange(&bytes, with: [])
+        defer { bytes = end }
+        try write(&end) { bytes throws(MemoryShortage) in
+            try checkMemory(for: bytes.count)
+            pieces.append(SharedBody(bytes, in: memory))
+            bytes.removeAll(keepingCapacity: true)
+        }
+    }
+
+    /// Appends the fragment by reference. It is encoded once for each view.
+    package mutating func append(_ fragment: some FragmentEncoder, of view: AppView)
+        throws(MemoryShortage)
+    {
+        endPiece()
+        let cache = BodyCache.of(view.attachment)
+        if let cached = cache?.fragment(fragment) { return pieces.append(cached) }
+        var body = ResponseBody(allowance, in: memory)
+        try fragment.encode(view, into: &body)
+        try body.checkMemory(for: body.bytes.count)
+        let encoded = try body.finish()
+        pieces.append(cache?.insert(encoded, for: fragment) ?? encoded)
+    }
+
+    // MARK: For the gateway
+
+    /// Whether all of the body is in `bytes`, and few enough to copy them to a socket.
+    package var isSmallAndPlain: Bool { pieces.isEmpty && bytes.count <= Self.smallBytesMax }
+
+    /// Returns the whole body, and leaves this one empty.
+    package mutating func finish() throws(MemoryShortage) -> SharedBody {
+        if bytes.count > Self.negligibleBytes { try checkMemory(for: bytes.count) }
+        endPiece()
+        return SharedBody(joining: exchange(&pieces, with: []))
+    }
+
+    /// Begins another body in the memory of this one, unless that has grown large.
+    package mutating func reset(_ allowance: Allowance) {
+        self.allowance = allowance
+        if !pieces.isEmpty { pieces = [] }
+        if bytes.capacity > 4 * Self.smallBytesMax { bytes = [] }
+        bytes.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func endPiece() {
+        if !bytes.isEmpty { pieces.append(SharedBody(bytes, in: memory)) }
+        bytes.removeAll(keepingCapacity: true)
+    }
+
+    private func checkMemory(for byteCount: Int) throws(MemoryShortage) {
+        let isExhausted =
+            switch allowance {
+            case .unlimited: false
+            case .small where byteCount <= Self.smallBytesMax: memory.isReserveExhausted
+            case .small, .large: memory.isExhausted
+            }
+        if isExhausted { throw MemoryShortage() }
+    }
+}

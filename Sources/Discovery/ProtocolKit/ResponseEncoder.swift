@@ -1,0 +1,46 @@
+package import DiscoveryCore
+
+/// Turns outcomes into responses. Called on any thread.
+///
+/// Equal encoders must give equal responses to the same outcome: the gateway caches a response,
+/// head and body, by its encoder and its view.
+package protocol ResponseEncoder: Hashable, Sendable {
+    /// Gets every refusal too, whether from the decoder, the gateway or the node.
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+
+    /// The fragment that `encode` appends for this view, if any. The gateway counts a cached
+    /// fragment as no work.
+    func fragment(of view: AppView) -> (any FragmentEncoder)?
+}
+
+extension ResponseEncoder {
+    package func fragment(of view: AppView) -> (any FragmentEncoder)? { nil }
+}
+
+/// Writes the bytes of one app, which responses about several apps then share.
+package protocol FragmentEncoder: Hashable, Sendable {
+    func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage)
+}
+
+/// An encoder of any protocol. One that is made once and kept is compared by identity alone.
+package final class AnyEncoder: Hashable, Sendable {
+    package let base: any ResponseEncoder
+    private let hash: Int
+
+    package init(_ base: some ResponseEncoder) {
+        self.base = base
+        hash = base.hashValue
+    }
+
+    package static func == (one: AnyEncoder, other: AnyEncoder) -> Bool {
+        one === other || (one.hash == other.hash && one.base.isEqual(to: other.base))
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
+}
+
+extension Equatable {
+    /// False for a value of another type.
+    package func isEqual(to other: any Equatable) -> Bool { self == other as? Self }
+}

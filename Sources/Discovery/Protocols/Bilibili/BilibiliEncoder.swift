@@ -1,0 +1,117 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Writes responses as Go nodes do. The bytes of an app are a fragment, so all responses about it
+/// share them.
+struct BilibiliEncoder: ResponseEncoder {
+    let format: ResponseFormat
+    /// Go clients replace the addresses of their nodes by those that `infra.discovery` has. A token
+    /// in the addresses, `x:TOKEN@host:port`, would be lost. So these clients get the nodes without
+    /// addresses, and keep their own.
+    var hidesNodeAddresses = false
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        switch outcome {
+        case .apps(let views, let missing):
+            for part in AnswerWriter.parts(views, missing: missing, as: format) {
+                switch part {
+                case .bytes(let bytes): body.bytes += bytes
+                case .fragment(let view): try body.append(appFragment(of: view), of: view)
+                }
+            }
+        case .everything(let view):
+            try body.stream { out, spill throws(MemoryShortage) in
+                try RegistryWriter.append(view, to: &out, spill)
+            }
+        default: AnswerWriter.append(outcome, as: format, to: &body.bytes)
+        }
+        return BilibiliHeads.head(code: format.code(of: outcome))
+    }
+
+    func fragment(of view: AppView) -> (any FragmentEncoder)? { appFragment(of: view) }
+
+    private func appFragment(of view: AppView) -> AppFragment {
+        if case .balance(let zone) = format { return .balance(view.decision(for: zone)) }
+        let key = view.app.packed
+        return .list(format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span))
+    }
+
+    /// The same object for all requests, unless the format has a parameter.
+    static func shared(for format: ResponseFormat) -> AnyEncoder {
+        switch format {
+        case .plain: plain
+        case .renew: renew
+        case .fetch(let shape): shape == .array ? fetch.array : fetch.byZone
+        case .fetchs(let shape): shape == .array ? fetchs.array : fetchs.byZone
+        case .poll: poll
+        case .polls: polls
+        case .balance: make(format)
+        }
+    }
+
+    private static let plain = make(.plain)
+    private static let renew = make(.renew)
+    private static let fetch = (byZone: make(.fetch(.byZone)), array: make(.fetch(.array)))
+    private static let fetchs = (byZone: make(.fetchs(.byZone)), array: make(.fetchs(.array)))
+    private static let poll = make(.poll)
+    private static let polls = make(.polls)
+
+    private static func make(_ format: ResponseFormat) -> AnyEncoder {
+        AnyEncoder(BilibiliEncoder(format: format))
+    }
+}
+
+private enum AppFragment: FragmentEncoder {
+    case list(InstancesShape, hidesAddresses: Bool)
+    /// For callers in this zone; see `AppView.decision`.
+    case balance([UInt8]?)
+
+    func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage) {
+        try body.stream { out, spill throws(MemoryShortage) in
+            switch self {
+            case .list(let shape, let hidesAddresses):
+                try ViewWriter.appendFragment(
+                    of: view, shape: shape, hidesAddresses: hidesAddresses, to: &out, spill)
+            case .balance(let zone):
+                try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)
+            }
+        }
+    }
+}
+
+/// For `nodes` and `exchange`. Their heads name the node, by which others see that it is no Go
+/// node.
+struct PeerEncoder: ResponseEncoder {
+    private let id: NodeID
+    private let nodes: ResponseHead
+    private let exchanged: ResponseHead
+
+    init(_ id: NodeID) {
+        self.id = id
+        let status = BilibiliHeads.status(0)
+        let identity = [
+            (NodeHeader.name, NodeHeader.value(id)), (VersionsHeader.name, VersionsHeader.value),
+        ]
+        nodes = ResponseHead(
+            status: 200, contentType: ResponseHead.json,
+            headers: [status, BilibiliHeads.trace] + identity)
+        exchanged = ResponseHead(
+            status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status] + identity)
+    }
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        AnswerWriter.append(outcome, to: &body.bytes)
+        return switch outcome {
+        case .nodes: nodes
+        case .exchanged: exchanged
+        default: BilibiliHeads.head(code: ResponseFormat.plain.code(of: outcome))
+        }
+    }
+
+    static func == (one: PeerEncoder, other: PeerEncoder) -> Bool { one.id == other.id }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(id) }
+}

@@ -1,0 +1,26 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+package import DiscoveryProtocolKit
+package import DiscoveryWire
+
+/// The API of bilibili/discovery, with this project's additions and the exchange between nodes.
+/// Its bytes are read and written in `Wire`, because peers, commands and the library use them too.
+package struct BilibiliProtocol: RegistryProtocol {
+    /// How `fetch` and `fetchs` write `instances`. Go nodes write a map of zones, but stock brpc
+    /// reads only an array. A client of one kind breaks on the form of the other.
+    private enum ShapeSetting: String, CaseIterable { case map, array }
+
+    package static let routingErrorHeaders = [BilibiliHeads.trace]
+
+    package let shape: InstancesShape
+
+    package init(reading settings: inout some SettingsReader) {
+        let setting = settings.choice("compat.instances_shape", default: ShapeSetting.map)
+        shape = setting == .array ? .array : .byZone
+    }
+
+    package func routes(in context: ProtocolContext) -> [HTTPRoute] {
+        let decoder = BilibiliDecoder(context, shape: shape)
+        return Route.allCases.map { decoder.route($0, at: $0.path) }
+    }
+}

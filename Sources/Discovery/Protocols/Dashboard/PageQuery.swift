@@ -1,0 +1,60 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// The settings of the node that the pages show.
+struct DashboardNode: Hashable, Sendable {
+    let env: String
+    let zone: String
+    let hostname: String
+    let lease: Int64
+    let overdueAfter: Int64
+    let hasActions: Bool
+
+    init(_ settings: NodeSettings, hasActions: Bool) {
+        (env, zone, hostname) = (settings.env, settings.zone, settings.hostname)
+        (lease, overdueAfter) = (settings.lease, settings.overdueAfter)
+        self.hasActions = hasActions
+    }
+
+    /// The env that a request is about: the node's own, unless it names another.
+    func env(in parameters: Parameters) throws(Rejection) -> [UInt8] {
+        let named = try parameters.name("env")
+        return named.isEmpty ? Array(env.utf8) : named
+    }
+}
+
+/// What one page of the dashboard asks for.
+struct PageQuery: ResponseEncoder {
+    enum Page: CaseIterable { case overview, apps, nodes, events }
+
+    let page: Page
+    let node: DashboardNode
+    let env: [UInt8]
+    let app: AppKey?
+    let zone: String?
+    let state: InstanceRow.State?
+    let search: SearchText
+
+    /// The field on the page takes no longer text. Each word is looked for in each instance.
+    private static let searchLengthMax = 200
+
+    init(_ page: Page, _ parameters: Parameters, of node: DashboardNode) throws(Rejection) {
+        self.page = page
+        self.node = node
+        env = try node.env(in: parameters)
+        let appid = try parameters.name("app")
+        app = appid.isEmpty ? nil : AppKey(env: env, appid: appid)
+        zone = parameters.text("zone")
+        state = parameters.text("only").flatMap { InstanceRow.State(rawValue: $0) }
+        search = SearchText((parameters.text("q") ?? "").prefix(Self.searchLengthMax))
+    }
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        guard case .inspection(let inspection, let registry) = outcome else {
+            return StatusEncoder().encode(outcome, into: &body)
+        }
+        body.bytes.append(DashboardPages(self, inspection, registry).content.json)
+        return DashboardProtocol.json
+    }
+}

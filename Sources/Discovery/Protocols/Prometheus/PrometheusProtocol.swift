@@ -1,0 +1,20 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+package import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Targets for the `http_sd_configs` of Prometheus.
+package struct PrometheusProtocol: RegistryProtocol {
+    package init(reading settings: inout some SettingsReader) {}
+
+    package func routes(in context: ProtocolContext) -> [HTTPRoute] {
+        [
+            HTTPRoute("targets", [.get], "/prometheus/targets", encoder: AnyEncoder(TargetQuery()))
+            {
+                request, _, batch throws(Rejection) in
+                let query = try TargetQuery(Parameters(queryOf: request), context.wire.limits)
+                return .operation(.query(Query(query.scope(in: &batch))), AnyEncoder(query))
+            }
+        ]
+    }
+}

@@ -1,0 +1,54 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Which instances Prometheus asks for. An empty field means all.
+struct TargetQuery: ResponseEncoder {
+    var env: [UInt8] = []
+    var appids: [[UInt8]] = []
+    var zone: [UInt8] = []
+    /// The scheme of the address to scrape. Empty: the first address with http or https.
+    var scheme: [UInt8] = []
+
+    init() {}
+
+    init(_ parameters: Parameters, _ limits: WireLimits) throws(Rejection) {
+        env = try parameters.name("env")
+        zone = try parameters.name("zone")
+        scheme = try parameters.name("scheme")
+        appids = try parameters.names("appid", countMax: limits.appsMax)
+    }
+
+    /// One app in one env needs only the ACL of that app. Every other query goes through the whole
+    /// registry, and so does one for the nodes, which every env has.
+    func scope(in batch: inout Batch) -> Query.Scope {
+        guard !env.isEmpty, appids.count == 1, appids[0] != Node.nodesAppID,
+            let app = AppKey(env: env, appid: appids[0])
+        else { return .everything }
+        let statuses = InstanceStatus.up.mask | InstanceStatus.waiting.mask
+        return .apps(batch.store(apps: [(app, 0)]), Query.Filter(statuses: statuses))
+    }
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        let registry: RegistryView
+        switch outcome {
+        case .everything(let view): registry = view
+        case .apps(let views, _):
+            registry = RegistryView(rows: views.flatMap(\.zones).flatMap(\.rows))
+        default:
+            // Prometheus reads only the status. The body and the metric have the API's usual code.
+            AnswerWriter.append(outcome, to: &body.bytes)
+            return ResponseHead(
+                status: outcome.httpStatus, contentType: ResponseHead.json,
+                code: .outcome(ResponseFormat.plain.code(of: outcome)))
+        }
+        try body.stream { out, spill throws(MemoryShortage) in
+            try TargetWriter.append(registry, self, to: &out, spill)
+        }
+        return Self.success
+    }
+
+    private static let success = ResponseHead(status: 200, contentType: ResponseHead.json)
+}

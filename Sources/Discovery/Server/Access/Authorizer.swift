@@ -1,0 +1,111 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Decides whether a caller may ask for an operation. Refusals go to the audit log.
+struct Authorizer {
+    var peers: PeerGuard
+    let rights: Rights
+    let audit: AuditLog
+
+    /// How many apps of one request the log names. A request may ask for hundreds.
+    private static let namedMax = 8
+
+    /// False if every caller has the right. Most requests then need no authentication.
+    func isChecked(_ right: Policy.Right) -> Bool {
+        switch right {
+        case .nothing: false
+        case .node: !peers.isOpen
+        case .writeApps: !peers.isOpen || rights.isOn
+        case .drain: true
+        case .readApps, .readCatalog, .readAll: rights.hidesApps
+        }
+    }
+
+    /// Throws if the caller lacks the right. Where a read may go on without some apps, hides them:
+    /// in the batch, or behind the encoder.
+    func authorize(
+        _ operation: Operation, _ right: Policy.Right, for caller: Caller, in batch: inout Batch,
+        encoder: inout AnyEncoder
+    ) throws(Rejection) {
+        switch right {
+        case .nothing: break
+        case .node: try requireNode(caller)
+        case .writeApps:
+            for app in operation.apps(in: batch) { try authorizeWrite(to: app, caller) }
+        case .drain: try authorizeDrain(of: operation.apps(in: batch).first, caller)
+        case .readApps: try authorizeRead(operation, caller, &batch)
+        case .readCatalog:
+            guard rights.isEnforced, let readable = caller.restricted?.readable else { return }
+            encoder = AnyEncoder(CatalogFilter(encoder: encoder, readable: readable))
+        case .readAll:
+            guard let principal = caller.restricted, principal.read != nil else { return }
+            if let rejection = rights.refuse(principal, .read, nil, to: caller) { throw rejection }
+        }
+    }
+
+    private func requireNode(_ caller: Caller) throws(Rejection) {
+        if peers.isOpen || caller.isNode { return }
+        audit.noteRefusal(
+            "another node refused: \(caller.address) has neither this node's cluster.token nor an "
+                + "address in its cluster.allow", .refusedWrites, from: caller.source)
+        throw PeerGuard.rejection
+    }
+
+    /// Only nodes write to `infra.discovery`, in any env, because clients and nodes call the
+    /// addresses that they find there.
+    private func authorizeWrite(to app: AppKey, _ caller: Caller) throws(Rejection) {
+        let key = app.packed
+        if Node.isNodesApp(key.span) { return try requireNode(caller) }
+        guard let principal = caller.restricted, !principal.mayWrite(key) else { return }
+        if let rejection = rights.refuse(principal, .write, app, to: caller) { throw rejection }
+    }
+
+    /// The right to write an app includes the right to drain its instances. No right covers nodes.
+    private func authorizeDrain(of named: AppKey?, _ caller: Caller) throws(Rejection) {
+        if caller.isOperator { return }
+        let app = named.flatMap {
+            $0.packed[$0.appid.range].elementsEqual(Node.nodesAppID) ? nil : $0
+        }
+        if rights.isEnforced, let app, caller.principal?.mayWrite(app.packed) == true { return }
+        audit.noteRefusal(
+            "a drain refused: \(caller.name) may not drain or undrain \(app?.fullName ?? "nodes") "
+                + "(from \(caller.address))", .refusedWrites, from: caller.source)
+        throw PeerGuard.operatorRejection
+    }
+
+    /// A wait goes on as long as the caller may read one of its apps. Otherwise one name would cost
+    /// a client the changes of all others.
+    private func authorizeRead(_ operation: Operation, _ caller: Caller, _ batch: inout Batch)
+        throws(Rejection)
+    {
+        guard let principal = caller.restricted, principal.read != nil else { return }
+        let apps = operation.apps(in: batch)
+        let hidden = apps.indices.filter { !principal.mayRead(apps[$0]) }
+        var rejection: Rejection?
+        for index in hidden.prefix(Self.namedMax) {
+            rejection = rights.refuse(principal, .read, apps[index], to: caller)
+        }
+        guard let rejection else { return }
+        guard case .query(let query) = operation, case .apps(let asked, _) = query.scope,
+            query.wait != nil, hidden.count < apps.count
+        else { throw rejection }
+        for index in hidden { batch.askedApps[asked.lowerBound + index].isHidden = true }
+    }
+}
+
+/// Shows an encoder only the readable apps of a catalog. Callers with equal ACLs share responses.
+private struct CatalogFilter: ResponseEncoder {
+    let encoder: AnyEncoder
+    let readable: [AppPattern]
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        var outcome = outcome
+        if case .catalog(let view) = outcome {
+            outcome = .catalog(view.filter(readable.allowsReading))
+        }
+        return try encoder.base.encode(outcome, into: &body)
+    }
+}

@@ -1,0 +1,237 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// The one way between the protocols and the node. One for each loop, on its thread.
+///
+/// A request enters in `receive`: it is routed, decoded, limited and authorized. Its outcome comes
+/// to `deliver`, which audits and encodes it. Every response is counted in `count`.
+final class Gateway {
+    private unowned let loop: EventLoop
+    private let context: GatewayContext
+    private let counts: RequestCounts
+    private let rates: ClientRates
+    private let audit: PendingAudit
+    private var routers: (clients: Router, admin: Router)
+    private var authenticator = Authenticator()
+    private var authorizer: Authorizer
+    private var pending = PendingRequests()
+    private var responder: Responder
+    /// The responses of this turn. They are counted together, under one lock.
+    private var responses: [RequestCounts.Sample] = []
+
+    init(loop: EventLoop, context: GatewayContext) {
+        self.loop = loop
+        self.context = context
+        counts = context.counts[loop.index]
+        rates = context.rates[loop.index]
+        audit = PendingAudit(context.audit)
+        routers = context.protocols.routers(in: context.protocolContext, counts: counts)
+        authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
+        responder = Responder(memory: context.memory)
+    }
+
+    /// Takes the settings that can change while the node runs.
+    func reconfigure(_ configuration: Configuration) {
+        authorizer.peers = PeerGuard(configuration.admission)
+        var changed = context.protocolContext
+        changed.wire.pollHold = configuration.wire.pollHold
+        changed.wire.limits.appsMax = configuration.wire.limits.appsMax
+        routers = configuration.protocols.routers(in: changed, counts: counts)
+    }
+
+    // MARK: Entry
+
+    /// Adds the request's operation to the batch, or responds at once, or postpones the request.
+    func receive(_ request: borrowing Request, into batch: inout Batch) {
+        let isAdmin = request.listener == context.adminListener
+        if isAdmin, context.admin.refuseForeignHost(request, on: loop) { return }
+        let (router, method) = (isAdmin ? routers.admin : routers.clients, request.method)
+        let (ticket, now) = (request.ticket, loop.monotonicNanoseconds)
+        switch request.withTarget({ path, _ in router.find(method, path) }) {
+        case .failed where isAdmin: context.admin.answer(request, on: loop)
+        case .failed(let response, let row):
+            loop.reply(ticket, response.head.http, response.body)
+            responses.append(.init(row: row, code: response.head.code, start: now))
+        case .found(let entry, let parameters):
+            var entered = PendingRequest(
+                ticket: ticket, row: entry.row, source: request.source,
+                start: request.wasPostponed ? pending.start(inSlotOf: ticket) ?? now : now,
+                encoder: entry.route.encoder)
+            let mark = batch.mark
+            do throws(Rejection) {
+                switch try admit(request, entry, parameters, &entered, &batch) {
+                case .submitted: return pending.insert(entered)
+                case .postponed: pending.insert(entered)
+                case .served(let response): send(response, to: entered)
+                }
+            } catch {
+                finish(entered, with: error.outcome)
+            }
+            batch.rewind(to: mark)
+        }
+    }
+
+    private enum Admission {
+        case submitted, postponed
+        case served(Response)
+    }
+
+    private func admit(
+        _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
+        _ entered: inout PendingRequest, _ batch: inout Batch
+    ) throws(Rejection) -> Admission {
+        let decoded: Decoded
+        do throws(Rejection) {
+            decoded = try entry.route.decode(request, parameters, &batch)
+        } catch {
+            if try postponeIfOverRate(request) { return .postponed }
+            throw error
+        }
+        switch consume decoded {
+        case .response(let response):
+            return try postponeIfOverRate(request) ? .postponed : .served(response)
+        case .operation(var operation, let encoder):
+            if let encoder { entered.encoder = encoder }
+            let policy = Policy(of: operation)
+            if policy.rate == .limited, try postponeIfOverRate(request) { return .postponed }
+            if policy.access != .read { try refuseWebPage(request) }
+            if policy.right != .nothing {
+                try check(&operation, policy, of: request, &entered, &batch)
+            }
+            batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))
+            return .submitted
+        }
+    }
+
+    /// Authorizes the operation, and takes what it needs of the node's budgets.
+    private func check(
+        _ operation: inout Operation, _ policy: Policy, of request: borrowing Request,
+        _ entered: inout PendingRequest, _ batch: inout Batch
+    ) throws(Rejection) {
+        let (ticket, isChecked) = (request.ticket, authorizer.isChecked(policy.right))
+        let caller = isChecked || policy.isAudited ? authenticate(request) : nil
+        if isChecked, let caller {
+            try authorizer.authorize(
+                operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
+        }
+        if policy.isAudited, let caller { audit.begin(operation, by: caller, for: ticket) }
+        if let backlog = policy.backlog {
+            batch.places[RequestID(ticket.rawValue)] = try context.backlogs[backlog].enter(
+                from: request.source, percentMax: loop.sourcePercentMax)
+        }
+        if policy.access == .write { operation.attribute(to: Array(request.remoteAddress.utf8)) }
+        guard case .query(let query) = operation, query.wait != nil else { return }
+        entered.waitStart = loop.monotonicNanoseconds
+        if case .apps(let apps, _) = query.scope, apps.count > 1 {
+            loop.setDelegateMemory(apps.count * Node.askedAppBytes, for: ticket)
+        }
+    }
+
+    private func authenticate(_ request: borrowing Request) -> Caller {
+        authenticator.caller(
+            of: request, isAdmin: request.listener == context.adminListener,
+            peers: authorizer.peers, principals: context.rights.principals,
+            at: Int(loop.wallNanoseconds / 1_000_000_000))
+    }
+
+    /// Lets the request wait for a second if its client asks too much. Refusing it would cost more:
+    /// clients then change the node, and fetch everything anew. Throws only if many requests of the
+    /// client wait already.
+    private func postponeIfOverRate(_ request: borrowing Request) throws(Rejection) -> Bool {
+        if request.wasPostponed || request.listener == context.adminListener { return false }
+        let verdict = rates.judge(request.source, at: Int64(clamping: loop.monotonicNanoseconds))
+        if verdict == .serve || authorizer.peers.knows(request) { return false }
+        if verdict == .refuse { throw ClientRates.rejection }
+        loop.postpone(request.ticket)
+        return true
+    }
+
+    /// Throws if a browser sends this write for a web page that is not the dashboard.
+    private func refuseWebPage(_ request: borrowing Request) throws(Rejection) {
+        let isAdmin = request.listener == context.adminListener
+        guard let rejection = WebPages.rejection(ofWrite: request, isAdmin: isAdmin) else { return }
+        context.audit.noteWebPage(request, isWrite: true)
+        throw rejection
+    }
+
+    /// Removes the writes whose clients have hung up since; see `StallWatch`.
+    func dropAbandoned(from batch: inout Batch) {
+        batch.inputs.removeAll { input in
+            guard case .requested(let id, let operation) = input else { return false }
+            let ticket = Ticket(rawValue: id.rawValue)
+            guard Policy(of: operation).isDroppedAfterStall, loop.hasHungUp(ticket) else {
+                return false
+            }
+            audit.end(ticket, .abandoned)
+            return true
+        }
+    }
+
+    // MARK: Exit
+
+    func clientLeft(_ ticket: Ticket) {
+        _ = pending.remove(ticket)
+        audit.end(ticket, .unknown)
+    }
+
+    /// Responds to a request of this loop, unless it is over.
+    func deliver(_ outcome: Outcome, to ticket: Ticket) {
+        if let request = pending.remove(ticket) { finish(request, with: outcome) }
+    }
+
+    /// Takes a response that `LargeResponses` has encoded.
+    func deliver(_ response: Response, to ticket: Ticket) {
+        if let request = pending.remove(ticket) { send(response, to: request) }
+    }
+
+    private func finish(_ request: PendingRequest, with outcome: Outcome) {
+        if !audit.isEmpty { audit.end(request.ticket, .finished(outcome)) }
+        if case .refused(.overloaded, let message) = outcome {
+            LoopLog.limitReached(message, by: request.source)
+        }
+        switch responder.respond(to: outcome, with: request.encoder) {
+        case .inBuffer(let head):
+            responder.withBuffer { loop.reply(request.ticket, head.http, $0) }
+            count(head, for: request)
+        case .shared(let response): send(response, to: request)
+        case .outOfMemory: finish(request, with: Responder.outOfMemory)
+        case .tooLargeForTurn: offload(outcome, for: request)
+        }
+    }
+
+    private func offload(_ outcome: Outcome, for request: PendingRequest) {
+        do throws(Rejection) {
+            try context.large.add(
+                outcome, with: request.encoder, for: request.ticket, from: request.source,
+                percentMax: loop.sourcePercentMax)
+            var request = request
+            if request.waitStart == loop.monotonicNanoseconds { request.waitStart = nil }
+            pending.insert(request)
+        } catch {
+            // The lease is renewed already, so the client is told that, without its instance.
+            let isRenewed = if case .renewed = outcome { true } else { false }
+            finish(request, with: isRenewed ? .done : error.outcome)
+        }
+    }
+
+    private func send(_ response: Response, to request: PendingRequest) {
+        loop.reply(request.ticket, response.head.http, response.body)
+        count(response.head, for: request)
+    }
+
+    private func count(_ head: ResponseHead, for request: PendingRequest) {
+        let wasHeld = request.waitStart.map { $0 != loop.monotonicNanoseconds } ?? false
+        responses.append(
+            .init(row: request.row, code: head.code, start: wasHeld ? nil : request.start))
+    }
+
+    func turnEnded() {
+        responder.turnEnded()
+        if responses.isEmpty { return }
+        counts.record(responses, endingAt: Clocks.monotonic)
+        responses.removeAll(keepingCapacity: true)
+    }
+}

@@ -1,0 +1,23 @@
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+
+/// What the gateways of all loops share.
+struct GatewayContext: Sendable {
+    let protocols: Protocols
+    let protocolContext: ProtocolContext
+    /// Serves the requests on the admin listener that no protocol has a route for.
+    let admin: AdminPages
+    /// Its position in the loops' configuration; nil: there is none.
+    let adminListener: Int?
+    /// Decides which callers may write as a node does.
+    let peers: PeerGuard
+    /// Decides which clients may write and read which apps.
+    let rights: Rights
+    let audit: AuditLog
+    let memory: MemoryBudget
+    let large: LargeResponses
+    let backlogs = BacklogRooms()
+    /// One for each loop.
+    let counts: [RequestCounts]
+    let rates: [ClientRates]
+}

@@ -1,0 +1,113 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Finds the route of a request among those of one listener. One for each loop.
+final class Router {
+    final class Entry {
+        let route: HTTPRoute
+        /// The route's row in the loop's `RequestCounts`.
+        let row: Int
+        fileprivate let path: [UInt8]
+        fileprivate let segments: [Substring]
+
+        fileprivate init(_ route: HTTPRoute, row: Int) {
+            self.route = route
+            self.row = row
+            path = Array(route.path.utf8)
+            segments = route.path.split(separator: "/", omittingEmptySubsequences: false)
+        }
+    }
+
+    enum Match {
+        case found(Entry, Parameters)
+        /// 404 or 405, with the row that counts it.
+        case failed(Response, row: Int)
+    }
+
+    /// The routes without parameters, by `bucket`.
+    private let buckets: [[Entry]]
+    private let patterns: [Entry]
+    private let errorHeaders: [HTTPHeader]
+    private let notFound: Match
+
+    private static let bucketCount = 64
+
+    /// `row` gives the row for the name of a route. Traps if two routes have one method and path.
+    init(_ routes: [HTTPRoute], errorHeaders: [HTTPHeader], row: (String) -> Int) {
+        let requests = routes.flatMap { route in route.methods.map { "\($0) \(route.path)" } }
+        precondition(Set(requests).count == requests.count, "two routes take the same requests")
+        let entries = routes.map { Entry($0, row: row($0.name)) }
+        var buckets = [[Entry]](repeating: [], count: Self.bucketCount)
+        for entry in entries where !entry.route.path.contains("{") {
+            let path = entry.path
+            buckets[Self.bucket(path.span)].append(entry)
+        }
+        self.buckets = buckets
+        self.errorHeaders = errorHeaders
+        patterns = entries.filter { $0.route.path.contains("{") }
+        notFound = .failed(Self.error(404, "404 page not found", errorHeaders), row: row("other"))
+    }
+
+    /// A route without parameters wins over one with them. If no route has the path, it is tried
+    /// again as Go nodes clean it.
+    func find(_ method: Method, _ path: Span<UInt8>) -> Match {
+        for entry in buckets[Self.bucket(path)]
+        where entry.path.holdsSame(as: path) && entry.route.methods.contains(method) {
+            return .found(entry, Parameters())
+        }
+        var matches = self.matches(path)
+        if matches.isEmpty {
+            let cleaned = PathText.cleaned(path)
+            matches = literals(cleaned.span)
+        }
+        guard let first = matches.first?.entry else { return notFound }
+        if let match = matches.first(where: { $0.entry.route.methods.contains(method) }) {
+            return .found(match.entry, match.parameters)
+        }
+        var allowed: [String] = []
+        for method in matches.flatMap(\.entry.route.methods).map({ $0.rawValue.uppercased() })
+        where !allowed.contains(method) { allowed.append(method) }
+        let headers = [("Allow", allowed.joined(separator: ", "))] + errorHeaders
+        return .failed(Self.error(405, "Method Not Allowed", headers), row: first.row)
+    }
+
+    private func literals(_ path: Span<UInt8>) -> [(entry: Entry, parameters: Parameters)] {
+        var found: [(Entry, Parameters)] = []
+        for entry in buckets[Self.bucket(path)] where entry.path.holdsSame(as: path) {
+            found.append((entry, Parameters()))
+        }
+        return found
+    }
+
+    /// Segments are decoded after the path is split, so a parameter may hold an escaped slash.
+    private func matches(_ path: Span<UInt8>) -> [(entry: Entry, parameters: Parameters)] {
+        var found = literals(path)
+        let raw = path.copied.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        let fitting = patterns.filter { $0.segments.count == raw.count }
+        if fitting.isEmpty { return found }
+        let segments = raw.map { String(decoding: Percent.decoded($0.span), as: UTF8.self) }
+        for entry in fitting {
+            let pairs = Array(zip(entry.segments, segments))
+            guard pairs.allSatisfy({ $0.hasPrefix("{") ? !$1.isEmpty : $0 == $1 }) else { continue }
+            let values = pairs.filter { $0.0.hasPrefix("{") }
+            found.append(
+                (entry, Parameters(values.map { (String($0.dropFirst().dropLast()), $1) })))
+        }
+        return found
+    }
+
+    /// Paths mostly differ in their length or their end.
+    private static func bucket(_ path: Span<UInt8>) -> Int {
+        guard path.count >= 2 else { return 0 }
+        return (path.count + 7 * Int(path[path.count - 1]) + Int(path[path.count - 2]))
+            % bucketCount
+    }
+
+    private static func error(_ status: Int, _ text: String, _ headers: [HTTPHeader]) -> Response {
+        let head = ResponseHead(
+            status: status, contentType: "text/plain", headers: headers, code: .routing(status))
+        return Response(head, SharedBody(Array(text.utf8)))
+    }
+}

@@ -1,0 +1,108 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+
+/// Collects the inputs of a loop's turn, runs them on the node's queue, and hands out what comes
+/// back. One for each loop, on its thread.
+final class LoopDriver: LoopDelegate {
+    /// What the drivers of all loops share.
+    struct Context: Sendable {
+        let queue: NodeQueue
+        let loops: [LoopHandle]
+        let gateway: GatewayContext
+        let makeCaller: @Sendable (EventLoop) -> PeerCaller
+        let stalls = StallWatch()
+    }
+
+    /// The loop that makes the calls to other nodes.
+    static let callingLoop = 0
+
+    let gateway: Gateway
+    /// Only `callingLoop` has one.
+    let caller: PeerCaller?
+    private unowned let loop: EventLoop
+    private let context: Context
+    private var turn: Turn
+    /// When the node has to be run again, monotonic. At first at once, because the node has not
+    /// said yet when.
+    private var deadline = Int64.min
+
+    init(loop: EventLoop, context: Context) {
+        self.loop = loop
+        self.context = context
+        gateway = Gateway(loop: loop, context: context.gateway)
+        caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
+        turn = Turn(loop: loop.index, loopCount: context.loops.count)
+    }
+
+    // MARK: LoopDelegate
+
+    func received(_ request: borrowing Request) { gateway.receive(request, into: &turn.batch) }
+
+    func clientLeft(_ ticket: Ticket) {
+        gateway.clientLeft(ticket)
+        turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
+    }
+
+    func hostHungUp(_ called: CallAddress) {
+        let address = Endpoint(host: called.host, port: called.port)
+        turn.batch.inputs.append(.peerHungUp(address.description))
+    }
+
+    func turnEnded(_ loop: EventLoop) {
+        let now = Moment(
+            wall: Int64(clamping: loop.wallNanoseconds),
+            monotonic: Int64(clamping: loop.monotonicNanoseconds))
+        if deadline <= now.monotonic { turn.batch.inputs.append(.ticked) }
+        if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
+        if context.stalls.isBehindStall(at: now.monotonic) {
+            gateway.dropAbandoned(from: &turn.batch)
+        }
+        if !turn.batch.inputs.isEmpty { runTurn(at: now) }
+        turn.removeAll()
+        gateway.turnEnded()
+    }
+
+    private func runTurn(at now: Moment) {
+        let due = context.queue.run(&turn, at: now)
+        deadline = min(due ?? .max, StallWatch.nextBeat(after: now.monotonic))
+        context.stalls.ran(at: now.monotonic, next: deadline)
+        loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline))
+        turn.post(to: context.loops)
+        deliver(turn.own)
+        if !turn.calls.isEmpty { start(turn.calls) }
+    }
+
+    // MARK: For other threads, through `LoopHandle.tell`
+
+    func deliver(_ deliveries: [Turn.Delivery]) {
+        for delivery in deliveries { gateway.deliver(delivery.outcome, to: delivery.ticket) }
+    }
+
+    /// Makes the calls, or hands them to the loop that does.
+    func start(_ calls: [PeerCall]) {
+        guard let caller else { return context.loops[Self.callingLoop].tell { $0.start(calls) } }
+        for call in calls { caller.start(call) }
+        // Some calls are answered without a request. The next turn takes these answers.
+        if caller.hasReplies { loop.handle.wake() }
+    }
+
+    /// Runs the node in this turn, to learn when it is due next.
+    func runNode() { deadline = .min }
+
+    /// Takes the settings that can change while the node runs.
+    func take(_ configuration: Configuration) {
+        gateway.reconfigure(configuration)
+        // The first loop also changes what all loops share.
+        guard let caller else { return }
+        caller.setToken(configuration.admission.token)
+        turn.batch.inputs.append(.reconfigured(configuration.node))
+    }
+}
+
+extension LoopHandle {
+    /// Lets the loop run the action with its driver. Callable from any thread.
+    func tell(_ action: @escaping @Sendable (LoopDriver) -> Void) {
+        perform(with: LoopDriver.self, action)
+    }
+}

@@ -1,0 +1,100 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import Dispatch
+
+/// Owns the `Node`, which is used on one serial queue and nowhere else.
+///
+/// An actor whose executor is that queue, so the compiler checks the isolation. Nothing here
+/// awaits: a turn runs to its end before the next one begins. Loops call `run` once per turn and
+/// wait for it, so a reply leaves in the turn that its request came in.
+actor NodeQueue {
+    nonisolated private let executor: QueueExecutor
+    nonisolated var unownedExecutor: UnownedSerialExecutor {
+        unsafe executor.asUnownedSerialExecutor()
+    }
+
+    private var node: Node
+    private let log: NodeLog
+    /// Called once, on this queue, when the node has joined and may listen.
+    private let onJoined: @Sendable () -> Void
+    /// Called on this queue with what is to be written to the store.
+    private let onSave: @Sendable (Transaction) -> Void
+    /// Empty between turns. Kept to reuse its memory.
+    private var effects: [Effect] = []
+    private let memory: MemoryBudget
+    /// The bytes of the node that are charged to `memory`.
+    private var chargedBytes = 0
+    /// The earliest time at which the cached views may be dropped again, monotonic.
+    private var nextDrop = Int64.min
+    private static let dropPause = 100 * Duration.millisecond
+
+    init(
+        node: consuming Node, log: NodeLog, memory: MemoryBudget,
+        onJoined: @escaping @Sendable () -> Void,
+        onSave: @escaping @Sendable (Transaction) -> Void
+    ) {
+        self.memory = memory
+        executor = QueueExecutor(label: "discovery.node")
+        self.node = node
+        self.log = log
+        self.onJoined = onJoined
+        self.onSave = onSave
+    }
+
+    /// Applies a loop's turn, leaves the outcomes in it and returns the node's next deadline.
+    /// Callable from any thread, but not on the node's queue.
+    nonisolated func run(_ turn: inout Turn, at now: Moment) -> Int64? {
+        executor.queue.sync { assumeIsolated { $0.apply(&turn, at: now) } }
+    }
+
+    /// The node's state for `/metrics`, for `/readyz` and for the end of `Daemon`.
+    nonisolated func report(at now: Moment) -> NodeReport {
+        executor.queue.sync { assumeIsolated { $0.node.report(at: now) } }
+    }
+
+    /// Lends the node to an admin page. What is done with it may take a fraction of a millisecond.
+    nonisolated func look<Value: Sendable>(_ read: @Sendable (inout Node) -> Value) -> Value {
+        executor.queue.sync { assumeIsolated { read(&$0.node) } }
+    }
+
+    private func apply(_ turn: inout Turn, at now: Moment) -> Int64? {
+        node.step(turn.batch, at: now, effects: &effects)
+        for effect in effects {
+            switch effect {
+            case .answer(let id, let outcome): turn.add(outcome, for: id)
+            case .call(let call): turn.calls.append(call)
+            case .joined: onJoined()
+            case .save(let transaction): onSave(transaction)
+            case .note(let note): log.tell(note)
+            }
+        }
+        effects.removeAll(keepingCapacity: true)
+        balanceMemory(at: now.monotonic)
+        return node.nextDeadline
+    }
+
+    private func balanceMemory(at now: Int64) {
+        let byteCount = node.byteCount
+        if byteCount != chargedBytes {
+            memory.charge(byteCount - chargedBytes)
+            chargedBytes = byteCount
+        }
+        if memory.isTight, nextDrop <= now {
+            nextDrop = now + NodeQueue.dropPause
+            node.dropViews()
+        }
+    }
+}
+
+private final class QueueExecutor: SerialExecutor {
+    let queue: DispatchQueue
+
+    init(label: String) { queue = DispatchQueue(label: label) }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        queue.async { unsafe job.runSynchronously(on: self.asUnownedSerialExecutor()) }
+    }
+
+    func checkIsolated() { dispatchPrecondition(condition: .onQueue(queue)) }
+}

@@ -1,0 +1,46 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+
+/// One turn of a loop: inputs for the node, and what comes back. The loop fills, runs and empties
+/// it, and uses it again in the next turn, so that it allocates nothing once it has grown.
+struct Turn: Sendable {
+    struct Delivery: Sendable {
+        let ticket: Ticket
+        let outcome: Outcome
+    }
+
+    /// The loop that the turn belongs to. -1: none, so every outcome is for another loop.
+    let loop: Int
+    var batch = Batch()
+    /// For requests of this loop, in order.
+    var own: [Delivery] = []
+    /// For requests of other loops, by loop: polls that were held there.
+    var foreign: [[Delivery]]
+    /// Requests to other nodes.
+    var calls: [PeerCall] = []
+
+    init(loop: Int, loopCount: Int) {
+        self.loop = loop
+        foreign = Array(repeating: [], count: loopCount)
+    }
+
+    mutating func add(_ outcome: Outcome, for id: RequestID) {
+        let delivery = Delivery(ticket: Ticket(rawValue: id.rawValue), outcome: outcome)
+        let owner = delivery.ticket.loop
+        if owner == loop { own.append(delivery) } else { foreign[owner].append(delivery) }
+    }
+
+    /// Hands the other loops their outcomes.
+    func post(to loops: [LoopHandle]) {
+        for (loop, deliveries) in zip(loops, foreign) where !deliveries.isEmpty {
+            loop.tell { $0.deliver(deliveries) }
+        }
+    }
+
+    mutating func removeAll() {
+        batch.removeAll()
+        own.removeAll(keepingCapacity: true)
+        if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
+        for index in foreign.indices where !foreign[index].isEmpty { foreign[index] = [] }
+    }
+}
