@@ -81,6 +81,17 @@ import Testing
         #expect(names(view(wait, of: other)) == ["b/h1"])
     }
 
+    @Test func `waits count against the limit, and a view is dropped after a minute`() throws {
+        let limited = TestNode { $0.waitersMax = 1 }
+        _ = limited.register("h1")
+        let first = try #require(view(ask(of: limited), of: limited))
+        let waits = (0..<2).map { _ in ask(since: first.latest, of: limited) }
+        #expect(waits.map { limited.take($0)?.code } == [nil, -503])
+        limited.wait(61 * Duration.second)
+        let second = try #require(view(ask(of: limited), of: limited))
+        #expect(second !== first && second.latest == first.latest)
+    }
+
     @Test func `a node that is not ready refuses`() {
         let young = TestNode { $0.startupProtection = Duration.minute }
         #expect(young.take(ask(of: young))?.code == -500)

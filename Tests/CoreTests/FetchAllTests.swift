@@ -20,6 +20,20 @@ import Testing
         test.step(batch)
     }
 
+    @Test func `inspections leave a pause between snapshots, which a query ends`() {
+        let test = TestNode()
+        _ = test.register("h1")
+        func inspect() -> RequestID { test.send { id, _ in .requested(id, .inspect(env: [])) } }
+        #expect(test.take(inspect()) != nil)
+        let paused = inspect()
+        #expect(test.take(paused) == nil)
+        test.wait(Duration.millisecond)
+        #expect(test.take(paused) != nil)
+        #expect(test.take(inspect()) != nil)
+        let hurried = inspect()
+        #expect(rows(test.take(ask(test))) == 1 && test.take(hurried) != nil)
+    }
+
     private func ask(_ test: TestNode) -> RequestID {
         test.send { id, _ in .requested(id, .query(Query(.everything))) }
     }

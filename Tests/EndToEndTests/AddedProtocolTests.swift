@@ -86,6 +86,7 @@ extension SideBySideTests {
             #expect(refused != nil)
             let reply = try send("PUT /hosts/dev/demo.app/last", to: node)
             #expect(reply.status == 503 && reply.text.contains("limits.memory_megabytes"))
+            #expect(eventually { node.child.errors.text.contains("a limit is reached by") })
             // The app has 32 MB, so its list is encoded away from the loop.
             #expect(try node.get("/hosts/dev/demo.app").json.list.count == refused)
         }

@@ -18,13 +18,13 @@ struct HostsProtocol: RegistryProtocol {
         let zone = Array(context.node.zone.utf8)
         let wait = Query.Wait(hold: context.wire.pollHold, options: .emptyIsChange)
         let reads = [
-            HTTPRoute("hosts/app", [.get], "/hosts/{env}/{appid}", encoder: encoder) {
+            HTTPRoute("hosts/app", [.get], "/hosts/{env}/{appid}", .query, encoder: encoder) {
                 request, path, batch throws(Rejection) in
                 let since = try Parameters(queryOf: request).number("since")
                 let apps = batch.store(apps: [(try path.app(), since)])
                 return .operation(.query(Query(.apps(apps), wait: wait)))
             },
-            HTTPRoute("hosts/env", [.get], "/hosts/{env}", encoder: encoder) {
+            HTTPRoute("hosts/env", [.get], "/hosts/{env}", .query, encoder: encoder) {
                 request, path, _ throws(Rejection) in
                 let since = try Parameters(queryOf: request).number("since")
                 let scope = Query.Scope.catalog(env: try path.name("env"), latest: since)
@@ -34,19 +34,17 @@ struct HostsProtocol: RegistryProtocol {
         guard isWritable else { return reads }
         let host = "/hosts/{env}/{appid}/{hostname}"
         return reads + [
-            HTTPRoute("hosts/add", [.put], host, encoder: encoder) { _, path, _ throws(Rejection) in
-                let (key, address) = (try Self.key(path, zone), try path.name("hostname"))
-                guard
-                    let content = InstanceContent(
-                        region: [], version: [], addrs: [address], metadata: [])
-                else { throw Rejection("the instance is too large") }
+            HTTPRoute("hosts/add", [.put], host, .register, encoder: encoder) {
+                _, path, _ throws(Rejection) in
+                let key = try Self.key(path, zone)
+                let content = try context.content(addrs: [try path.name("hostname")])
                 return .operation(.register(Registration(key: key, content: content, status: .up)))
             },
-            HTTPRoute("hosts/remove", [.delete], host, encoder: encoder) {
+            HTTPRoute("hosts/remove", [.delete], host, .cancel, encoder: encoder) {
                 _, path, batch throws(Rejection) in
                 .operation(.cancel(Cancellation(key: batch.store(try Self.key(path, zone).packed))))
             },
-            HTTPRoute("hosts/pause", [.put], host + "/paused", encoder: encoder) {
+            HTTPRoute("hosts/pause", [.put], host + "/paused", .set, encoder: encoder) {
                 _, path, _ throws(Rejection) in
                 let change = SetRequest.Change(key: try Self.key(path, zone), status: .waiting)
                 return .operation(.set(SetRequest(changes: [change])))

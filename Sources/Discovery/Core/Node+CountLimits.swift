@@ -14,7 +14,7 @@ extension Node {
     /// Returns a refusal if there is no room to hold a poll. Applications that are only waited for
     /// are counted apart from those with instances, so that polls cannot keep providers out.
     mutating func refuseForCount(pollOf apps: [PolledApp]) -> Outcome? {
-        if watchers.count >= settings.waitersMax {
+        if waiterCount >= settings.waitersMax {
             return refuse("polls.waiters_max", settings.waitersMax)
         }
         let unknown = apps.count { $0.app == nil && !$0.isHidden }

@@ -23,13 +23,22 @@ struct FullCopy {
     /// How many copies have been made.
     var number = 0
 
+    /// Until when inspections alone begin no copy, monotonic. Browsers ask all the time.
+    var pausedUntil = Int64.min
+
     var isIdle: Bool { waiting.isEmpty && askers.isEmpty }
+
+    /// When there is something to copy, monotonic.
+    var nextDue: Int64? {
+        if isIdle { return nil }
+        return askers.isEmpty && waiting.allSatisfy { $0.inspection != nil } ? pausedUntil : .min
+    }
 }
 
 extension Node {
     /// Copies the next instances, and answers once all have been copied.
     mutating func copySome(at now: Moment) {
-        if fullCopy.isIdle { return }
+        guard let due = fullCopy.nextDue, due <= now.monotonic else { return }
         if fullCopy.askers.isEmpty {
             fullCopy.askers = fullCopy.waiting
             fullCopy.waiting = []
@@ -52,6 +61,7 @@ extension Node {
             effects.append(.answer(asker.id, outcome))
         }
         fullCopy = FullCopy(waiting: fullCopy.waiting, number: fullCopy.number + 1)
+        fullCopy.pausedUntil = now.monotonic + Int64(view.rows.count) * Node.pausePerRow
     }
 
     private mutating func copy(_ slot: Int, at now: Moment) {
@@ -61,6 +71,8 @@ extension Node {
         fullCopy.silences.append(leases.silence(of: UInt32(slot), at: now.monotonic))
     }
 
+    /// Nanoseconds: some twenty times as long as copying takes.
+    private static let pausePerRow: Int64 = 1_000
     /// Copying this many takes less than a millisecond.
     private static let slotsPerStepMax = 16_384
 }

@@ -7,9 +7,11 @@ internal import Synchronization
 package final class BodyCache: ViewAttachment {
     /// Clients choose the parameters of encoders, so the number of entries needs a limit.
     package static let entriesMax = 64
+    /// Enough for a balance in each zone of an app, besides its lists.
+    private static let fragmentsMax = 128
 
-    private let responses = Mutex(Entries<AnyEncoder, Response>())
-    private let fragments = Mutex(Entries<FragmentKey, SharedBody>())
+    private let responses = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
+    private let fragments = Mutex(Entries<FragmentKey, SharedBody>(countMax: fragmentsMax))
     private let memory: MemoryBudget?
     private let rowBytes: Int
 
@@ -54,8 +56,9 @@ private struct FragmentKey: Equatable {
 
 /// A few values. The one that was not used for the longest time makes room for a new one.
 private struct Entries<Key: Equatable, Value> {
+    let countMax: Int
     /// The most recently used last.
-    private var entries: [(key: Key, value: Value)] = []
+    var entries: [(key: Key, value: Value)] = []
 
     mutating func find(_ key: Key) -> Value? {
         guard let index = entries.lastIndex(where: { $0.key == key }) else { return nil }
@@ -65,7 +68,7 @@ private struct Entries<Key: Equatable, Value> {
 
     mutating func insert(_ value: Value, for key: Key) -> Value {
         if let known = find(key) { return known }
-        if entries.count == BodyCache.entriesMax { entries.removeFirst() }
+        if entries.count == countMax { entries.removeFirst() }
         entries.append((key, value))
         return value
     }

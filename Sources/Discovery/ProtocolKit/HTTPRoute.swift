@@ -9,17 +9,22 @@ package struct HTTPRoute {
     package let methods: [Method]
     /// A segment such as `{app}` stands for any one segment, and is a parameter of that name.
     package let path: String
+    /// What the route decodes to, so that the gateway can limit a request before it is decoded. For
+    /// a fixed response: `.query`.
+    package let kind: Operation.Kind
     /// For refusals, and for outcomes unless the decoder chooses another one.
     package let encoder: AnyEncoder
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
 
     package init(
-        _ name: String, _ methods: [Method], _ path: String, encoder: AnyEncoder,
+        _ name: String, _ methods: [Method], _ path: String, _ kind: Operation.Kind,
+        encoder: AnyEncoder,
         decode: @escaping (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
     ) {
         self.name = name
         self.methods = methods
         self.path = path
+        self.kind = kind
         self.encoder = encoder
         decoder = decode
     }

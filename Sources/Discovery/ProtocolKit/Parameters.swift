@@ -13,6 +13,9 @@ package struct Parameters: Sendable {
         pairs = request.withTarget { _, query in QueryText.pairs(query) }
     }
 
+    /// Also true for a parameter without a value, such as `?passing`.
+    package func contains(_ key: String) -> Bool { pairs.contains { $0.name == key } }
+
     /// Any text; nil if the parameter is missing.
     package func text(_ key: String) -> String? {
         pairs.first { $0.name == key && !$0.value.isEmpty }?.value

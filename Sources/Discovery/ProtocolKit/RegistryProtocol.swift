@@ -34,6 +34,11 @@ package enum ListenerRole: Sendable {
 package protocol SettingsReader {
     mutating func boolean(_ key: String, default standard: Bool) -> Bool
 
+    mutating func integer(_ key: String, _ value: inout Int, in range: ClosedRange<Int>)
+
+    /// A text without spaces or control characters.
+    mutating func name(_ key: String, default standard: String) -> String
+
     mutating func choice<Choice: RawRepresentable & CaseIterable>(
         _ key: String, default standard: Choice
     ) -> Choice where Choice.RawValue == String
@@ -42,13 +47,28 @@ package protocol SettingsReader {
 /// What all protocols know of their node.
 package struct ProtocolContext: Sendable {
     package let id: NodeID
+    /// As at the start.
     package let node: NodeSettings
-    /// The limits of requests, and the longest wait.
+    /// The limits of requests, and the longest wait, as of the last reload.
     package var wire: WireSettings
 
     package init(id: NodeID, node: NodeSettings, wire: WireSettings) {
         self.id = id
         self.node = node
         self.wire = wire
+    }
+
+    /// The content of a registration. Throws if it breaks a limit, because peers would skip it.
+    package func content(
+        region: [UInt8] = [], version: [UInt8] = [], addrs: [[UInt8]],
+        metadata: [InstanceContent.Entry] = []
+    ) throws(Rejection) -> InstanceContent {
+        let content = HeldContent.make(
+            region: region, version: version, addrs: addrs, metadata: metadata, wire.limits)
+        guard let content else {
+            throw Rejection(
+                "the instance has no address, too many addresses, or too long or invalid texts")
+        }
+        return content
     }
 }

@@ -1,5 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
+internal import DiscoveryWire
 
 package typealias HTTPHeader = (name: String, value: String)
 
@@ -16,7 +17,7 @@ package struct Response: Sendable {
 
 /// The label `code` in metrics.
 package enum ResponseCode: Hashable, Sendable, CustomStringConvertible {
-    /// 0 for a success. Otherwise the HTTP status that fits the outcome, negated.
+    /// 0 for a success. Otherwise the HTTP status negated, or the code of the bilibili API.
     case outcome(Int)
     /// The HTTP status for a request that has no route.
     case routing(Int)
@@ -33,13 +34,14 @@ package final class ResponseHead: Sendable {
     package let http: ReplyHead
     package let code: ResponseCode
 
-    /// `code`: only if the status does not tell the outcome. `headers`: see `ReplyHead`.
+    /// `code`: only if the status does not tell the outcome. `headers`: see `ReplyHead`. A control
+    /// character in a value becomes `?`, so a client's text cannot break the head.
     package init(
         status: Int, contentType: String, headers: [HTTPHeader] = [], code: ResponseCode? = nil
     ) {
         http = ReplyHead(
             status: status, reason: Self.reasons[status] ?? "", contentType: contentType,
-            headers: headers)
+            headers: headers.map { ($0.name, Message.shown($0.value)) })
         self.code = code ?? .outcome(status < 300 ? 0 : -status)
     }
 
@@ -47,8 +49,10 @@ package final class ResponseHead: Sendable {
     package static let text = "text/plain; charset=utf-8"
 
     private static let reasons = [
-        200: "OK", 204: "No Content", 304: "Not Modified", 400: "Bad Request", 403: "Forbidden",
-        404: "Not Found", 405: "Method Not Allowed", 409: "Conflict", 503: "Service Unavailable",
+        200: "OK", 201: "Created", 204: "No Content", 304: "Not Modified", 400: "Bad Request",
+        403: "Forbidden",
+        404: "Not Found", 405: "Method Not Allowed", 409: "Conflict", 429: "Too Many Requests",
+        500: "Internal Server Error", 503: "Service Unavailable",
     ]
 }
 

@@ -36,6 +36,7 @@ extension SideBySideTests {
                 #expect(try node.get(fetch, ["Discovery-Token: 0123456789abcdef"]).code == 0)
                 #expect(try node.get("/discovery/nodes").code == 0)
                 #expect(try node.post("/discovery/renew", Form.key("a")).code == -404)
+                #expect(try node.post("/discovery/renew", "env=dev").code == -400)
                 #expect(try node.post("/discovery/cancel", Form.key("a")).code != -503)
                 try #require(ContinuousClock.now < end)
             }

@@ -27,6 +27,13 @@ extension SideBySideTests {
             #expect(try status("/metrics", host: "node.example", port: node.adminPort) == 200)
         }
 
+        @Test func `a write of a web page is refused before it is read`() throws {
+            let node = try NodeProcess()
+            #expect(
+                try node.post("/discovery/register", "env=dev", ["Origin: http://x.example"]).code
+                    == -403)
+        }
+
         @Test func `a dashboard that other machines reach may be called by any name`() throws {
             let node = try NodeProcess(admin: "0.0.0.0:0")
             #expect(try status("/ui/apps", host: "node.example", port: node.adminPort) == 200)

@@ -10,7 +10,7 @@ import Testing
     /// The name of the route and the parameters, or the code of the gateway's own response.
     private func find(_ path: String, _ method: Method = .get) -> String {
         func route(_ name: String, _ methods: [Method], _ path: String) -> HTTPRoute {
-            HTTPRoute(name, methods, path, encoder: bilibili(.plain)) { _, _, _ in
+            HTTPRoute(name, methods, path, .drains, encoder: bilibili(.plain)) { _, _, _ in
                 .operation(.drains)
             }
         }

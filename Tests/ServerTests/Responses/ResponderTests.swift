@@ -116,6 +116,11 @@ import Testing
         #expect(kept.body === first[0].body && dropped.body !== first[1].body)
     }
 
+    @Test func `a client's text in a header ends no node`() {
+        let head = ResponseHead(status: 200, contentType: "a/b", headers: [("Name", "a\r\nb: c")])
+        #expect(head.code == .outcome(0))
+    }
+
     @Test mutating func `zones that a balance does not know share its bytes`() throws {
         let rules = [ZoneSchedule.Rule(caller: bytes("known"), shares: [])]
         let schedule = ZoneSchedule(rules: rules, remark: [], shape: .object)

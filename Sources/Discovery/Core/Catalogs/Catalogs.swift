@@ -9,7 +9,7 @@ struct Catalogs {
         /// The exclusive or of the contents of `apps`.
         var content: UInt64 = 0
         var timestamp = LatestTimestamp()
-        /// Kept until the next change.
+        /// Kept until the next change, or `viewsEnd`.
         var view: CatalogView?
     }
 
@@ -22,6 +22,8 @@ struct Catalogs {
 
     /// The `app` of a subscription is the index of a catalog here.
     var watchers: Watchers
+    /// When all views are dropped, monotonic; nil if there are none.
+    private(set) var viewsEnd: Int64?
     private var catalogs: [Catalog] = []
     private var vacant: [UInt32] = []
     /// Never walked: the order differs from run to run.
@@ -103,7 +105,9 @@ struct Catalogs {
     }
 
     /// Takes a reference to each app, and copies no instance.
-    mutating func view(_ index: UInt32, of applications: [Application], _ attach: AttachmentMaker?)
+    mutating func view(
+        _ index: UInt32, of applications: [Application], _ attach: AttachmentMaker?, at now: Int64
+    )
         -> CatalogView
     {
         if let view = catalogs[Int(index)].view { return view }
@@ -112,10 +116,12 @@ struct Catalogs {
         }
         let view = CatalogView(apps, latest: latest(index), attachment: attach?(apps.count))
         catalogs[Int(index)].view = view
+        viewsEnd = viewsEnd ?? now.addingSaturated(Node.viewAgeMax)
         return view
     }
 
     mutating func dropViews() {
+        if viewsEnd.take() == nil { return }
         for index in catalogs.indices { catalogs[index].view = nil }
     }
 

@@ -7,12 +7,13 @@ extension Node {
         if protectedUntil != nil { return Node.notReady }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
-        guard let wait else { return catalog(index) }
+        guard let wait else { return catalog(index, at: now) }
         let latest = catalogs.latest(index)
         if LatestTimestamp.isNews(latest, to: known), mayReport(index, to: known, at: now) {
             statistics.answeredAtOnce += 1
-            return catalog(index)
+            return catalog(index, at: now)
         }
+        if let refusal = refuseForCount(pollOf: []) { return refusal }
         let deadline = now.monotonic.addingSaturated(max(0, min(wait.hold, settings.pollHold)))
         let subscription = Watchers.Subscription(
             app: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
@@ -36,7 +37,7 @@ extension Node {
             let latest = catalogs.latest(index)
             if LatestTimestamp.differ(latest, waiting.latest), latest != waiting.latestHere {
                 statistics.wokenByChange += 1
-                endCatalogWait(waiting.waiter, with: catalog(index))
+                endCatalogWait(waiting.waiter, with: catalog(index, at: now))
             }
         }
         while budget > 0, let waiter = catalogs.watchers.popExpired(at: now.monotonic) {
@@ -47,7 +48,7 @@ extension Node {
             let isChanged =
                 catalogs.latest(waiting.app) != waiting.latest
                 && mayReport(waiting.app, to: waiting.latest, at: now)
-            endCatalogWait(waiter, with: isChanged ? catalog(waiting.app) : .unchanged)
+            endCatalogWait(waiter, with: isChanged ? catalog(waiting.app, at: now) : .unchanged)
         }
     }
 
@@ -68,8 +69,10 @@ extension Node {
         !catalogs.isEmpty(index) || mayReportEmpty(to: known, at: now)
     }
 
-    private mutating func catalog(_ index: UInt32) -> Outcome {
-        .catalog(catalogs.view(index, of: registry.applications, registry.makeAttachment))
+    private mutating func catalog(_ index: UInt32, at now: Moment) -> Outcome {
+        .catalog(
+            catalogs.view(
+                index, of: registry.applications, registry.makeAttachment, at: now.monotonic))
     }
 
     private mutating func endCatalogWait(_ waiter: UInt32, with outcome: Outcome?) {

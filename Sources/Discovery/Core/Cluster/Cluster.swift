@@ -125,6 +125,7 @@ extension Node {
     }
 
     /// When the cluster needs a step, monotonic.
+    @inline(__always)
     var clusterDue: Int64? {
         var due = cluster.acknowledgements.nextDue
         func consider(_ time: Int64?) {

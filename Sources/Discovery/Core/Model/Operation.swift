@@ -16,6 +16,26 @@ package enum Operation: Sendable {
     /// A message from another node of this project. Go nodes never send one.
     case exchange(Exchange, ExchangeVersion = .v1)
 
+    package enum Kind: Sendable {
+        case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .register: .register
+        case .renew: .renew
+        case .cancel: .cancel
+        case .set: .set
+        case .drain: .drain
+        case .query: .query
+        case .nodes: .nodes
+        case .drains: .drains
+        case .why: .why
+        case .inspect: .inspect
+        case .exchange: .exchange
+        }
+    }
+
     /// The apps that the operation names. Those of a query are in the order of `Batch.askedApps`.
     package func apps(in batch: borrowing Batch) -> [AppKey] {
         func app(of key: InstanceKey) -> AppKey {

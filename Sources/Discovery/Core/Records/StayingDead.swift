@@ -87,8 +87,7 @@ extension Node {
 
     /// Notices that the process was stopped: the node is called much later than it had asked for.
     mutating func noteStall(at now: Int64) {
-        let expected = max(nextDeadline ?? .max, lastStep)
-        if hasStarted, expected < now - stallMin {
+        if hasStarted, lastStep < now - stallMin, nextDeadline ?? .max < now - stallMin {
             // Input that waited for the end of an earlier stop may still be waiting.
             let earlier = isBehindStop(at: lastStep) ? stall?.length ?? 0 : 0
             let length = (now - lastStep).addingSaturated(earlier)

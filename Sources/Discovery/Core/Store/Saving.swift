@@ -74,6 +74,7 @@ struct Saving {
 extension Node {
     /// When the store is handed the next transaction, monotonic. Nil without a store, while the
     /// store writes, and until the node has started, because the start reads the store first.
+    @inline(__always)
     var saveDue: Int64? {
         if !saving.isOn || saving.isWriting || !hasStarted { return nil }
         if saving.isDone, saving.eventCount == events.total { return saving.nextTime }

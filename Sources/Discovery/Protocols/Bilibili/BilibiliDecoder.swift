@@ -19,7 +19,9 @@ package final class BilibiliDecoder {
             case .nodes, .exchange: AnyEncoder(PeerEncoder(id))
             default: BilibiliEncoder.shared(for: .plain)
             }
-        return HTTPRoute(route.name, [route.isPost ? .post : .get], path, encoder: encoder) {
+        return HTTPRoute(
+            route.name, [route.isPost ? .post : .get], path, route.kind, encoder: encoder
+        ) {
             [self] request, _, batch throws(Rejection) in
             try decode(request, route, into: &batch)
         }
@@ -28,26 +30,30 @@ package final class BilibiliDecoder {
     private func decode(_ request: borrowing Request, _ route: Route, into batch: inout Batch)
         throws(Rejection) -> Decoded
     {
-        var format = ResponseFormat.plain
-        let operation = try request.withTarget { _, query throws(Rejection) in
+        let isPost = route.isPost
+        return try request.withTarget { _, query throws(Rejection) in
             try request.withBody { body throws(Rejection) in
                 // The reader needs only one of the two headers, and ignores the other.
-                let name: StaticString = route.isPost ? "Content-Type" : "x1-bmspy-timeout"
-                return try request.withHeader(name) { header throws(Rejection) in
-                    let read = try reader.read(
+                try request.withHeader(isPost ? "Content-Type" : "x1-bmspy-timeout") {
+                    header throws(Rejection) in
+                    let (operation, format) = try reader.read(
                         route: route, query: query, body: body, contentType: header,
                         holdHeader: header, into: &batch)
-                    format = read.format
-                    return read.operation
+                    return .operation(operation, Self.encoder(format, for: request))
                 }
             }
         }
+    }
+
+    /// Nil: that of the route.
+    private static func encoder(_ format: ResponseFormat, for request: borrowing Request)
+        -> AnyEncoder?
+    {
         switch format {
-        case .plain: return .operation(operation)
-        case .poll where Self.hasPassword(request), .polls where Self.hasPassword(request):
-            let encoder = BilibiliEncoder(format: format, hidesNodeAddresses: true)
-            return .operation(operation, AnyEncoder(encoder))
-        default: return .operation(operation, BilibiliEncoder.shared(for: format))
+        case .plain: nil
+        case .poll where hasPassword(request), .polls where hasPassword(request):
+            AnyEncoder(BilibiliEncoder(format: format, hidesNodeAddresses: true))
+        default: BilibiliEncoder.shared(for: format)
         }
     }
 
@@ -58,6 +64,23 @@ package final class BilibiliDecoder {
             let scheme = Array("basic ".utf8)
             return value.count > scheme.count
                 && scheme.indices.allSatisfy { value[$0] | 0x20 == scheme[$0] | 0x20 }
+        }
+    }
+}
+
+extension Route {
+    fileprivate var kind: Operation.Kind {
+        switch self {
+        case .register: .register
+        case .renew: .renew
+        case .cancel: .cancel
+        case .set: .set
+        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance: .query
+        case .nodes: .nodes
+        case .exchange: .exchange
+        case .drain, .undrain: .drain
+        case .drains: .drains
+        case .why: .why
         }
     }
 }

@@ -40,11 +40,14 @@ struct DashboardPages {
 
     private var report: NodeReport { inspection.report }
 
-    /// The instances of the env that the page shows.
+    /// The instances of the env that the page shows. Of two rows of one instance the later counts.
     private var rows: [InstanceRow] {
-        zip(registry.rows, registry.silences).compactMap { row, silence in
+        var seen: Set<InstanceKey> = []
+        return zip(registry.rows.reversed(), registry.silences.reversed()).compactMap {
+            row, silence in
             let key = row.instance.key
-            guard key.packed[key.env.range].elementsEqual(query.env) else { return nil }
+            guard key.packed[key.env.range].elementsEqual(query.env), seen.insert(key).inserted
+            else { return nil }
             return InstanceRow(
                 row.instance, silence: silence, overdueAfter: query.node.overdueAfter)
         }

@@ -25,10 +25,12 @@ package struct DashboardProtocol: RegistryProtocol {
         let status = AnyEncoder(StatusEncoder())
         let node = DashboardNode(context.node, hasActions: hasActions)
         var routes = Self.files.map { path, file in
-            HTTPRoute("ui", [.get, .head], path, encoder: status) { _, _, _ in .response(file) }
+            HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
+                .response(file)
+            }
         }
         routes += PageQuery.Page.allCases.map { page in
-            HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", encoder: status) {
+            HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", .inspect, encoder: status) {
                 request, _, _ throws(Rejection) in
                 let query = try PageQuery(page, Parameters(queryOf: request), of: node)
                 return .operation(.inspect(env: query.env, app: query.app), AnyEncoder(query))
@@ -36,7 +38,8 @@ package struct DashboardProtocol: RegistryProtocol {
         }
         routes.append(
             HTTPRoute(
-                "ui/changes", [.get, .head], "/ui/changes", encoder: AnyEncoder(WaitEncoder())
+                "ui/changes", [.get, .head], "/ui/changes", .query,
+                encoder: AnyEncoder(WaitEncoder())
             ) {
                 request, _, _ throws(Rejection) in
                 let parameters = Parameters(queryOf: request)
@@ -52,9 +55,13 @@ package struct DashboardProtocol: RegistryProtocol {
 
     /// Says that the wait is over. The page then asks for its data, so the catalog is not read.
     private struct WaitEncoder: ResponseEncoder {
+        private static let unchanged = ResponseHead(
+            status: 200, contentType: ResponseHead.json, headers: headers, code: .outcome(-304))
+
         func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
             if case .refused = outcome { return StatusEncoder().encode(outcome, into: &body) }
             body.bytes.append("{}")
+            if case .unchanged = outcome { return Self.unchanged }
             return DashboardProtocol.json
         }
     }

@@ -9,8 +9,9 @@ package struct PrometheusProtocol: RegistryProtocol {
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
         [
-            HTTPRoute("targets", [.get], "/prometheus/targets", encoder: AnyEncoder(TargetQuery()))
-            {
+            HTTPRoute(
+                "targets", [.get], "/prometheus/targets", .query, encoder: AnyEncoder(TargetQuery())
+            ) {
                 request, _, batch throws(Rejection) in
                 let query = try TargetQuery(Parameters(queryOf: request), context.wire.limits)
                 return .operation(.query(Query(query.scope(in: &batch))), AnyEncoder(query))

@@ -6,7 +6,7 @@ internal import DiscoveryWire
 
 /// The one way between the protocols and the node. One for each loop, on its thread.
 ///
-/// A request enters in `receive`: it is routed, decoded, limited and authorized. Its outcome comes
+/// A request enters in `receive`: it is routed, limited, decoded and authorized. Its outcome comes
 /// to `deliver`, which audits and encodes it. Every response is counted in `count`.
 final class Gateway {
     private unowned let loop: EventLoop
@@ -83,27 +83,30 @@ final class Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
-        let decoded: Decoded
-        do throws(Rejection) {
-            decoded = try entry.route.decode(request, parameters, &batch)
-        } catch {
-            if try postponeIfOverRate(request) { return .postponed }
-            throw error
-        }
-        switch consume decoded {
-        case .response(let response):
-            return try postponeIfOverRate(request) ? .postponed : .served(response)
+        let declared = entry.route.kind
+        if try isHeldBack(request, Policy(of: declared)) { return .postponed }
+        switch try entry.route.decode(request, parameters, &batch) {
+        case .response(let response): return .served(response)
         case .operation(var operation, let encoder):
             if let encoder { entered.encoder = encoder }
             let policy = Policy(of: operation)
-            if policy.rate == .limited, try postponeIfOverRate(request) { return .postponed }
-            if policy.access != .read { try refuseWebPage(request) }
+            // A route that declares another kind gets around nothing.
+            if operation.kind != declared, try isHeldBack(request, policy) { return .postponed }
             if policy.right != .nothing {
                 try check(&operation, policy, of: request, &entered, &batch)
             }
             batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))
             return .submitted
         }
+    }
+
+    /// Returns true if the request was postponed, and throws if it is refused unread.
+    private func isHeldBack(_ request: borrowing Request, _ policy: Policy) throws(Rejection)
+        -> Bool
+    {
+        if policy.rate == .limited, try postponeIfOverRate(request) { return true }
+        if policy.access != .read { try refuseWebPage(request) }
+        return false
     }
 
     /// Authorizes the operation, and takes what it needs of the node's budgets.

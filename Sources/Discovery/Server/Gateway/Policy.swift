@@ -32,33 +32,44 @@ struct Policy: Equatable {
         case replication
     }
 
-    let right: Right
+    private(set) var right: Right
     let rate: RateClass
     let access: Access
-    let backlog: Backlog?
+    private(set) var backlog: Backlog?
     let isAudited: Bool
 
     var isDroppedAfterStall: Bool { access == .write }
 
-    init(of operation: Operation) {
+    /// `rate` and `access` follow from the kind alone, so they apply before a request is decoded.
+    init(of kind: Operation.Kind) {
         self =
-            switch operation {
+            switch kind {
             // Most requests are renewals, and one that is refused gets a living instance evicted.
-            case .renew(let renewal):
-                Policy(renewal.sender.isClient ? .nothing : .node, .free, .write)
-            case .register(let registration): Policy(Right(registration.sender), .limited, .write)
-            case .cancel(let cancellation): Policy(Right(cancellation.sender), .free, .write)
-            case .set(let setting):
-                Policy(Right(setting.sender), .limited, .write, backlog: .sets, isAudited: true)
+            case .renew: Policy(.nothing, .free, .write)
+            case .register: Policy(.writeApps, .limited, .write)
+            case .cancel: Policy(.writeApps, .free, .write)
+            case .set: Policy(.writeApps, .limited, .write, backlog: .sets, isAudited: true)
             case .drain: Policy(.drain, .limited, .write, isAudited: true)
-            case .query(let query): Policy(Right(query.scope), .limited, .read)
+            case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
             case .why: Policy(.readApps, .limited, .read, backlog: .questions)
             case .inspect: Policy(.readAll, .limited, .read, backlog: .inspections)
-            case .exchange(let exchange, _):
-                Policy(.node, .free, .replication, backlog: Backlog(exchange))
+            case .exchange: Policy(.node, .free, .replication)
             }
+    }
+
+    init(of operation: Operation) {
+        self.init(of: operation.kind)
+        switch operation {
+        case .renew(let renewal): if !renewal.sender.isClient { right = .node }
+        case .register(let registration): if !registration.sender.isClient { right = .node }
+        case .cancel(let cancellation): if !cancellation.sender.isClient { right = .node }
+        case .set(let setting): if !setting.sender.isClient { right = .node }
+        case .query(let query): right = Right(query.scope)
+        case .exchange(let exchange, _): backlog = Backlog(exchange)
+        case .drain, .nodes, .drains, .why, .inspect: break
+        }
     }
 
     private init(
@@ -71,8 +82,6 @@ struct Policy: Equatable {
 }
 
 extension Policy.Right {
-    fileprivate init(_ sender: Sender) { self = sender.isClient ? .writeApps : .node }
-
     fileprivate init(_ scope: Query.Scope) {
         self =
             switch scope {

@@ -36,7 +36,10 @@ final class Router {
 
     /// `row` gives the row for the name of a route. Traps if two routes have one method and path.
     init(_ routes: [HTTPRoute], errorHeaders: [HTTPHeader], row: (String) -> Int) {
-        let requests = routes.flatMap { route in route.methods.map { "\($0) \(route.path)" } }
+        let requests = routes.flatMap { route in
+            let shape = route.path.split(separator: "/").map { $0.hasPrefix("{") ? "{}" : $0 }
+            return route.methods.map { "\($0) \(shape)" }
+        }
         precondition(Set(requests).count == requests.count, "two routes take the same requests")
         let entries = routes.map { Entry($0, row: row($0.name)) }
         var buckets = [[Entry]](repeating: [], count: Self.bucketCount)
@@ -50,8 +53,8 @@ final class Router {
         notFound = .failed(Self.error(404, "404 page not found", errorHeaders), row: row("other"))
     }
 
-    /// A route without parameters wins over one with them. If no route has the path, it is tried
-    /// again as Go nodes clean it.
+    /// A route without parameters wins over those with them, and of these the first. If no route
+    /// has the path, those without parameters are tried again with the path as Go nodes clean it.
     func find(_ method: Method, _ path: Span<UInt8>) -> Match {
         for entry in buckets[Self.bucket(path)]
         where entry.path.holdsSame(as: path) && entry.route.methods.contains(method) {

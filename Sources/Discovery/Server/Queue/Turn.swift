@@ -3,7 +3,7 @@ internal import DiscoveryHTTP
 
 /// One turn of a loop: inputs for the node, and what comes back. The loop fills, runs and empties
 /// it, and uses it again in the next turn, so that it allocates nothing once it has grown.
-struct Turn: Sendable {
+struct Turn: ~Copyable, Sendable {
     struct Delivery: Sendable {
         let ticket: Ticket
         let outcome: Outcome
@@ -31,9 +31,10 @@ struct Turn: Sendable {
     }
 
     /// Hands the other loops their outcomes.
-    func post(to loops: [LoopHandle]) {
-        for (loop, deliveries) in zip(loops, foreign) where !deliveries.isEmpty {
-            loop.tell { $0.deliver(deliveries) }
+    mutating func post(to loops: [LoopHandle]) {
+        for index in foreign.indices where !foreign[index].isEmpty {
+            let deliveries = exchange(&foreign[index], with: [])
+            loops[index].tell { $0.deliver(deliveries) }
         }
     }
 
@@ -41,6 +42,5 @@ struct Turn: Sendable {
         batch.removeAll()
         own.removeAll(keepingCapacity: true)
         if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
-        for index in foreign.indices where !foreign[index].isEmpty { foreign[index] = [] }
     }
 }

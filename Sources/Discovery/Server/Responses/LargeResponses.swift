@@ -17,6 +17,8 @@ final class LargeResponses: Sendable {
     private let apps: EncodingLine
     /// For snapshots. A million instances take seconds.
     private let everything: EncodingLine
+    /// For the dashboard, so that neither it nor the readers of everything wait for the other.
+    private let inspections: EncodingLine
     /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
     private let heavyJobs: WaitingRoom
     /// For renewals of large instances, in bytes.
@@ -25,8 +27,8 @@ final class LargeResponses: Sendable {
     private let lightJobs = WaitingRoom(for: "answers", size: 65_536)
     /// For jobs that go through the whole registry: one for each encoder.
     private let registryJobs = WaitingRoom(for: "lists of all instances")
-    /// An inspection also keeps drains and events.
-    private static let inspectionWeight = 8
+    /// Each inspection also keeps drains and events.
+    private let inspectionJobs = WaitingRoom(for: "inspections", size: 64)
 
     /// `target`: the queue that does the encoding; nil: one of the system.
     init(memory: MemoryBudget, target: DispatchQueue? = nil, sink: @escaping Sink) {
@@ -34,6 +36,7 @@ final class LargeResponses: Sendable {
         renewalJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         apps = EncodingLine("discovery.applications", target, memory, sink)
         everything = EncodingLine("discovery.everything", target, memory, sink)
+        inspections = EncodingLine("discovery.inspections", target, memory, sink)
     }
 
     /// Throws if there is no room for the job. Callable from any thread.
@@ -41,7 +44,12 @@ final class LargeResponses: Sendable {
         _ outcome: Outcome, with encoder: AnyEncoder, for ticket: Ticket,
         from source: SourceAddress, percentMax: Int
     ) throws(Rejection) {
-        let line = outcome.registry == nil ? apps : everything
+        let line =
+            switch outcome {
+            case .everything: everything
+            case .inspection: inspections
+            default: apps
+            }
         try line.add(outcome, encoder, ticket, from: source) { () throws(Rejection) in
             let (room, weight) = self.room(for: outcome)
             return try room.enter(from: source, percentMax: percentMax, weight: weight)
@@ -53,7 +61,7 @@ final class LargeResponses: Sendable {
         return switch outcome {
         case .renewed, .senderIsOlder, .senderIsNewer: (renewalJobs, byteCount)
         case .everything: (registryJobs, 1)
-        case .inspection: (registryJobs, Self.inspectionWeight)
+        case .inspection: (inspectionJobs, 1)
         default: byteCount > ResponseBody.smallBytesMax ? (heavyJobs, byteCount) : (lightJobs, 1)
         }
     }

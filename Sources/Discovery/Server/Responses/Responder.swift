@@ -38,8 +38,7 @@ struct Responder {
         do throws(MemoryShortage) {
             let head = try encoder.base.encode(outcome, into: &body)
             if cache == nil, body.isSmallAndPlain { return .inBuffer(head) }
-            let response = Response(head, try body.finish())
-            return .shared(cache?.insert(response, for: encoder) ?? response)
+            return .shared(try body.finish(with: head, for: encoder, in: cache))
         } catch {
             body.reset(.small)
             return .outOfMemory
@@ -58,7 +57,17 @@ struct Responder {
         if let response = cache?.response(encoder) { return response }
         var body = ResponseBody(outcome.allowance(cost: outcome.cost(with: encoder)), in: memory)
         let head = try encoder.base.encode(outcome, into: &body)
-        let response = Response(head, try body.finish())
+        return try body.finish(with: head, for: encoder, in: cache)
+    }
+}
+
+extension ResponseBody {
+    fileprivate mutating func finish(
+        with head: ResponseHead, for encoder: AnyEncoder, in cache: BodyCache?
+    )
+        throws(MemoryShortage) -> Response
+    {
+        let response = Response(head, try finish())
         return cache?.insert(response, for: encoder) ?? response
     }
 }

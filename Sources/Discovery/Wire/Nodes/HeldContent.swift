@@ -1,10 +1,10 @@
-import DiscoveryCore
+package import DiscoveryCore
 
 /// Reads the content of an instance that another node holds. That node has checked it when it came
 /// from a client, but the bytes come over the network. So the limits of a register apply again.
-enum HeldContent {
+package enum HeldContent {
     /// Returns nil if the content breaks a limit.
-    static func make(
+    package static func make(
         region: [UInt8], version: [UInt8], addrs: [[UInt8]], metadata: [InstanceContent.Entry],
         _ limits: WireLimits
     ) -> InstanceContent? {
