@@ -117,6 +117,7 @@ extension Node {
 
     /// Whether the peer may be asked a question. A starting node asks only those configured nodes
     /// that may still tell it everything.
+    @inline(__always)
     private func isToBeAsked(_ peer: Int) -> Bool {
         guard hasStarted, cluster.peers[peer].question == nil,
             cluster.peers[peer].comparison == nil
@@ -124,9 +125,8 @@ extension Node {
         return cluster.joining?.waiting.contains(cluster.peers[peer].number) ?? true
     }
 
-    /// When the cluster needs a step, monotonic.
-    @inline(__always)
-    var clusterDue: Int64? {
+    /// When the cluster needs a step, monotonic. Mutating only so that no call copies the node.
+    mutating func clusterDue() -> Int64? {
         var due = cluster.acknowledgements.nextDue
         func consider(_ time: Int64?) {
             if let time { due = min(due ?? time, time) }

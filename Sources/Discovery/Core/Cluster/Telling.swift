@@ -54,6 +54,7 @@ extension Node {
 
     /// When the peer is to be sent the next changes, monotonic; nil if there are none, if the peer
     /// is unreachable, or if a delivery is under way.
+    @inline(__always)
     func deliveryDue(of peer: Int) -> Int64? {
         guard cluster.peers[peer].isReachable, cluster.peers[peer].delivery == nil else {
             return nil

@@ -37,6 +37,8 @@ package struct Query: Sendable {
 
             package init(rawValue: UInt8) { self.rawValue = rawValue }
 
+            /// Like `[]`, which costs a thousand instructions outside this module.
+            package static var plain: Options { Options(rawValue: 0) }
             /// The outcome has the unchanged apps too, for clients that replace all they know.
             package static var includesUnchanged: Options { Options(rawValue: 1) }
             /// The wait does not begin if none of the apps has an instance.
@@ -53,7 +55,7 @@ package struct Query: Sendable {
         package var consumer: ByteRange
         package var options: Options
 
-        package init(hold: Int64, consumer: ByteRange = .empty, options: Options = []) {
+        package init(hold: Int64, consumer: ByteRange = .empty, options: Options = .plain) {
             self.hold = hold
             self.consumer = consumer
             self.options = options

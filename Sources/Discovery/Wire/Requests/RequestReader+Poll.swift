@@ -37,7 +37,8 @@ extension RequestReader {
         }
         try readTimestamps(appCount, first, &batch)
         // Clients that send their list as one comma-joined value replace all they know.
-        let options: Query.Wait.Options = valueCount == 1 && appCount > 1 ? .includesUnchanged : []
+        let options: Query.Wait.Options =
+            valueCount == 1 && appCount > 1 ? .includesUnchanged : .plain
         return Query(
             .apps(first..<batch.askedApps.count, .init(zone: copy(zone, to: &batch))),
             wait: .init(hold: hold(header), consumer: consumer(&batch), options: options))
