@@ -321,7 +321,7 @@ private func == (
 }
 
 /// The queue that looks again and again.
-@Suite struct FileWatcherTests {
+@Suite struct SchedulerFolderTests {
     @Test func `a change is reported from the start until the stop`() throws {
         let folder = try TemporaryFolder()
         try folder.write("one.json", #"{"app_id":"a","env":"dev","clients":{}}"#)

@@ -35,6 +35,8 @@ struct FileSet<Value: Sendable>: WatchedSource {
     private let audit: AuditLog
     private var reading: FileReading<Value>
     private var problem: String?
+    /// Whether `reading` or `problem` has changed since the last `log`.
+    private var isUnlogged = false
     private var detector = ChangeDetector()
     /// How many polls in a row have each found the files changing.
     private var changingPolls = 0
@@ -57,15 +59,19 @@ struct FileSet<Value: Sendable>: WatchedSource {
             if problem == nil, try contentHash(of: reading.paths) == reading.content { return nil }
             (reading, problem) = (try FileReading(reading.paths, read: reading.read), nil)
         } catch {
-            if exchange(&problem, with: "\(error)") != "\(error)" {
-                logger.error("\(error); what was read before stays in effect")
-            }
+            isUnlogged = exchange(&problem, with: "\(error)") != "\(error)"
             return nil
         }
+        isUnlogged = true
+        return reading.value
+    }
+
+    mutating func log() {
+        guard exchange(&isUnlogged, with: false) else { return }
+        if let problem { return logger.error("\(problem); what was read before stays in effect") }
         let message = "read again and in effect: \(reading.paths.joined(separator: " and "))"
         logger.notice("\(message)")
         audit.note(message)
-        return reading.value
     }
 
     /// Half of a file may be valid too, so files are read when they hold still. Files that never do

@@ -8,8 +8,12 @@ protocol WatchedSource: Sendable {
     static var pollMilliseconds: Int { get }
     var status: Status { get }
 
-    /// Reads what has changed, and logs it. Nil if nothing new is in effect.
+    /// Reads what has changed. Nil if nothing new is in effect.
     mutating func poll() -> Change?
+
+    /// Logs what the last poll has found. Called once that is in effect, so a script may wait for
+    /// the line and then rely on it.
+    mutating func log()
 }
 
 /// Polls a source on a queue of its own, so a disk that hangs holds up nothing else. Callable from
@@ -49,6 +53,7 @@ final class FileWatcher<Source: WatchedSource>: Sendable {
             let (change, status) = (modify(&source), source.status)
             lastStatus.withLock { $0 = status }
             if let change { handler.withLock { $0?(change) } }
+            source.log()
         }
     }
 }

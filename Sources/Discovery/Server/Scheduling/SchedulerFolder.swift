@@ -16,6 +16,7 @@ struct SchedulerFolder: WatchedSource {
 
     private let logger: Logger
     private var files: SchedulerFiles
+    private var unlogged: [SchedulerFiles.News] = []
 
     /// Nil without a folder.
     init?(settings: SchedulerSettings, logger: Logger) {
@@ -30,8 +31,12 @@ struct SchedulerFolder: WatchedSource {
 
     mutating func poll() -> [Scheduled]? {
         let (changes, news) = files.look()
-        for item in news { tell(item) }
+        unlogged = news
         return changes.isEmpty ? nil : changes
+    }
+
+    mutating func log() {
+        for item in exchange(&unlogged, with: []) { tell(item) }
     }
 
     private func tell(_ news: SchedulerFiles.News) {
