@@ -4,6 +4,8 @@
 /// instance leave it alone, and the other nodes and the store get it like any other record.
 extension Node {
     mutating func drain(_ id: RequestID, _ request: DrainRequest, at now: Moment) {
+        author = request.author
+        defer { author = [] }
         let keys = instances(namedBy: request)
         guard let key = keys.first, keys.count == 1 else {
             let isNotDrained = request.length == nil && keys.isEmpty

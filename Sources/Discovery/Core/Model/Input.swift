@@ -85,16 +85,6 @@ package enum Input: Sendable {
 }
 
 extension Input {
-    /// The address of the client, if the input is a client's write.
-    var author: [UInt8] {
-        switch self {
-        case .requested(_, .register(let registration)): registration.author
-        case .requested(_, .cancel(let cancellation)): cancellation.author
-        case .requested(_, .drain(let request)): request.author
-        default: []
-        }
-    }
-
     /// Whether a step applies this input after all writes of its turn, so that the outcome has
     /// them. `clientLeft` is among these inputs, so that it stays behind the query that it ends.
     var comesAfterWrites: Bool {
