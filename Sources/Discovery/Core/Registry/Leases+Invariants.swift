@@ -1,0 +1,30 @@
+extension Leases {
+    /// Entries of instances that may be evicted, outdated ones among them. For tests.
+    var lapseCount: Int { zones.reduce(expired.count) { $0 + $1.lapsed.count } }
+
+    /// Checks the running counts by counting the leases again. For tests and debug builds.
+    func checkInvariants() {
+        var (all, neverRenewed) = (SelfPreservation.Numbers(), SelfPreservation.Numbers())
+        var lapsed = 0
+        for (slot, lease) in leases.enumerated() where lease.state != .none {
+            let overdue = lease.state == .fresh ? 0 : 1
+            all.expected += 1
+            all.overdue += overdue
+            if !lease.hasRenewed {
+                neverRenewed.expected += 1
+                neverRenewed.overdue += overdue
+            }
+            if lease.state.rawValue >= State.lapsed.rawValue { lapsed += 1 }
+            precondition(
+                wheel.isScheduled(UInt32(slot)) == (lease.state != .expired),
+                "a lease is in the wheel until it has expired")
+        }
+        precondition(all == overall.all, "renewals miscounted")
+        precondition(
+            neverRenewed == overall.neverRenewed, "instances that never renewed miscounted")
+        precondition(lapsed == lapsedCount, "lapsed leases miscounted")
+        precondition(
+            zones.reduce(0) { $0 + $1.guardState.all.expected } == all.expected,
+            "zones miscounted")
+    }
+}
