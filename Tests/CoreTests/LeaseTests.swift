@@ -5,7 +5,7 @@ import Testing
 @Suite struct LeaseTests {
     private func evicted(_ test: TestNode) -> [(host: String, silence: Int64)] {
         test.notes.compactMap {
-            guard case .evicted(let key, let silence) = $0 else { return nil }
+            guard case .evicted(let key, let silence, _) = $0 else { return nil }
             return (String(decoding: key.packed[key.hostname.range], as: UTF8.self), silence)
         }
     }

@@ -25,7 +25,7 @@ struct RepairTests {
     private func evicted(_ node: TestNode) -> [String] {
         node.notes.compactMap { note in
             switch note {
-            case .evicted(let key, _), .evictedElsewhere(let key, _): key.host
+            case .evicted(let key, _, _), .evictedElsewhere(let key, _): key.host
             default: nil
             }
         }

@@ -135,6 +135,7 @@ struct InstanceStory {
             let silent = event["silent_milliseconds"].integer / 1000
             return "evicted: no renewal for \(silent) s"
                 + (node.isEmpty ? "" : "; the last one was sent to \(node)")
+                + (text.isEmpty ? "" : "; \(text)")
         case "drained": return "drained\(by)\(at): \(text)"
         case "undrained": return "put back into traffic\(by)\(at)"
         case "drain_ended": return "back in traffic, because the drain expired"

@@ -282,6 +282,7 @@ extension Node {
                 append(record(at: slot, now.monotonic), to: &reply, &size)
             } else if renewal.silence < settings.overdueAfter {
                 renew(slot, silence: renewal.silence, from: sender, at: now)
+                if !vacancies.isEmpty { fillVacancies(with: slot, at: now) }
             } else {
                 // A renewal this old is a question. It does not renew the lease here: nodes that
                 // ask each other would keep dead instances alive.

@@ -81,6 +81,17 @@ package struct InstanceContent: Equatable, Sendable {
         }
     }
 
+    var addresses: [[UInt8]] {
+        let span = packed.span
+        var reader = self.reader
+        for _ in 0..<2 { _ = reader.field(of: span) }
+        var addresses: [[UInt8]] = []
+        for _ in 0..<reader.count(in: span) {
+            addresses.append(Array(packed[reader.field(of: span).range]))
+        }
+        return addresses
+    }
+
     func hasSameAddresses(as other: InstanceContent) -> Bool {
         let (one, two) = (packed.span, other.packed.span)
         var (left, right) = (reader, other.reader)

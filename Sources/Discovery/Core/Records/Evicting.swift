@@ -7,7 +7,8 @@ extension Node {
             budget -= 1
             let instance = registry.instance(at: slot)
             let silence = leases.silence(of: slot, at: now.monotonic)
-            effects.append(.note(.evicted(instance.key, silence: silence)))
+            let exemption = leases[slot].exemption
+            effects.append(.note(.evicted(instance.key, silence: silence, exemption: exemption)))
             evict(slot, version: instance.version, at: now)
         }
         leases.isInterrupted = budget == 0
@@ -18,15 +19,20 @@ extension Node {
     private mutating func findOverdue(at now: Int64) {
         leases.check(at: now, notes: &effects)
         askAbout(leases.newlyOverdue, at: now)
-        for slot in leases.newlyOverdue { noteSilence(of: slot) }
+        for slot in leases.newlyOverdue {
+            noteSilence(of: slot)
+            noteVacancy(of: slot, at: now)
+        }
     }
 
     mutating func evict(_ slot: UInt32, version: Int64, at now: Moment) {
         statistics.evictions += 1
         let key = registry.instance(at: slot).key
+        let isReplaced = leases[slot].exemption == .replaced
         remember(
             .evicted, key, version: version, origin: leases.isHeardHere(slot) ? selfOrigin : [],
-            silence: leases.silence(of: slot, at: now.monotonic), at: now.wall)
+            silence: leases.silence(of: slot, at: now.monotonic),
+            text: isReplaced ? Array("a newer instance has replaced it".utf8) : [], at: now.wall)
         remove(slot, cancelled: nil, at: now)
         evictions.bury(key, version: version, at: now.monotonic)
     }

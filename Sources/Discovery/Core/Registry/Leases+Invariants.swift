@@ -1,17 +1,18 @@
 extension Leases {
     /// Entries of instances that may be evicted, outdated ones among them. For tests.
-    var lapseCount: Int { zones.reduce(expired.count) { $0 + $1.lapsed.count } }
+    var lapseCount: Int { zones.reduce(expired.count + unprotected.count) { $0 + $1.lapsed.count } }
 
     /// Checks the running counts by counting the leases again. For tests and debug builds.
     func checkInvariants() {
         var (all, neverRenewed) = (SelfPreservation.Numbers(), SelfPreservation.Numbers())
         var lapsed = 0
         for (slot, lease) in leases.enumerated() where lease.state != .none {
-            let overdue = lease.state == .fresh ? 0 : 1
-            all.expected += 1
+            let expected = lease.exemption == nil ? 1 : 0
+            let overdue = lease.state == .fresh ? 0 : expected
+            all.expected += expected
             all.overdue += overdue
             if !lease.hasRenewed {
-                neverRenewed.expected += 1
+                neverRenewed.expected += expected
                 neverRenewed.overdue += overdue
             }
             if lease.state.rawValue >= State.lapsed.rawValue { lapsed += 1 }
@@ -22,6 +23,9 @@ extension Leases {
         precondition(all == overall.all, "renewals miscounted")
         precondition(
             neverRenewed == overall.neverRenewed, "instances that never renewed miscounted")
+        precondition(leases.count { $0.exemption != nil } == exemptCount, "exemptions miscounted")
+        precondition(
+            zones.reduce(0) { $0 + $1.count } == all.expected + exemptCount, "members miscounted")
         precondition(lapsed == lapsedCount, "lapsed leases miscounted")
         precondition(
             zones.reduce(0) { $0 + $1.guardState.all.expected } == all.expected,

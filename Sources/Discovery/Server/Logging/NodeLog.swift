@@ -18,10 +18,14 @@ struct NodeLog: Sendable {
                 instance kept: it registered again after it was cancelled. The clock of the node \
                 that cancelled it is ahead
                 """, metadata: fields(of: instance.key))
-        case .evicted(let key, let silence), .evictedElsewhere(let key, let silence):
+        case .evicted(let key, let silence, _), .evictedElsewhere(let key, let silence):
             var fields = fields(of: key)
             fields["silent_seconds"] = "\(silence / Duration.second)"
             logger.info("instance evicted: its lease ran out", metadata: fields)
+        case .superseded(let key, let new):
+            var fields = fields(of: key)
+            fields["by"] = "\(String(decoding: new.packed[new.hostname.range], as: UTF8.self))"
+            logger.info("instance replaced: it goes when its lease ends", metadata: fields)
         case .protectionEntered(let scope, let overdue, let expected, let allowed):
             logger.warning(
                 "evictions are paused: too many instances have stopped renewing at the same time",

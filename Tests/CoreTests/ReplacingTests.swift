@@ -1,0 +1,155 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Silent instances that newer ones have replaced, and those that only look alike.
+@Suite struct ReplacingTests {
+    /// A node whose clients renew every 30 s while they are in `alive`.
+    private final class Fleet {
+        let test = TestNode()
+        var alive: [(host: String, app: String, zone: String)] = []
+
+        /// The instances have run for five minutes.
+        init(_ hosts: [String]) {
+            for host in hosts { start(host) }
+            run(seconds: 300)
+        }
+
+        func start(
+            _ host: String, app: String = "a.b", zone: String = "sh001", at address: String? = nil,
+            status: InstanceStatus = .up
+        ) {
+            test.wait(Duration.millisecond)
+            let addrs = ["http://\(address ?? host):80"]
+            #expect(
+                test.register(host, app: app, zone: zone, status: status, addrs: addrs)?.code == 0)
+            alive.append((host, app, zone))
+        }
+
+        func silence(_ hosts: String...) { alive.removeAll { hosts.contains($0.host) } }
+
+        func run(seconds: Int) {
+            for _ in 0..<seconds / 30 {
+                test.wait(30 * Duration.second)
+                for one in alive { _ = test.renew(one.host, app: one.app, zone: one.zone) }
+            }
+        }
+
+        /// The hosts of the app a moment after the leases of the silenced ones have ended.
+        func hostsAfterLease() -> [String] {
+            run(seconds: 90)
+            test.wait(2 * Duration.second)
+            return test.hosts()
+        }
+    }
+
+    @Test func `two instances that two others replace go when their leases end`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.silence("old1", "old2")
+        for host in ["new1", "new2"] { fleet.start(host) }
+        #expect(fleet.hostsAfterLease() == ["new1", "new2"])
+        #expect(!fleet.test.isSelfPreserving)
+    }
+
+    @Test func `three replaced of twelve need no budget`() {
+        let fleet = Fleet((10..<22).map { "h\($0)" })
+        fleet.silence("h10", "h11", "h12")
+        for host in ["h22", "h23", "h24"] { fleet.start(host) }
+        #expect(fleet.hostsAfterLease() == (13..<25).map { "h\($0)" })
+    }
+
+    @Test func `a successor may start shortly before the last renewal`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.test.wait(20 * Duration.second)
+        for host in ["new1", "new2"] { fleet.start(host) }
+        fleet.test.wait(10 * Duration.second)
+        for host in ["old1", "old2"] { _ = fleet.test.renew(host) }
+        fleet.silence("old1", "old2")
+        #expect(fleet.hostsAfterLease() == ["new1", "new2"])
+    }
+
+    @Test func `a successor that comes much later still counts`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.silence("old1", "old2")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts() == ["old1", "old2"])
+        for host in ["new1", "new2"] { fleet.start(host) }
+        fleet.run(seconds: 30)
+        fleet.test.wait(2 * Duration.second)
+        #expect(fleet.test.hosts() == ["new1", "new2"])
+    }
+
+    @Test func `one new instance replaces one`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        fleet.start("new")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts().count == 3)
+        #expect(fleet.test.isSelfPreserving)
+    }
+
+    @Test func `an instance of another app replaces those whose address it has`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        fleet.start("new", app: "c.d", at: "old2")
+        #expect(fleet.hostsAfterLease() == ["old1", "old3"])
+    }
+
+    @Test(arguments: ["another zone", "another app", "waiting", "never renews"])
+    func `these new instances replace nothing`(kind: String) {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        switch kind {
+        case "another zone": fleet.start("new", zone: "sh002", at: "old1")
+        case "another app": fleet.start("new", app: "c.d")
+        case "waiting": fleet.start("new", status: .waiting)
+        default:
+            fleet.start("new")
+            fleet.silence("new")
+        }
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts().filter { $0 != "new" } == ["old1", "old2", "old3"])
+    }
+
+    @Test func `a partition right after a common start is protected`() {
+        let fleet = Fleet([])
+        for host in ["a", "b", "c", "d", "e", "f"] { fleet.start(host) }
+        fleet.run(seconds: 30)
+        fleet.silence("a", "b", "c")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts().count == 6)
+    }
+
+    @Test func `a deploy on this side of a partition replaces nobody on the other`() {
+        let fleet = Fleet(["far1", "far2", "far3", "near1", "near2"])
+        fleet.silence("far1", "far2", "far3")
+        for (old, new) in [("near1", "new1"), ("near2", "new2")] {
+            fleet.start(new)
+            fleet.silence(old)
+            #expect(fleet.test.cancel(old)?.code == 0)
+            fleet.run(seconds: 300)
+        }
+        #expect(fleet.test.hosts() == ["far1", "far2", "far3", "new1", "new2"])
+    }
+
+    @Test func `a replaced instance that renews again is protected again`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1")
+        fleet.start("new")
+        fleet.run(seconds: 60)
+        fleet.test.wait(Duration.second)
+        _ = fleet.test.renew("new")
+        #expect(fleet.test.node.expectedCount == 3)
+        _ = fleet.test.renew("old1")
+        #expect(fleet.test.node.expectedCount == 4)
+    }
+
+    @Test func `nothing is kept of vacancies and departures that are over`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2")
+        _ = fleet.test.cancel("old2")
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts() == ["old3"])
+        #expect(fleet.test.node.vacancies.byteCount == 0)
+    }
+}
