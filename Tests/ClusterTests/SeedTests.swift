@@ -26,6 +26,16 @@ import Testing
         }
     }
 
+    @Test func `crashed providers are found, and no running one`() {
+        for seed in 1...40 as ClosedRange<UInt64> {
+            var options = Options(seed: seed)
+            options.add(.kills)
+            options.limit(providers: 10, watchers: 3, seconds: 60)
+            let result = Runner.run(options)
+            if result.failure != nil { Issue.record("\(Runner.report(result))") }
+        }
+    }
+
     @Test func `the same seed gives the same trace in two processes`() async throws {
         var digests: Set<String> = []
         for _ in 0..<2 {

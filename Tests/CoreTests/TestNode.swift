@@ -13,6 +13,8 @@ final class TestNode {
 
     /// Calls that nobody has carried out yet.
     private var calls: [PeerCall] = []
+    /// Probes that nobody has carried out yet.
+    var probes: [Probe] = []
     private var hasJoined = false
     /// What the node has handed to its store.
     private(set) var saves: [Transaction] = []
@@ -53,6 +55,7 @@ final class TestNode {
                 answers[id] = answer
             case .note(let note): notes.append(note)
             case .call(let call): calls.append(call)
+            case .probe(let probe): probes.append(probe)
             case .joined: hasJoined = true
             case .save(let transaction): saves.append(transaction)
             }

@@ -37,6 +37,19 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
+        @Test func `a crashed instance is shown with the evidence`() throws {
+            let node = try NodeProcess()
+            let provider = try ProviderProcess("h1", at: node)
+            let browser = try Browser()
+            try browser.open(address(node, ""))
+            provider.kill()
+            #expect(try eventually { try browser.text.contains("1 instance crashed") })
+            try browser.open(address(node, "apps/demo.app?open=sh001+h1"))
+            let evidence = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
+            #expect(try eventually { try browser.text.contains(evidence) })
+            #expect(try browser.takeLog() == [])
+        }
+
         @Test func `an instance of another env is found by the name of the env`() throws {
             let node = try NodeProcess()
             #expect(try node.register("h1", [("env", "uat")]).code == 0)

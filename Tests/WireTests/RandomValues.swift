@@ -161,7 +161,8 @@ struct RandomValues {
 
     private mutating func event() -> Event {
         Event(
-            kind: Event.Kind.allCases.randomElement(using: &random) ?? .changed,
+            kind: Event.Kind.allCases.filter(\.isInVersion1).randomElement(using: &random)
+                ?? .changed,
             key: key().instance,
             version: number(Int64.self), time: number(Int64.self), origin: chance(50) ? [] : name(),
             author: chance(50) ? [] : name(), silence: duration(), text: chance(50) ? [] : name())

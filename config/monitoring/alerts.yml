@@ -15,6 +15,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: evictions are paused"
+      - alert: DiscoveryInstancesCrash
+        expr: discovery_instances_critical > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: providers keep ending without a cancel"
       - alert: DiscoveryStoreBehind
         expr: discovery_store_lag_milliseconds > 60000
         for: 1m

@@ -9,6 +9,8 @@ package final class Inspection: Sendable {
     package let consumers: [[UInt8]]
     /// The instances of the inspected app that take traffic, with its schedule.
     package let app: AppView?
+    /// The evidence against the critical instances of the inspected app.
+    package let verdicts: [InstanceKey: Verdict]
     private let ring: EventRing
 
     fileprivate init(of node: inout Node, env: [UInt8], app index: UInt32?, at now: Moment) {
@@ -18,10 +20,11 @@ package final class Inspection: Sendable {
         drains = node.sharedDrains(at: now)
         ring = node.events
         if let index {
+            verdicts = node.verdicts(in: index)
             consumers = node.watchers.consumers(of: index)
             app = node.view(index, nil, InstanceStatus.up.mask, nil, at: now, ageMax: .max)
         } else {
-            (consumers, app) = ([], nil)
+            (verdicts, consumers, app) = ([:], [], nil)
         }
     }
 

@@ -7,6 +7,7 @@ package struct NodeReport: Sendable {
     package let tombstones: Int
     package let tombstonesDropped: Int
     package let drains: Int
+    package let critical: Int
     package let expected: Int
     package let overdue: Int
     package let isSelfPreserving: Bool
@@ -31,7 +32,7 @@ extension Node {
             statistics: statistics, instances: census,
             applications: applicationCount, waiters: waiterCount,
             tombstones: tombstoneCount,
-            tombstonesDropped: tombstonesDropped, drains: drainCount,
+            tombstonesDropped: tombstonesDropped, drains: drainCount, critical: criticalCount,
             expected: expectedCount,
             overdue: overdueCount, isSelfPreserving: isSelfPreserving,
             isProtectedAtStart: isProtectedAtStart, isStopping: isStopping,

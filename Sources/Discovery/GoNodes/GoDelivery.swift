@@ -44,8 +44,8 @@ struct GoDelivery {
         case .renewal(let index): silence = changes.renewals[Int(index)].silence
         case .record(let record):
             if record.kind == .cancelled { return true }
-            // A Go node knows no drains. It is told of the status of the instance.
-            if record.kind == .evicted || record.key.isDrain { return false }
+            // A Go node knows no records beside an instance. A drain reaches it as a status.
+            if record.state == nil { return false }
             silence = record.silence
         }
         return silence.addingSaturated(now - start) < settings.silenceMax

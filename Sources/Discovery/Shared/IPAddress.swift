@@ -2,7 +2,7 @@ internal import Glibc
 
 /// An IPv4 or IPv6 address. `::ffff:10.0.0.1` is read as the IPv4 address `10.0.0.1`, because a
 /// socket for both families names its IPv4 clients like that.
-package struct IPAddress: Sendable, Equatable, CustomStringConvertible {
+package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
     /// The address in the lowest `width` bits. Its first byte is the highest.
     package let bits: UInt128
     /// 32 or 128.
@@ -15,7 +15,7 @@ package struct IPAddress: Sendable, Equatable, CustomStringConvertible {
         if literal.utf8.contains(0) { return nil }
         var four = in_addr()
         if unsafe inet_pton(AF_INET, literal, &four) == 1 {
-            (bits, width) = (UInt128(UInt32(bigEndian: four.s_addr)), 32)
+            self.init(ipv6: 0xFFFF << 32 | UInt128(UInt32(bigEndian: four.s_addr)))
             return
         }
         var six = in6_addr()
@@ -23,6 +23,11 @@ package struct IPAddress: Sendable, Equatable, CustomStringConvertible {
         let all = unsafe withUnsafeBytes(of: &six) { bytes in
             unsafe bytes.reduce(UInt128.zero) { $0 << 8 | UInt128($1) }
         }
+        self.init(ipv6: all)
+    }
+
+    /// A mapped address becomes the IPv4 address.
+    package init(ipv6 all: UInt128) {
         (bits, width) = all >> 32 == 0xFFFF ? (all & 0xFFFF_FFFF, 32) : (all, 128)
     }
 

@@ -190,7 +190,7 @@ struct Tables {
     private func write(_ events: [Event]) throws(StoreError) {
         if events.isEmpty { return }
         let insertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
-        for event in events {
+        for event in events where format != .v1 || event.kind.isInVersion1 {
             insertion.bind(StoredEvent.bytes(of: event, in: format), at: 1)
             try insertion.run()
         }

@@ -72,6 +72,8 @@ indirect enum Event {
     case listened(host: Int, incarnation: Int)
     /// The disk of a host has the last transaction.
     case saved(host: Int, incarnation: Int)
+    /// A hang-up, or the results of a probe.
+    case input(host: Int, incarnation: Int, Input)
     case goTicked(host: Int, incarnation: Int)
     case provider(Int, serial: Int)
     case providerAnswered(Int, serial: Int, ClientAnswer)

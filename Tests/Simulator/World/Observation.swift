@@ -25,6 +25,9 @@ enum Observation {
     case ordered(InstanceKey, length: Int64?)
     /// The node has carried out the order of an operator.
     indirect case drained(Host, DrainReport)
+    /// The process of a provider is about to end.
+    case killed(provider: Int)
+    case probed(Host, provider: Int, Probe.Result)
     case healed
     case mustHaveConverged
     case ended

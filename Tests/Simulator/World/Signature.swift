@@ -80,6 +80,7 @@ enum Signature {
                 case .instance: "has"
                 case .cancelled: "cancelled"
                 case .evicted: "evicted"
+                case .critical: "critical"
                 case .drained(let drain): drain.isEnded ? "undrained" : "drained"
                 }
             return " \(verb) \(Names.text(record.key)) \(Trace.version(record.version)) "

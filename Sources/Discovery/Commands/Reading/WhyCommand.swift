@@ -140,6 +140,9 @@ struct InstanceStory {
         case "undrained": return "put back into traffic\(by)\(at)"
         case "drain_ended": return "back in traffic, because the drain expired"
         case "refused": return "refused\(by)\(at): \(text)"
+        case "critical":
+            return "out of traffic: \(text)" + (node.isEmpty ? "" : ", seen by \(node)")
+        case "recovered": return "no longer critical, because its client was heard again"
         case let kind: return kind
         }
     }
@@ -168,6 +171,12 @@ struct InstanceStory {
     private func presence(_ hostname: String) -> String? {
         guard let instance = instances.first else { return nil }
         let silent = instance["silent_milliseconds"].integer / 1000
+        let verdict = instance["critical"]
+        if !verdict.members.isEmpty {
+            let since = LocalTime.text(Int(verdict["since"].integer / 1_000_000_000))
+            return "\(hostname) is critical since \(since), and takes no traffic: "
+                + "\(verdict["reason"].text), seen by \(verdict["node"].text)."
+        }
         if instance["drained"] == .boolean(true) {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text
             return "\(hostname) is registered, but an operator keeps it out of traffic"

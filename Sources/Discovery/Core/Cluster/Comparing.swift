@@ -51,9 +51,10 @@ extension Node {
             ? .compare(sum: registry.total)
             : .changes(Changes(isSameZone: cluster.peers[peer].zone == settings.zone))
         if isCompared { cluster.peers[peer].statistics.comparisons += 1 }
-        // Comparisons do not cover renewals. The peer may know of some that this node was never
-        // told of.
+        // Comparisons cover neither verdicts nor renewals. The peer may know of renewals that this
+        // node was never told of.
         if cluster.peers[peer].target != nil {
+            resendVerdicts(to: peer, at: now.monotonic)
             for slot in leases.late { cluster.peers[peer].outbox.renew(slot, at: now.monotonic) }
         }
         let question = Question(call: call(peer, exchange), kind: kind)

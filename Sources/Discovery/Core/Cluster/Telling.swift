@@ -329,6 +329,7 @@ extension Node {
         registry.renew(slot, wall: now.wall.addingSaturated(-silence))
         if leases.isOverdue(slot) { noteSilence(of: slot) }
         leases.renew(slot, at: now.monotonic - silence, isHere: sender.isClient)
+        reviewVerdict(on: slot, at: now)
         tellRenewal(slot, from: sender, at: now.monotonic)
     }
 }

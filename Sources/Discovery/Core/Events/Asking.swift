@@ -123,7 +123,8 @@ extension Node {
             let silence = leases.silence(of: slot, at: now)
             return EventReport.Row(
                 key: key, status: instance.status, isDrained: instance.isDrained,
-                silence: silence, isOverdue: silence >= settings.overdueAfter)
+                silence: silence, isOverdue: silence >= settings.overdueAfter,
+                verdict: verdicts[slot]?.verdict)
         }
     }
 }

@@ -18,6 +18,12 @@ package struct Event: Equatable, Sendable {
         case drainEnded
         /// A register was refused. `text` says why.
         case refused
+        /// `text` has the evidence, and `origin` the node that has seen it.
+        case critical
+        case recovered
+
+        /// Whether exchange version 1 and store format 1 have this kind.
+        package var isInVersion1: Bool { rawValue <= Kind.refused.rawValue }
     }
 
     /// How many events a node remembers: some ten megabytes. Searching all of them takes half a
@@ -99,6 +105,8 @@ package struct EventReport: Equatable, Sendable {
         package var silence: Int64
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool
+        /// Nil unless the instance is critical.
+        package var verdict: Verdict?
     }
 
     package static let rowsMax = 100

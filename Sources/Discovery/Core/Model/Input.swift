@@ -64,6 +64,12 @@ package enum Input: Sendable {
     case peerReplied(UInt64, PeerReply)
     /// The node at this host:port has closed an idle connection, so it may have stopped.
     case peerHungUp(String)
+    /// The connection of a `Channel` is closed. `byClient`: this node has not caused that.
+    case channelClosed(UInt32, byClient: Bool)
+    /// The results of an `Effect.probe`, in the order of its addresses.
+    case probed(UInt64, [Probe.Result])
+    /// Turns crash detection on, for the instances whose clients are heard from now on.
+    case probesAllowed(ProbeRule)
     /// The operator has changed these schedules. Before `started`: all schedules at the start.
     case scheduled([Scheduled])
     /// The settings were read again. The node takes those that can change while it runs.

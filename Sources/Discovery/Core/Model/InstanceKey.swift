@@ -1,30 +1,33 @@
-/// Names one registered instance: (env, appid, zone, hostname). Or names the drain of that
-/// instance.
+/// Names one registered instance: (env, appid, zone, hostname). Or names a record beside that
+/// instance: its drain or its health.
 ///
 /// Packed as four fields in that order, each behind one length byte. So a key is one allocation,
 /// and is compared and hashed in one pass. The key of its application is a prefix of it. And no
 /// separator can be forged: env `a`, appid `b-c` differs from env `a-b`, appid `c`.
 ///
-/// The key of a drain has an empty field behind the four. So a drain has a place of its own
-/// wherever records are kept by key.
+/// The key of a record beside an instance has one byte behind the four fields: 0 for the drain, 1
+/// for the health. So it has a place of its own wherever records are kept by key.
 package struct InstanceKey: Hashable, Sendable {
     package let packed: [UInt8]
 
-    /// `packed` must hold exactly four fields, and for a drain one more that is empty.
+    /// `packed` must hold exactly four fields, and perhaps that byte.
     package init(packed: [UInt8]) {
         self.packed = packed
         let end = PackedKey.end(of: 4, in: packed.span)
         precondition(
-            end == packed.count || (end == packed.count - 1 && packed[end] == 0),
+            end == packed.count || (end == packed.count - 1 && packed[end] <= 1),
             "an instance key has four fields")
     }
 
-    package var isDrain: Bool { PackedKey.end(of: 4, in: packed.span) < packed.count }
+    private var isBeside: Bool { PackedKey.end(of: 4, in: packed.span) < packed.count }
+    package var isDrain: Bool { isBeside && packed.last == 0 }
+    package var isHealth: Bool { isBeside && packed.last == 1 }
     /// The key of the drain of this instance.
-    package var drain: InstanceKey { isDrain ? self : InstanceKey(packed: packed + [0]) }
-    /// The key of the instance that this drain is about.
+    package var drain: InstanceKey { InstanceKey(packed: instance.packed + [0]) }
+    package var health: InstanceKey { InstanceKey(packed: instance.packed + [1]) }
+    /// The key of the instance that this record is about.
     package var instance: InstanceKey {
-        isDrain ? InstanceKey(packed: Array(packed.dropLast())) : self
+        isBeside ? InstanceKey(packed: Array(packed.dropLast())) : self
     }
 
     /// Fails if a field is longer than `PackedKey.fieldBytesMax`.

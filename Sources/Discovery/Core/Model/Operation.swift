@@ -62,6 +62,20 @@ package enum Operation: Sendable {
         }
     }
 
+    /// Names the connection of a provider's register or renewal, for crash detection.
+    @inline(__always)
+    package mutating func attach(_ channel: @autoclosure () -> Channel) {
+        switch self {
+        case .renew(var renewal) where renewal.sender.isClient:
+            renewal.channel = channel()
+            self = .renew(renewal)
+        case .register(var registration) where registration.sender.isClient:
+            registration.channel = channel()
+            self = .register(registration)
+        default: break
+        }
+    }
+
     /// Names the address of the client in a write that no node has passed on, for `why`.
     package mutating func attribute(to author: [UInt8]) {
         switch self {

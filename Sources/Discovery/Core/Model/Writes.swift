@@ -19,6 +19,8 @@ package struct Registration: Sendable {
     package var version: Int64
     /// The address of the client; empty if another node tells.
     package var author: [UInt8] = []
+    /// Nil unless a client sends this on a connection that can be watched.
+    package var channel: Channel?
 
     package init(
         key: InstanceKey, content: InstanceContent, status: InstanceStatus,
@@ -39,6 +41,8 @@ package struct Renewal: Sendable {
     package var sender: Sender
     /// The version that the relaying node holds. Ignored if a client renews.
     package var version: Int64
+    /// As in `Registration`.
+    package var channel: Channel?
 
     package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
         self.key = key

@@ -13,7 +13,7 @@ extension Node {
     }
 
     mutating func merge(_ record: Record, at now: Moment) -> Merged {
-        if isTooFarAhead(record.version, now) {
+        if isTooFarAhead(record.version, now), !record.key.isHealth {
             statistics.refusedVersions += 1
             if limitNotes.admits("version", at: now.monotonic) {
                 effects.append(.note(.versionRefused(record.key, version: record.version)))
@@ -33,6 +33,7 @@ extension Node {
         case .instance(let state):
             return mergeInstance(record, state, slot, at: now)
         case .drained(let drain): return mergeDrain(record, drain, at: now)
+        case .critical(let reason): return mergeVerdict(record, reason, at: now)
         }
     }
 
@@ -79,7 +80,7 @@ extension Node {
                 if old.holdsSame(state.content, state.status) { return .same }
                 // A Go node gives back the status that it was told: waiting. A node that has
                 // learned the instance from it takes over the real status from the others.
-                if old.isDrained, old.ownStatus == .up, old.content == state.content {
+                if old.status != old.ownStatus, old.content == state.content {
                     return .same
                 }
                 if !old.loses(to: state.content, state.status) {
@@ -106,6 +107,7 @@ extension Node {
     /// Nil if this node knows nothing of the key.
     func record(of key: InstanceKey, at now: Int64) -> Record? {
         if key.isDrain { return registry.drains.record(of: key, at: now) }
+        if key.isHealth { return verdictRecord(of: key, at: now) }
         if let slot = registry.find(key.packed.span) { return record(at: slot, now) }
         return cancels.record(of: key, .cancelled, at: now)
     }

@@ -1,5 +1,5 @@
 /// What a node knows of one key: the instance itself, or that it was cancelled, or that it was
-/// evicted; or the drain of an instance.
+/// evicted; or the drain of an instance, or a verdict on it.
 ///
 /// Records merge: the newer version wins, equal versions are settled by their bytes, and a cancel
 /// beats an instance of the same version. So records may arrive late, twice and in any order. All
@@ -12,6 +12,9 @@ package struct Record: Equatable, Sendable {
         case evicted
         /// The key is an `InstanceKey.drain`.
         case drained(Drain)
+        /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
+        /// node that has the evidence.
+        case critical(reason: [UInt8])
     }
 
     /// What a client said about its instance, with the times that readers are shown.
@@ -46,8 +49,8 @@ package struct Record: Equatable, Sendable {
     /// host:port of the node whose client made this version; empty if that is not known.
     package var origin: [UInt8]
     /// How long ago the client was last heard of, nanoseconds: the last renewal of an instance, or
-    /// the cancel, or the beginning of a drain. A duration, because the clocks of two nodes differ.
-    /// Negative if a Go node cannot tell, because its clock was set back.
+    /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
+    /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
     package var silence: Int64
 
     package init(
@@ -89,14 +92,14 @@ extension Record {
             silence: silence)
     }
 
-    /// The digest that the record has on a node that holds it; 0 for a cancel or an eviction.
+    /// The digest that the record has on a node that holds it; 0 for the kinds without one.
     package var digest: UInt64 {
         let content: UInt64
         switch kind {
         case .instance(let state): content = Instance.face(key, state.content, state.status)
         case .drained(let drain):
             content = ByteHash.join(ByteHash.common.wide(key.packed.span), drain.digest)
-        case .cancelled, .evicted: return 0
+        case .cancelled, .evicted, .critical: return 0
         }
         return ByteHash.join(content, UInt64(bitPattern: version))
     }

@@ -112,8 +112,7 @@ internal import Glibc
 
     /// The attempt to connect has ended, with or without success.
     private func connected(for call: PendingCall) {
-        var (code, size): (Int32, socklen_t) = (0, 4)
-        if unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size) != 0 { code = errno }
+        let code = connectError
         if code != 0 { return dialNext(for: call, after: String(errno: code)) }
         guard let authorities = address.authorities else { return send(call) }
         tls = TLSSession(authorities, for: address.host, on: descriptor)

@@ -34,6 +34,9 @@ internal import Glibc
 
     let listener: Listener
     let source: SourceAddress
+    let clientBits: (high: UInt64, low: UInt64)
+    /// 0 unless the delegate is to be told when the connection ends.
+    private var watchID: UInt32 = 0
     private(set) var state = State.reading
     private(set) var replyOptions = ReplyOptions()
     /// The number of the latest ticket. A new connection draws one too, so that it has an `age`.
@@ -53,9 +56,9 @@ internal import Glibc
     /// When the last reply was sent, on the steady clock.
     private(set) var lastReply: UInt64 = 0
 
-    init(_ loop: EventLoop, by listener: Listener, from source: SourceAddress) {
+    init(_ loop: EventLoop, by listener: Listener, from client: SocketAddress) {
         self.listener = listener
-        self.source = source
+        (source, clientBits) = (client.source, client.bits)
         number = loop.nextNumber()
         super.init(loop)
     }
@@ -100,7 +103,7 @@ internal import Glibc
     func read() {
         switch receive() {
         case .nothing: break
-        case .end: close()
+        case .end: close(byClient: true)
         case .bytes(let count):
             let inbox = unsafe loop.inbox
             switch state {
@@ -241,6 +244,15 @@ internal import Glibc
             unsafe Request(request, headers, on: self, wasPostponed: wasPostponed), from: self)
     }
 
+    /// See `Request.watchConnection`.
+    func watch() -> UInt32 {
+        if watchID == 0 {
+            loop.watchCount = loop.watchCount % 0xFF_FFFF + 1
+            watchID = loop.watchCount << 8 | UInt32(loop.index)
+        }
+        return watchID
+    }
+
     /// Holds the request beyond its turn. The socket is still read, so a client that hangs up is
     /// noticed. One that closes only its sending side counts as gone too.
     func park() {
@@ -278,7 +290,7 @@ internal import Glibc
             wake(when: .writable)
             countOwn()
             startReplyTimeout()
-        case .failed: close()
+        case .failed: close(byClient: true)
         }
     }
 
@@ -286,7 +298,7 @@ internal import Glibc
         switch sendUnsent() {
         case .all: replySent()
         case .part: break
-        case .failed: close()
+        case .failed: close(byClient: true)
         }
     }
 
@@ -343,10 +355,15 @@ internal import Glibc
     }
 
     /// Closes at once; what is unsent is lost. Idempotent.
-    func close() {
+    func close(byClient: Bool = false) {
         if state == .closed { return }
         if state == .parked { loop.statistics.parked -= 1 }
         if isAsked { tellDelegate() }
+        if watchID != 0 {
+            loop.later { [loop, watchID] in
+                loop.delegate?.connectionEnded(watchID, byClient: byClient)
+            }
+        }
         loop.closed(self)
         state = .closed
         release()

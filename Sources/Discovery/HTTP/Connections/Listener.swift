@@ -101,7 +101,7 @@ internal import Glibc
                 if [EMFILE, ENFILE, ENOMEM, ENOBUFS].contains(code) { pause() }
                 return
             }
-            loop.accepted(accepted, by: self, from: client.source)
+            loop.accepted(accepted, by: self, from: client)
         }
     }
 

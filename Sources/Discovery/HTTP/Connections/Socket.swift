@@ -84,6 +84,12 @@ internal import Glibc
         return unsafe poll(&state, 1, 0) > 0 && state.revents & hangUps != 0
     }
 
+    /// Why the attempt to connect has failed; 0 if it has not. Can be read only once.
+    var connectError: Int32 {
+        var (code, size): (Int32, socklen_t) = (0, 4)
+        return unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno
+    }
+
     /// Sends nothing more. The other side may go on.
     func endSending() {
         tls?.end()

@@ -61,6 +61,15 @@ struct SocketAddress: Sendable {
     var port: UInt16 { UInt16(bytes[2]) << 8 | UInt16(bytes[3]) }
     var source: SourceAddress { SourceAddress(family == AF_INET ? bytes[4..<8] : bytes[8..<24]) }
 
+    /// The two halves of the IPv6 address. An IPv4 address is mapped: `::ffff:10.0.0.1`.
+    var bits: (high: UInt64, low: UInt64) {
+        func number(_ range: Range<Int>) -> UInt64 {
+            bytes[range].reduce(0) { $0 << 8 | UInt64($1) }
+        }
+        return family == AF_INET
+            ? (0, 0xFFFF << 32 | number(4..<8)) : (number(8..<16), number(16..<24))
+    }
+
     /// The address as a literal, without the port.
     var host: String {
         var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))

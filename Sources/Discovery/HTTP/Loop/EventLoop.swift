@@ -37,6 +37,9 @@ internal import Glibc
     var handshakes = HandshakeQueue()
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
+    var probes: [ObjectIdentifier: PortProbe] = [:]
+    /// Counts the connections that the delegate has asked to watch; wraps.
+    var watchCount: UInt32 = 0
     /// See `later`.
     private var deferred: [() -> Void] = []
     /// Number of the last ticket; wraps.

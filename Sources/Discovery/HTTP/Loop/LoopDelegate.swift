@@ -10,10 +10,18 @@ package protocol LoopDelegate: AnyObject {
     /// The ticket is stale already: replying to it does nothing.
     func clientLeft(_ ticket: Ticket)
 
+    /// A connection has ended that `Request.watchConnection` was called for. `byClient`: the other
+    /// side has closed or reset it.
+    func connectionEnded(_ id: UInt32, byClient: Bool)
+
     /// A host has closed an idle connection that was kept open for further calls. The host may have
     /// stopped, or the connection was idle for too long.
     func hostHungUp(_ address: CallAddress)
 
     /// Called once per turn, after all other methods: run the batch, reply, set the deadline.
     func turnEnded(_ loop: EventLoop)
+}
+
+extension LoopDelegate {
+    package func connectionEnded(_ id: UInt32, byClient: Bool) {}
 }

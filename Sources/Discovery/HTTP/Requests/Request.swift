@@ -97,6 +97,14 @@ package enum Method: String, Sendable {
 
     package var source: SourceAddress { connection.source }
 
+    /// The client's whole IPv6 address, or its IPv4 address mapped to one.
+    package var clientBits: (high: UInt64, low: UInt64) { connection.clientBits }
+
+    /// Asks for `LoopDelegate.connectionEnded`, and returns the number that it will be called with:
+    /// never 0, the same for all requests of the connection, and used again only after 16 million
+    /// other connections of the loop.
+    package func watchConnection() -> UInt32 { connection.watch() }
+
     /// Whether the client has shown a certificate for this name, and it was checked.
     package func isCertified(for name: String) -> Bool {
         connection.tls?.isCertified(for: name) ?? false

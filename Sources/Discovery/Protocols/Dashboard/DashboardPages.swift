@@ -179,6 +179,12 @@ struct DashboardPages {
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
             "registered": .milliseconds(row.instance.registered),
+            "verdict": inspection.verdicts[row.instance.key].map { verdict in
+                .record([
+                    "reason": text(verdict.reason), "node": text(verdict.observer),
+                    "since": .milliseconds(verdict.since),
+                ])
+            } ?? .null,
             "drain": drain.map { entry in
                 .record([
                     "reason": text(entry.drain.reason), "author": text(entry.drain.author),

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 struct InstanceRow {
     /// How an instance is doing. What needs a person comes first.
     enum State: String, CaseIterable, Comparable {
-        case overdue, drained, waiting, up
+        case critical, overdue, drained, waiting, up
 
         static func < (one: State, other: State) -> Bool {
             allCases.firstIndex(of: one) ?? 0 < allCases.firstIndex(of: other) ?? 0
@@ -20,7 +20,9 @@ struct InstanceRow {
         self.instance = instance
         self.silence = silence
         state =
-            if silence >= overdueAfter {
+            if instance.isCritical {
+                .critical
+            } else if silence >= overdueAfter {
                 .overdue
             } else if instance.isDrained {
                 .drained

@@ -5,7 +5,7 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 
 extension Configuration {
-    /// Files kept for the log, the store, and connections to the admin port.
+    /// Files kept for the log, the store, probes, and connections to the admin port.
     static let filesReserved = 96
     /// Files that a loop needs for itself: listeners, wake-ups, and evhttp.
     static let filesReservedPerLoop = 12

@@ -33,6 +33,7 @@ struct Configuration: Sendable, Equatable {
     /// Megabytes that instances, answers and unfinished requests may take.
     var memoryMegabytes = 0
     var clients = ClientSettings()
+    var checks = CheckSettings()
     var admission = NodeAdmission()
     var auth = AuthSettings()
     var tls = TLSSettings()
@@ -174,6 +175,7 @@ extension Configuration {
         advertise = Self.advertise(reading: &reader, listen: listen, machine: machine)
         admin = reader.optionalEndpoint("admin.listen", default: admin)
         readRegistry(&reader, protectsStart: protectsStart)
+        checks = CheckSettings(reading: &reader)
         readPolls(&reader, requestSeconds: requestMilliseconds / 1000)
         readCalls(&reader)
         readCluster(&reader)

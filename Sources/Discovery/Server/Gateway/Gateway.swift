@@ -95,6 +95,9 @@ final class Gateway {
             if policy.right != .nothing {
                 try check(&operation, policy, of: request, &entered, &batch)
             }
+            if policy.access == .write {
+                operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
+            }
             batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))
             return .submitted
         }

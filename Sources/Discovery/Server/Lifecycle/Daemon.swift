@@ -43,6 +43,9 @@ struct Daemon {
         let opening = Opening()
         let context = makeContext(services, reloader: reloader, onJoined: opening.begin)
         let group = try startLoops(services, context)
+        if configuration.checks.detectsCrashes {
+            tellNode(.probesAllowed(probeRule(ownPorts: group.ports)), context)
+        }
         services.watchFiles()
         opening.prepare { listen(group, context) }
         services.scheduler?.start { tellNode(.scheduled($0), context) }
@@ -129,14 +132,27 @@ struct Daemon {
         return group
     }
 
+    private func probeRule(ownPorts: [UInt16]) -> ProbeRule {
+        let policy = ProbePolicy(
+            allow: configuration.checks.allow,
+            ownAddresses: Machine.current().addresses.compactMap(IPAddress.init), ownPorts: ownPorts
+        )
+        return { address, source in
+            let bits = UInt128(source.high) << 64 | UInt128(source.low)
+            return policy.permits(address, from: IPAddress(ipv6: bits))
+        }
+    }
+
     /// Runs the node once, outside of the loops' turns.
     private func tellNode(_ input: Input, _ context: LoopDriver.Context) {
         var turn = Turn(loop: -1, loopCount: context.loops.count)
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
         turn.post(to: context.loops)
-        context.loops[LoopDriver.callingLoop].tell { [calls = turn.calls] driver in
+        context.loops[LoopDriver.callingLoop].tell {
+            [calls = turn.calls, probes = turn.probes] driver in
             driver.start(calls)
+            driver.start(probes)
             driver.runNode()
         }
     }

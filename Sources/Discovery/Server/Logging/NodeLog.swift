@@ -26,6 +26,13 @@ struct NodeLog: Sendable {
             var fields = fields(of: key)
             fields["by"] = "\(String(decoding: new.packed[new.hostname.range], as: UTF8.self))"
             logger.info("instance replaced: it goes when its lease ends", metadata: fields)
+        case .critical(let key, let verdict):
+            var fields = fields(of: key)
+            fields["reason"] = "\(String(decoding: verdict.reason, as: UTF8.self))"
+            fields["seen_by"] = "\(String(decoding: verdict.observer, as: UTF8.self))"
+            logger.info("instance critical: it takes no traffic", metadata: fields)
+        case .recovered(let key):
+            logger.info("instance recovered: its client was heard again", metadata: fields(of: key))
         case .protectionEntered(let scope, let overdue, let expected, let allowed):
             logger.warning(
                 "evictions are paused: too many instances have stopped renewing at the same time",

@@ -90,6 +90,7 @@ struct MetricsPage: Sendable {
                 help: "1 while the node pauses evictions, refuses reads, joins, or stops.",
                 labels: ["state": state], isSet ? 1 : 0)
         }
+        writeHealth(report, &text)
         writeStatistics(report.statistics, &text)
     }
 

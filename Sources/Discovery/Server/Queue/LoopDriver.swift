@@ -14,12 +14,13 @@ final class LoopDriver: LoopDelegate {
         let stalls = StallWatch()
     }
 
-    /// The loop that makes the calls to other nodes.
+    /// The loop that makes the calls to other nodes, and the probes.
     static let callingLoop = 0
 
     let gateway: Gateway
-    /// Only `callingLoop` has one.
+    /// Only `callingLoop` has these two.
     let caller: PeerCaller?
+    private let prober: Prober?
     private unowned let loop: EventLoop
     private let context: Context
     private var turn: Turn
@@ -32,6 +33,7 @@ final class LoopDriver: LoopDelegate {
         self.context = context
         gateway = Gateway(loop: loop, context: context.gateway)
         caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
+        prober = loop.index == Self.callingLoop ? Prober(loop: loop) : nil
         turn = Turn(loop: loop.index, loopCount: context.loops.count)
     }
 
@@ -42,6 +44,10 @@ final class LoopDriver: LoopDelegate {
     func clientLeft(_ ticket: Ticket) {
         gateway.clientLeft(ticket)
         turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
+    }
+
+    func connectionEnded(_ id: UInt32, byClient: Bool) {
+        turn.batch.inputs.append(.channelClosed(id, byClient: byClient))
     }
 
     func hostHungUp(_ called: CallAddress) {
@@ -55,6 +61,7 @@ final class LoopDriver: LoopDelegate {
             monotonic: Int64(clamping: loop.monotonicNanoseconds))
         if deadline <= now.monotonic { turn.batch.inputs.append(.ticked) }
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
+        if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
         if context.stalls.isBehindStall(at: now.monotonic) {
             gateway.dropAbandoned(from: &turn.batch)
         }
@@ -71,6 +78,7 @@ final class LoopDriver: LoopDelegate {
         turn.post(to: context.loops)
         deliver(turn.own)
         if !turn.calls.isEmpty { start(turn.calls) }
+        if !turn.probes.isEmpty { start(turn.probes) }
     }
 
     // MARK: For other threads, through `LoopHandle.tell`
@@ -85,6 +93,13 @@ final class LoopDriver: LoopDelegate {
         for call in calls { caller.start(call) }
         // Some calls are answered without a request. The next turn takes these answers.
         if caller.hasReplies { loop.handle.wake() }
+    }
+
+    /// Makes the probes, or hands them to the loop that does.
+    func start(_ probes: [Probe]) {
+        guard let prober else { return context.loops[Self.callingLoop].tell { $0.start(probes) } }
+        for probe in probes { prober.start(probe) }
+        if prober.hasResults { loop.handle.wake() }
     }
 
     /// Runs the node in this turn, to learn when it is due next.

@@ -18,6 +18,7 @@ struct Turn: ~Copyable, Sendable {
     var foreign: [[Delivery]]
     /// Requests to other nodes.
     var calls: [PeerCall] = []
+    var probes: [Probe] = []
 
     init(loop: Int, loopCount: Int) {
         self.loop = loop
@@ -42,5 +43,6 @@ struct Turn: ~Copyable, Sendable {
         batch.removeAll()
         own.removeAll(keepingCapacity: true)
         if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
+        if !probes.isEmpty { probes.removeAll(keepingCapacity: true) }
     }
 }

@@ -19,11 +19,22 @@ package enum EventWriter {
             out.append(#","drained":\#(row.isDrained),"overdue":\#(row.isOverdue)"#)
             out.append(#","silent_milliseconds":"#)
             out.append(number: row.silence / Duration.millisecond)
+            if let verdict = row.verdict { append(verdict, to: &out) }
             out.append("}")
         }
         out.append(#"],"evictions_paused":\#(report.isSelfPreserving),"unheard":"#)
         out.append(list: report.unheard.map { Array($0.utf8) })
         out.append("}}")
+    }
+
+    private static func append(_ verdict: Verdict, to out: inout [UInt8]) {
+        out.append(#","critical":{"reason":"#)
+        out.append(quoted: verdict.reason.span)
+        out.append(#","node":"#)
+        out.append(quoted: verdict.observer.span)
+        out.append(#","since":"#)
+        out.append(number: verdict.since)
+        out.append("}")
     }
 
     static func append(_ event: Event, to out: inout [UInt8]) {
@@ -60,6 +71,8 @@ package enum EventWriter {
         case .undrained: "undrained"
         case .drainEnded: "drain_ended"
         case .refused: "refused"
+        case .critical: "critical"
+        case .recovered: "recovered"
         }
     }
 }

@@ -30,6 +30,7 @@ enum RecordReader {
             case .cancelled: kind = .cancelled
             case .evicted: kind = .evicted
             case .drain: kind = .drained(try drain(value.reader(), bytes))
+            case .critical: kind = try critical(value.reader(), bytes)
             }
         }
         guard let kind else {
@@ -39,6 +40,7 @@ enum RecordReader {
             key: try key(packed, bytes), version: version, kind: kind,
             origin: try text(origin, bytes), silence: silence)
         if record.drain != nil { record.key = record.key.drain }
+        if case .critical = kind { record.key = record.key.health }
         return .record(record)
     }
 
@@ -109,6 +111,18 @@ enum RecordReader {
         return Drain(
             length: min(length, Drain.lengthMax), remembered: min(remembered, Drain.lengthMax),
             reason: try text(reason, bytes), author: try text(author, bytes))
+    }
+
+    private static func critical(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Record.Kind {
+        var (message, reason) = (message, 0..<0)
+        while let (field, value) = try message.next(Schema.Critical.self, bytes) {
+            switch field {
+            case .reason: reason = try value.range()
+            }
+        }
+        return .critical(reason: try text(reason, bytes))
     }
 
     static func key(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> InstanceKey {

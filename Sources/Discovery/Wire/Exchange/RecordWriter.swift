@@ -13,6 +13,8 @@ enum RecordWriter {
         case .cancelled: out.append(Field.cancelled) { _ in }
         case .evicted: out.append(Field.evicted) { _ in }
         case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
+        case .critical(let reason):
+            out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason) }
         }
     }
 

@@ -91,6 +91,11 @@ enum Schema {
         case cancelled = 6
         case evicted = 7
         case drain = 8
+        case critical = 9
+    }
+
+    enum Critical: UInt8, ProtobufField {
+        case reason = 1
     }
 
     enum Instance: UInt8, ProtobufField {

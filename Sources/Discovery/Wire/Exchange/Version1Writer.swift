@@ -65,6 +65,7 @@ enum Version1Writer {
             append(differences.records, &out)
         case .later: begin(.laterReply, &out)
         case .events(let events):
+            let events = events.filter(\.kind.isInVersion1)
             begin(.eventsReply, &out)
             out.append(count: events.count)
             for event in events { append(event, &out) }
@@ -124,6 +125,7 @@ enum Version1Writer {
     }
 
     private static func append(_ records: [Record], _ out: inout [UInt8]) {
+        let records = records.filter { !$0.key.isHealth }
         out.append(count: records.count)
         for record in records { append(record, &out) }
     }
@@ -136,6 +138,7 @@ enum Version1Writer {
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)
         case .evicted: out.append(RecordKind.evicted)
+        case .critical: preconditionFailure("verdicts are left out of messages, and never stored")
         case .drained(let drain):
             out.append(RecordKind.drained)
             out.append(bigEndian: drain.length)

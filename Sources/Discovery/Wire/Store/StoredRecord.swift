@@ -60,6 +60,8 @@ extension RecordReader.Outcome {
     /// The record, for readers that must not skip one in silence.
     func whole() throws(Rejection) -> Record {
         switch self {
+        case .record(let record) where record.key.isHealth:
+            throw Rejection("the record is of a kind that is never stored")
         case .record(let record): return record
         case .overLimits: throw Rejection("the instance breaks a rule or a limit of this node")
         case .unknownKind: throw Rejection("the record is of a kind that a later release has added")

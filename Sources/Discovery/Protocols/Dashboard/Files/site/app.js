@@ -1,7 +1,7 @@
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
 /// The states that a person may want to look at, the worst first.
-const troubles = ["overdue", "drained", "waiting"];
+const troubles = ["critical", "overdue", "drained", "waiting"];
 const states = [...troubles, "up"];
 const find = (id) => document.getElementById(id);
 
@@ -107,6 +107,12 @@ function headline(answer, all) {
             h("p", { class: "lead" },
                 "Consumers of each node still get answers. ",
                 "Changes are sent as soon as the node is reachable.")];
+    }
+    if (counts.critical) {
+        return [h("h1", null, mark("critical"), `${many(counts.critical, "instance")} crashed`),
+            h("p", { class: "lead" }, "They take no traffic, and go when their leases end. ",
+                h("a", { class: "name", href: to("/apps", { only: "critical" }) },
+                    "Show their apps"))];
     }
     if (counts.overdue) {
         return [h("h1", null, `${many(counts.overdue, "instance")} missed renewals`),
@@ -259,6 +265,8 @@ function instance({ id, lease, overdueAfter, hasActions }, one) {
         line("Addresses", one.addrs.join(", ")),
         line("Metadata", one.metadata.map((pair) => pair.join("=")).join(", ") || "none"),
         line("Registered", clock(one.registered)),
+        one.verdict && line("Critical", [`${one.verdict.reason}, seen by ${one.verdict.node} at `,
+            clock(one.verdict.since)]),
         one.drain && line("Drained", [`${one.drain.reason}, by ${one.drain.author}, until `,
             clock(one.drain.end)]),
         one.drain ? line("Put it back", hasActions ? drainForm(one)

@@ -61,6 +61,7 @@ export function clock(time) {
 /// Each state and each event has a shape, so that colour is never needed to tell them apart.
 const shapes = {
     up: "M6 2a4 4 0 1 1 0 8a4 4 0 1 1 0-8",
+    critical: "M3 1.5l3 3 3-3 1.5 1.5-3 3 3 3-1.5 1.5-3-3-3 3-1.5-1.5 3-3-3-3z",
     overdue: "M6 1l5.5 10h-11z",
     drained: "M2 2h3v8h-3zM7 2h3v8h-3z",
     waiting: "M6 2a4 4 0 1 1 0 8a4 4 0 1 1 0-8M6 3.6a2.4 2.4 0 1 0 0 4.8a2.4 2.4 0 1 0 0-4.8",
@@ -70,7 +71,7 @@ const shapes = {
 };
 Object.assign(shapes, {
     evicted: shapes.overdue, refused: shapes.overdue, moved: shapes.changed,
-    undrained: shapes.up, drain_ended: shapes.up,
+    undrained: shapes.up, drain_ended: shapes.up, recovered: shapes.up,
 });
 
 export const mark = (name) =>
@@ -91,6 +92,8 @@ export function story(event) {
     case "undrained": return `back in traffic${by}`;
     case "drain_ended": return "back in traffic: the drain expired";
     case "refused": return `refused${by}: ${event.text}`;
+    case "critical": return `out of traffic: ${event.text}`;
+    case "recovered": return "no longer critical: its client was heard again";
     default: return event.kind;
     }
 }

@@ -1,0 +1,175 @@
+/// What this node knows of the ports of the instances whose clients it hears, by slot. A watch has
+/// at most one of a timer, a place in the queue and a probe under way.
+struct PortWatches {
+    enum Phase: UInt8 {
+        /// The client has not been heard here.
+        case unseen
+        /// No address may be called.
+        case uncallable
+        /// No port has been open yet.
+        case unproven
+        /// A port was open. The timer ends when a renewal is late.
+        case proven
+        /// A port was open, but the client renews at another node now.
+        case away
+        case suspected
+        /// The ports have refused once.
+        case refusing
+    }
+
+    /// 20 bytes, and 12 in the wheel.
+    struct Watch {
+        /// The connection of the last renewal; 0 if it is closed.
+        fileprivate(set) var channel: UInt32 = 0
+        /// The other watches of `channel`.
+        fileprivate var previous = PortWatches.none
+        fileprivate var next = PortWatches.none
+        /// One bit for each of the first addresses: whether it may be called, and was open.
+        var callable: UInt8 = 0
+        var wasOpen: UInt8 = 0
+        var phase = Phase.unseen
+        /// While unproven, the attempts and renewals so far. In a suspicion, the probes left.
+        var count: UInt8 = 0
+        /// Whether the connection has carried more than one register or renewal.
+        var isChannelKept = false
+        /// One bit for each lane in which the slot waits, perhaps for an earlier instance.
+        fileprivate var lanes: UInt8 = 0
+        fileprivate var wantsProbe = false
+    }
+
+    fileprivate static let none = UInt32.max
+
+    private var watches: [Watch] = []
+    /// The first watch of each connection. Never walked: the order differs from run to run.
+    private var channels: [UInt32: UInt32] = [:]
+    private var wheel: TimerWheel
+    private var queue = ProbeQueue()
+
+    init(now: Int64) {
+        wheel = TimerWheel(tick: 25 * Duration.millisecond, buckets: 2_048, now: now)
+    }
+
+    subscript(slot: UInt32) -> Watch {
+        get { Int(slot) < watches.count ? watches[Int(slot)] : Watch() }
+        set {
+            while watches.count <= Int(slot) { watches.append(Watch()) }
+            watches[Int(slot)] = newValue
+        }
+    }
+
+    /// The hot path: whether a renewal on this connection changes nothing here.
+    @inline(__always)
+    func isSettled(_ slot: UInt32, on channel: UInt32) -> Bool {
+        guard Int(slot) < watches.count else { return false }
+        let watch = watches[Int(slot)]
+        return watch.phase == .uncallable
+            || (watch.phase == .proven && watch.channel == channel && watch.isChannelKept)
+    }
+
+    @inline(__always)
+    var isIdle: Bool { wheel.count == 0 && queue.count == 0 }
+
+    @inline(__always)
+    var nextDue: Int64? {
+        guard queue.count > 0, let due = queue.nextDue else { return wheel.nextDue }
+        return min(due, wheel.nextDue ?? due)
+    }
+
+    /// Forgets all about the slot.
+    mutating func reset(_ slot: UInt32) {
+        if self[slot].phase == .unseen { return }
+        stop(slot)
+        unlink(slot)
+        self[slot] = Watch(lanes: self[slot].lanes)
+    }
+
+    // MARK: Connections
+
+    mutating func link(_ slot: UInt32, to channel: UInt32) {
+        if self[slot].channel == channel { return self[slot].isChannelKept = true }
+        unlink(slot)
+        let first = channels.updateValue(slot, forKey: channel) ?? Self.none
+        if first != Self.none { self[first].previous = slot }
+        self[slot].channel = channel
+        self[slot].next = first
+        self[slot].isChannelKept = false
+    }
+
+    /// Returns the slots whose last renewal came on the connection.
+    mutating func close(_ channel: UInt32) -> [UInt32] {
+        var slots: [UInt32] = []
+        while let slot = channels[channel] {
+            slots.append(slot)
+            unlink(slot)
+        }
+        return slots
+    }
+
+    private mutating func unlink(_ slot: UInt32) {
+        let old = self[slot]
+        if old.channel == 0 { return }
+        if old.next != Self.none { self[old.next].previous = old.previous }
+        if old.previous != Self.none {
+            self[old.previous].next = old.next
+        } else {
+            channels[old.channel] = old.next == Self.none ? nil : old.next
+        }
+        self[slot].channel = 0
+        self[slot].previous = Self.none
+        self[slot].next = Self.none
+    }
+
+    // MARK: Timers and probes
+
+    /// Replaces whatever the watch waits for by a timer. One beyond 51 s ends early.
+    mutating func schedule(_ slot: UInt32, at time: Int64, now: Int64) {
+        stop(slot)
+        wheel.catchUp(to: now)
+        wheel.schedule(slot, at: time)
+    }
+
+    private mutating func stop(_ slot: UInt32) {
+        wheel.cancel(slot)
+        queue.ignoreResults(for: slot)
+        self[slot].wantsProbe = false
+    }
+
+    mutating func popTimer(at now: Int64) -> UInt32? { wheel.popDue(at: now) }
+
+    mutating func enqueue(_ slot: UInt32, in lane: ProbeQueue.Lane) {
+        let bit: UInt8 = 1 << lane.rawValue
+        if self[slot].lanes & bit == 0 { queue.append(slot, to: lane) }
+        self[slot].lanes |= bit
+        self[slot].wantsProbe = true
+    }
+
+    /// The next slot to `begin` a probe for.
+    mutating func dequeue(at now: Int64) -> UInt32? {
+        while queue.count > 0, let (slot, lane) = queue.pop(at: now) {
+            self[slot].lanes &= ~(1 << lane.rawValue)
+            if exchange(&self[slot].wantsProbe, with: false) { return slot }
+        }
+        return nil
+    }
+
+    mutating func begin(_ slot: UInt32, _ addresses: [[UInt8]]) -> Probe {
+        queue.begin(slot, addresses)
+    }
+
+    mutating func end(_ probe: UInt64) -> UInt32? { queue.end(probe) }
+
+    /// Checks the lists of the connections. For tests.
+    func checkInvariants() {
+        var linked = 0
+        for (channel, first) in channels {
+            var (previous, slot) = (Self.none, first)
+            while slot != Self.none {
+                let watch = self[slot]
+                precondition(
+                    watch.channel == channel && watch.previous == previous, "a broken list")
+                (previous, slot, linked) = (slot, watch.next, linked + 1)
+            }
+        }
+        precondition(linked == watches.count { $0.channel != 0 }, "a watch is in no list")
+    }
+}

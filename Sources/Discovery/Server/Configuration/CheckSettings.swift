@@ -1,0 +1,16 @@
+/// The table `[checks]`: whether the node connects to instances, and to which.
+struct CheckSettings: Sendable, Equatable {
+    var detectsCrashes = true
+    /// Networks that may be called, besides the address that an instance's client calls from.
+    var allow: [AddressRange] = []
+
+    /// Each address of a new instance is compared with all ranges.
+    private static let allowMax = 256
+
+    init() {}
+
+    init(reading reader: inout SettingReader) {
+        detectsCrashes = reader.boolean("checks.detect_crashes", default: detectsCrashes)
+        allow = reader.addressRanges("checks.allow", countMax: Self.allowMax)
+    }
+}

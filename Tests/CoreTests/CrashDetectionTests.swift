@@ -1,0 +1,266 @@
+import Testing
+
+@testable import DiscoveryCore
+
+extension TestNode {
+    /// Allows every address that does not begin with "forbidden".
+    func allowProbes() {
+        send { _, _ in .probesAllowed { address, _ in !address.starts(with: "forbidden".utf8) } }
+    }
+
+    func register(_ host: String, on channel: UInt32, addrs: [String]? = nil) {
+        var registration = Registration(
+            key: key(host), content: content(addrs: addrs ?? [host]), status: .up)
+        registration.channel = Channel(id: channel, source: (0, 1))
+        send { id, _ in .requested(id, .register(registration)) }
+    }
+
+    @discardableResult
+    func renew(_ host: String, on channel: UInt32) -> Outcome? {
+        take(
+            send { id, batch in
+                var renewal = Renewal(key: batch.store(key(host).packed))
+                renewal.channel = Channel(id: channel, source: (0, 1))
+                return .requested(id, .renew(renewal))
+            })
+    }
+
+    func close(_ channel: UInt32, byClient: Bool = true) {
+        send { _, _ in .channelClosed(channel, byClient: byClient) }
+    }
+
+    /// Answers the probes under way, and those that follow at once. Returns their addresses.
+    @discardableResult
+    func answerProbes(_ result: (String) -> Probe.Result) -> [String] {
+        var called: [String] = []
+        while !probes.isEmpty {
+            let probe = probes.removeFirst()
+            let addresses = probe.addresses.map { String(decoding: $0, as: UTF8.self) }
+            called += addresses
+            send { _, _ in .probed(probe.id, addresses.map(result)) }
+        }
+        return called
+    }
+
+    /// The hosts that consumers are sent to.
+    var listed: [String] { fetch()?.view?.hosts ?? [] }
+}
+
+/// What one node makes of hang-ups, late renewals and probes.
+@Suite final class CrashDetectionTests {
+    private let test = TestNode()
+    /// By address; the others are open.
+    private var ports: [String: Probe.Result] = [:]
+    private var called: [String] = []
+    private let refused = Probe.Result.refused(port: 80)
+
+    init() { test.allowProbes() }
+
+    private func run(milliseconds: Int) {
+        let end = test.now.monotonic + Int64(milliseconds) * Duration.millisecond
+        while test.now.monotonic < end {
+            let next = min(end, test.node.nextDeadline ?? end)
+            test.wait(max(0, next.subtractingSaturated(test.now.monotonic)))
+            called += test.answerProbes { ports[$0] ?? .open }
+        }
+    }
+
+    /// Each host has registered on a connection of its own, numbered from 1, and was found open.
+    private func start(_ hosts: String...) {
+        for (index, host) in hosts.enumerated() { test.register(host, on: UInt32(index + 1)) }
+        run(milliseconds: 1_000)
+        called = []
+    }
+
+    @Test func `an instance is probed once, and not again while it renews`() {
+        test.register("a", on: 1)
+        for _ in 0..<10 {
+            run(milliseconds: 30_000)
+            test.renew("a", on: 1)
+        }
+        #expect(called == ["a"])
+    }
+
+    @Test func `a hang-up and a port that refuses take the instance out, and wake polls`() {
+        start("a", "b")
+        let poll = test.poll([("a.b", test.latest())])
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 150)
+        #expect(test.take(poll)?.view?.hosts == ["b"])
+        #expect(test.held("a")?.status == .waiting && test.held("a")?.ownStatus == .up)
+        #expect(called == ["a", "a"])
+    }
+
+    @Test func `the listener may close after the connection`() {
+        start("a", "b")
+        test.close(1)
+        run(milliseconds: 350)
+        ports["a"] = refused
+        run(milliseconds: 250)
+        #expect(test.listed == ["b"])
+    }
+
+    @Test func `all instances of one connection are suspected`() {
+        for host in ["a", "b", "c"] { test.register(host, on: 7) }
+        run(milliseconds: 1_000)
+        test.renew("b", on: 8)
+        ports = ["a": refused, "b": refused, "c": refused]
+        test.close(7)
+        run(milliseconds: 1_000)
+        #expect(test.listed == ["b"])
+    }
+
+    @Test func `a client that connects for each renewal is probed only when it is late`() {
+        start("a", "b")
+        test.renew("a", on: 9)
+        test.close(9)
+        ports["a"] = refused
+        run(milliseconds: 30_000)
+        test.renew("b", on: 2)
+        #expect(called.isEmpty)
+        run(milliseconds: 6_000)
+        #expect(test.listed == ["b"])
+    }
+
+    @Test func `a connection that the node closes is no suspicion`() {
+        start("a")
+        test.close(1, byClient: false)
+        run(milliseconds: 5_000)
+        #expect(called.isEmpty)
+    }
+
+    @Test(arguments: [Probe.Result.open, .unknown])
+    func `an open port and a time-out prove nothing`(result: Probe.Result) {
+        start("a")
+        ports["a"] = result
+        test.close(1)
+        run(milliseconds: 5_000)
+        #expect(test.listed == ["a"] && called.count == 4)
+    }
+
+    @Test func `one refusal is not enough`() {
+        start("a")
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 60)
+        #expect(called == ["a"])
+        ports["a"] = .open
+        run(milliseconds: 5_000)
+        #expect(test.listed == ["a"])
+    }
+
+    @Test func `a port that was never open is tried ever more rarely, and is no evidence`() {
+        ports["a"] = refused
+        test.register("a", on: 1)
+        for renewal in 1...40 as ClosedRange<UInt32> {
+            run(milliseconds: 30_000)
+            test.close(renewal)
+            test.renew("a", on: renewal + 1)
+        }
+        #expect(test.listed == ["a"] && called.count == 2 + 5)
+    }
+
+    @Test func `a provider that listens late is watched from then on`() {
+        ports["a"] = refused
+        start("a", "b")
+        ports["a"] = .open
+        run(milliseconds: 3_000)
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 1_000)
+        #expect(test.listed == ["b"])
+    }
+
+    @Test func `a new process on the same port starts without a history`() {
+        start("a")
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 60)
+        test.register("a", on: 2)
+        run(milliseconds: 1_000)
+        test.close(2)
+        run(milliseconds: 50_000)
+        #expect(test.listed == ["a"])
+    }
+
+    @Test(arguments: [Probe.Result.open, .unknown])
+    func `another address that does not refuse keeps the instance`(other: Probe.Result) {
+        test.register("a", on: 1, addrs: ["x", "forbidden", "y"])
+        run(milliseconds: 1_000)
+        #expect(called == ["x", "y"])
+        ports = ["x": refused, "y": other]
+        test.close(1)
+        run(milliseconds: 1_000)
+        #expect(test.listed == ["a"])
+    }
+
+    @Test func `an instance with too many addresses is not probed at all`() {
+        test.register("a", on: 1, addrs: (0..<9).map { "x\($0)" })
+        run(milliseconds: 50_000)
+        #expect(called.isEmpty)
+    }
+
+    @Test func `a renewal makes the results of an earlier probe void`() {
+        start("a")
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 60)
+        test.wait(60 * Duration.millisecond)
+        #expect(test.probes.count == 1)
+        test.renew("a", on: 2)
+        run(milliseconds: 1_000)
+        #expect(test.listed == ["a"])
+    }
+
+    @Test func `a renewal ends a verdict, and a set does not`() {
+        start("a")
+        ports["a"] = refused
+        test.close(1)
+        run(milliseconds: 1_000)
+        #expect(test.set([.init(key: key("a"), status: .up)])?.code == 0)
+        #expect(test.listed.isEmpty && test.node.expectedCount == 0)
+        #expect(test.renew("a", on: 2)?.instance?.status == .up)
+        #expect(test.listed == ["a"] && test.node.expectedCount == 1)
+    }
+
+    @Test func `half of all instances crash, and go at the end of their leases`() {
+        let hosts = (100..<300).map { "h\($0)" }
+        for (index, host) in hosts.enumerated() { test.register(host, on: UInt32(index + 1)) }
+        for round in 0..<7 {
+            run(milliseconds: 30_000)
+            for index in 0..<(round < 4 ? 200 : 100) {
+                test.renew(hosts[index], on: UInt32(index + 1))
+            }
+            guard round == 3 else { continue }
+            for index in 100..<200 {
+                ports[hosts[index]] = refused
+                test.close(UInt32(index + 1))
+            }
+            run(milliseconds: 500)
+            #expect(test.listed == Array(hosts[..<100]))
+        }
+        #expect(test.hosts() == Array(hosts[..<100]))
+        #expect(!test.notes.contains { if case .protectionEntered = $0 { true } else { false } })
+    }
+
+    @Test func `probes are bounded, and those of new instances leave room for a suspicion`() {
+        start("a")
+        for index in 2..<200 as Range<UInt32> { test.register("h\(index)", on: index) }
+        test.wait(Duration.second)
+        let routine = test.probes.count
+        #expect((1...Probe.socketsMax / 2).contains(routine))
+        test.close(1)
+        test.wait(100 * Duration.millisecond)
+        #expect(test.probes.dropFirst(routine).map(\.addresses) == [[Array("a".utf8)]])
+    }
+
+    @Test func `a node without a rule never probes`() {
+        let other = TestNode()
+        other.register("a", on: 1)
+        other.wait(Duration.second)
+        other.close(1)
+        other.wait(Duration.minute)
+        #expect(other.probes.isEmpty)
+    }
+}

@@ -1,0 +1,95 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// How a verdict travels between nodes, and how it ends. d1 hears the provider of `a`.
+@Suite struct VerdictTests {
+    private let cluster = TestCluster()
+    private let nodes: [TestNode]
+
+    init() {
+        nodes = [
+            cluster.start("d1", seeds: ["d2"], zones: ["sh002": ["d3"]]),
+            cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]]),
+            cluster.start("d3", zone: "sh002", zones: ["sh001": ["d1", "d2"]]),
+        ]
+        cluster.wait(5 * Duration.second)
+        for node in nodes { node.allowProbes() }
+        nodes[0].register("a", on: 1)
+        run(.open)
+    }
+
+    /// One second in which all probes have this result.
+    private func run(_ result: Probe.Result) {
+        for _ in 0..<40 {
+            cluster.wait(25 * Duration.millisecond)
+            for node in nodes { node.answerProbes { _ in result } }
+        }
+    }
+
+    private func crash() {
+        nodes[0].close(1)
+        run(.refused(port: 8080))
+    }
+
+    private var critical: [Bool?] { nodes.map { $0.held("a")?.isCritical } }
+
+    @Test func `all nodes show a verdict, and their digests stay as they are`() {
+        let digest = nodes[0].held("a")?.digest
+        crash()
+        #expect(critical == [true, true, true] && agree(nodes))
+        #expect(nodes.allSatisfy { $0.held("a")?.digest == digest })
+        let verdict = nodes[2].node.verdicts.values.first?.verdict
+        #expect(verdict?.reason == Array("port 8080 refuses connections".utf8))
+        #expect(verdict?.observer == Array("d1".utf8))
+    }
+
+    @Test(arguments: 0..<3, [false, true])
+    func `a renewal or a register at any node ends it everywhere at once`(
+        node: Int, registers: Bool
+    ) {
+        crash()
+        if registers { nodes[node].register("a", on: 2) } else { nodes[node].renew("a", on: 2) }
+        cluster.settle()
+        #expect(critical == [false, false, false] && agree(nodes))
+    }
+
+    @Test func `a provider that has moved is judged by its new node alone`() {
+        nodes[1].renew("a", on: 5)
+        run(.open)
+        crash()
+        #expect(critical == [false, false, false])
+        nodes[1].close(5)
+        run(.refused(port: 8080))
+        #expect(critical == [true, true, true])
+    }
+
+    @Test func `a node that starts later learns the verdict`() {
+        crash()
+        cluster.kill("d2")
+        let restarted = cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]])
+        cluster.wait(11 * Duration.second)
+        #expect(restarted.held("a")?.isCritical == true)
+    }
+
+    @Test func `a verdict from behind a partition loses against a later renewal`() {
+        for other in ["d2", "d3"] { cluster.cut("d1", other) }
+        crash()
+        nodes[1].renew("a", on: 2)
+        cluster.wait(Duration.second)
+        #expect(critical == [true, false, false])
+        cluster.cuts = []
+        cluster.wait(15 * Duration.second)
+        #expect(critical == [false, false, false])
+        #expect(!nodes[1].notes.contains { if case .critical = $0 { true } else { false } })
+    }
+
+    @Test func `a late verdict does not hit the next process`() throws {
+        let version = try #require(nodes[1].held("a")?.version)
+        nodes[1].register("a", on: 2)
+        cluster.wait(Duration.second)
+        let late = Record(key: key("a").health, version: version, kind: .critical(reason: []))
+        #expect(nodes[1].hear([late]).newer.map(\.key) == [key("a")])
+        #expect(critical == [false, false, false])
+    }
+}

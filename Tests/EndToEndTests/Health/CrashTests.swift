@@ -1,0 +1,140 @@
+import Glibc
+import TestSupport
+import Testing
+
+/// A provider in a process of its own. `discovery forward` listens on a port and keeps its
+/// connection to a node, as a service with the Go SDK does. Its requests are sent through it.
+struct ProviderProcess {
+    let host: String
+    let process: ForwarderProcess
+
+    /// Returns once `node` has found the port open. `entry`: a proxy in front of the node.
+    init(_ host: String, at node: NodeProcess, through entry: String? = nil) throws {
+        self.host = host
+        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"])
+        let before = try node.probes("open")
+        try send("register", Form.register(host, [("addrs", "http://127.0.0.1:\(process.port)")]))
+        try send("renew", Form.key(host))
+        try #require(try eventually { try node.probes("open") > before })
+    }
+
+    func send(_ route: String, _ form: String) throws {
+        let request = HTTPRequest.post("/discovery/\(route)", form)
+        try #require(try HTTPClient(port: process.port).exchange(request).code == 0)
+    }
+
+    func kill() {
+        process.child.send(SIGKILL)
+        _ = process.child.waitForEnd(within: 10)
+    }
+}
+
+extension NodeProcess {
+    func probes(_ result: String) throws -> Int {
+        try metric("discovery_probes_total", ["result": result])
+    }
+}
+
+extension SideBySideTests {
+    /// Crash detection, with real processes and sockets.
+    @Suite(.serialized) struct CrashTests {
+        @Test func `consumers at all nodes hear of a killed provider, and why says what was seen`()
+            throws
+        {
+            let group = try NodeGroup(["sh001", "sh001", "sh002"], loops: 2)
+            try group.waitUntilMet()
+            let providers = try ["a", "b"].map { try ProviderProcess($0, at: try group[0]) }
+            let polls = try group.nodes.map { node in
+                #expect(try eventually { try node.upHosts == ["a", "b"] })
+                return try node.hold(latest: try node.latest())
+            }
+            providers[0].kill()
+            for poll in polls {
+                #expect(try poll.reply().json["data"]["demo.app"].hostnames == ["b"])
+            }
+            let why = try ClientCommandTests.run(
+                ["why", "demo.app", "a", "--env", "dev"], try group[2])
+            let (port, observer) = (providers[0].process.port, group.seats[0].address)
+            let evidence = "port \(port) refuses connections, seen by \(observer)"
+            #expect(why.output.contains("  out of traffic: \(evidence)"))
+            #expect(why.output.contains("takes no traffic: \(evidence)."))
+            #expect(
+                try group.nodes.map { try $0.metric("discovery_instances_critical") } == [1, 1, 1])
+            #expect(try group.nodes.map { try $0.metric("discovery_crashes_total") } == [1, 0, 0])
+            #expect(try group[1].register("a").code == 0)
+            for node in group.nodes { #expect(try eventually { try node.upHosts == ["a", "b"] }) }
+            withExtendedLifetime(providers) {}
+        }
+
+        @Test func `a proxy in front restarts, and nobody is taken out`() throws {
+            let node = try NodeProcess()
+            let proxy = try TCPProxy(to: node.port)
+            let provider = try ProviderProcess("a", at: node, through: proxy.address)
+            proxy.set(.broken)
+            #expect(try eventually { try node.probes("open") == 5 })
+            #expect(try node.upHosts == ["a"] && node.metric("discovery_crashes_total") == 0)
+            withExtendedLifetime(provider) {}
+        }
+
+        @Test func `a client that connects for each renewal is found when it is late`() throws {
+            let node = try NodeProcess("[registry]\nlease_seconds = 12\n")
+            let (listener, port) = try LoopbackSocket.listen()
+            let form = Form.register("a", [("addrs", "grpc://127.0.0.1:\(port)")])
+            let client = try node.connect()
+            try client.send(HTTPRequest.post("/discovery/register", form, ["Connection: close"]))
+            #expect(try client.reply().code == 0)
+            #expect(try eventually { try node.probes("open") == 1 })
+            let probe = TestSocket(accepted: LoopbackSocket.accept(listener))
+            #expect(probe.receiveSome() == nil, "a probe sends nothing")
+            shutdown(listener, Int32(SHUT_RD))
+            close(listener)
+            #expect(try eventually { try node.metric("discovery_instances_critical") == 1 })
+            #expect(try node.upHosts == [] && node.hostnames() == ["a"])
+        }
+
+        @Test func `a provider that registers before it listens stays listed`() throws {
+            let (node, port) = (try NodeProcess(), try ReservedPort())
+            let form = Form.register("a", [("addrs", "http://\(port.address)")])
+            let client = try node.connect()
+            #expect(try client.exchange(HTTPRequest.post("/discovery/register", form)).code == 0)
+            #expect(try eventually { try node.probes("refused") == 1 })
+            client.close()
+            #expect(try eventually { try node.probes("refused") == 2 })
+            #expect(try node.upHosts == ["a"])
+        }
+
+        @Test(arguments: [false, true])
+        func `an address that is not the client's is called only if it is allowed`(isAllowed: Bool)
+            throws
+        {
+            let node = try NodeProcess(isAllowed ? "[checks]\nallow = [\"127.0.0.0/24\"]\n" : "")
+            let (listener, port) = try LoopbackSocket.listen()
+            defer { close(listener) }
+            let foreign = try node.connect(source: 2)
+            for address in ["127.0.0.1:\(port)", "127.0.0.1:\(node.adminPort)"] {
+                let form = Form.register(address, [("addrs", "http://\(address)")])
+                #expect(
+                    try foreign.exchange(HTTPRequest.post("/discovery/register", form)).code == 0)
+            }
+            // Probes begin in the order of the registers, so this one is the last.
+            let closed = try ReservedPort()
+            #expect(try node.register("last", [("addrs", "http://\(closed.address)")]).code == 0)
+            #expect(try eventually { try node.probes("refused") > 0 })
+            #expect(try eventually { try node.probes("open") == (isAllowed ? 1 : 0) })
+        }
+
+        @Test func `a store with the events of a crash can go back to release 1.0`() throws {
+            let folder = try TemporaryFolder()
+            var node = try NodeProcess(flags: ["--store", folder.path])
+            try ProviderProcess("a", at: node).kill()
+            #expect(try eventually { try node.upHosts == [] })
+            #expect(node.stop() == .exited(0))
+            #expect(
+                try ClientCommandTests.run(["downgrade-store", "--store", folder.path]).code == 0)
+            node = try NodeProcess(flags: ["--store", folder.path])
+            let events = try node.get("/discovery/why?env=dev&appid=demo.app").json["data"][
+                "events"]
+            #expect(try events.list.map { try $0["kind"].string } == ["registered"])
+        }
+    }
+}

@@ -1,0 +1,58 @@
+import DiscoveryShared
+import Testing
+
+@testable import DiscoveryServer
+
+/// Whom a node may call. Nothing here connects.
+@Suite struct ProbePolicyTests {
+    private func permits(_ address: String, from source: String, allow: [String] = []) throws
+        -> Bool
+    {
+        let policy = ProbePolicy(
+            allow: try allow.map { try #require(AddressRange($0)) },
+            ownAddresses: [try #require(IPAddress("192.0.2.1"))], ownPorts: [7171, 7172])
+        return policy.permits(Array(address.utf8), from: try #require(IPAddress(source)))
+    }
+
+    @Test(arguments: [
+        ("grpc://192.0.2.7:9000", "192.0.2.7 9000"), ("192.0.2.7:9000", "192.0.2.7 9000"),
+        ("http://192.0.2.7", "192.0.2.7 80"), ("HTTPS://192.0.2.7/a:1?b@c", "192.0.2.7 443"),
+        ("grpc://192.0.2.7:9000?isSecure=false", "192.0.2.7 9000"),
+        ("http://192.0.2.9:1@192.0.2.7:2", "192.0.2.7 2"),
+        ("http://[2001:db8::7]", "2001:db8::7 80"),
+        ("tcp://[::ffff:192.0.2.7]:5", "192.0.2.7 5"),
+    ])
+    func `host and port are found in an address`(address: String, expected: String) {
+        #expect(ProbeTarget(Array(address.utf8)).map { "\($0.host) \($0.port)" } == expected)
+    }
+
+    @Test(arguments: [
+        "", "://", "grpc://192.0.2.7", "http://localhost:80", "http://host.example:80",
+        "http://192.0.2.7:0", "http://192.0.2.7:65536", "http://127.1:80", "http://2130706433:80",
+        "http://[fe80::1%eth0]:80", "unix:///run/a.sock", "http://192.0.2.7\0:80",
+    ])
+    func `names and other forms are no targets`(address: String) {
+        #expect(ProbeTarget(Array(address.utf8)) == nil)
+    }
+
+    @Test func `only the client's own address and the allowed networks are called`() throws {
+        #expect(try permits("http://192.0.2.7:80", from: "192.0.2.7"))
+        #expect(try permits("http://192.0.2.7:80", from: "::ffff:192.0.2.7"))
+        #expect(try !permits("http://192.0.2.8:80", from: "192.0.2.7"))
+        #expect(try !permits("http://127.0.0.1:80", from: "192.0.2.7"))
+        #expect(try !permits("http://[2001:db8::8]:80", from: "2001:db8::7"))
+        #expect(try permits("http://192.0.2.8:80", from: "198.51.100.1", allow: ["192.0.2.0/24"]))
+        #expect(try !permits("http://192.0.3.8:80", from: "198.51.100.1", allow: ["192.0.2.0/24"]))
+    }
+
+    @Test(arguments: [
+        "192.0.2.1:7171", "127.0.0.5:7172", "[::1]:7171", "0.0.0.0:80", ":80", "[::]:80",
+    ])
+    func `the node never calls itself`(address: String) throws {
+        #expect(try !permits(address, from: "192.0.2.1", allow: ["0.0.0.0/0", "::/0"]))
+    }
+
+    @Test func `another machine may use the node's port numbers`() throws {
+        #expect(try permits("192.0.2.7:7171", from: "192.0.2.7"))
+    }
+}

@@ -1,0 +1,123 @@
+import DiscoveryCore
+
+/// Checks crash detection in both directions. No node finds a process crashed that runs, and none
+/// keeps a verdict on one that renews. In a healthy network, every node soon knows of a process
+/// that was killed after a probe had found it listening.
+final class CrashChecker: Checker {
+    let name = "crashes"
+    let seesSteps = true
+
+    /// Faults that delay neither hang-ups nor messages.
+    static let healthy: Set<FaultKind> = [
+        .kills, .skew, .drift, .wallSteps, .tightLimits, .schedules,
+    ]
+
+    private struct Place: Hashable {
+        let host: Int
+        let incarnation: Int
+        let provider: Int
+    }
+
+    private struct Death {
+        let provider: Int
+        let started: Int64
+        let due: Int64
+    }
+
+    /// When the provider sent the last register that the node has taken.
+    private var registers: [Place: Int64] = [:]
+    /// By provider: the host that heard it last, and those that have found its port open since its
+    /// last register.
+    private var hearers: [Int: Int] = [:]
+    private var witnesses: [Int: Set<Int>] = [:]
+    /// By provider: the connection of its last register or renewal.
+    private var channels: [Int: UInt32] = [:]
+    private var deaths: [Death] = []
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .received(let host, _, let request): heard(request, host)
+        case .answered(_, _, let request, _): noteChannel(of: request, world)
+        case .probed(let host, let provider, .open): witnesses[provider]?.insert(host.index)
+        case .killed(let index): killed(world.providers[index], world)
+        case .noted(let host, .critical(let key, let verdict))
+        where verdict.observer.elementsEqual(host.address.utf8):
+            return wronged(key, host, verdict, world)
+        case .stepped: return overlooked(world)
+        case .ended: return keptOut(world)
+        default: break
+        }
+        return nil
+    }
+
+    private func heard(_ request: PendingRequest, _ host: Host) {
+        guard case .provider(let index, _) = request.sender else { return }
+        if case .client(.renew) = request.request { hearers[index] = host.index }
+        guard case .client(.register) = request.request else { return }
+        (hearers[index], witnesses[index]) = (host.index, [])
+        registers[Place(host: host.index, incarnation: host.incarnation, provider: index)] =
+            request.sent
+    }
+
+    private func noteChannel(of request: PendingRequest, _ world: World) {
+        guard case .provider(let index, _) = request.sender else { return }
+        if case .client(.set) = request.request { return }
+        channels[index] = world.providers[index].process.connection?.id
+    }
+
+    // MARK: Live instances
+
+    /// A node that has not taken the register of the present process may judge the one before it.
+    private func wronged(
+        _ key: InstanceKey, _ host: Host, _ verdict: Verdict, _ world: World
+    ) -> String? {
+        guard let provider = world.providers.first(where: { $0.key == key }),
+            provider.state == .alive, verdict.since == host.clock.moment(at: world.now).wall
+        else { return nil }
+        let place = Place(host: host.index, incarnation: host.incarnation, provider: provider.index)
+        let isKnown = registers[place] ?? .min >= provider.process.started
+        if provider.process.hasEverEnded, !isKnown { return nil }
+        return "\(host.name) finds \(Names.text(key)) crashed, which runs"
+    }
+
+    private func keptOut(_ world: World) -> String? {
+        guard world.options.goNodes.isEmpty else { return nil }
+        for provider in world.providers
+        where provider.state == .alive && provider.lastRenewal > world.healedAt {
+            for host in world.hosts
+            where world.instance(provider.key, on: host)?.isCritical == true
+                && world.now - provider.lastRenewal > Duration.second
+            {
+                return "\(host.name) shows \(Names.text(provider.key)) as critical, which renews"
+            }
+        }
+        return nil
+    }
+
+    // MARK: Dead instances
+
+    private func killed(_ provider: Provider, _ world: World) {
+        guard world.options.faults.isSubset(of: Self.healthy), world.now > 15 * Duration.second,
+            provider.firewall == .absent, provider.operation == nil,
+            world.now - provider.lastSign > Duration.second / 2,
+            let hearer = hearers[provider.index],
+            witnesses[provider.index]?.contains(hearer) == true
+        else { return }
+        let isWatched =
+            provider.process.connection.map { $0.id == channels[provider.index] } == true
+        let late = provider.lastSign + world.options.lease * 40 / 90
+        let due =
+            isWatched ? world.now + Duration.second : max(late, world.now + world.options.lease / 6)
+        deaths.append(Death(provider: provider.index, started: provider.process.started, due: due))
+    }
+
+    private func overlooked(_ world: World) -> String? {
+        guard let index = deaths.firstIndex(where: { $0.due < world.now }) else { return nil }
+        let death = deaths.remove(at: index)
+        let provider = world.providers[death.provider]
+        guard provider.process.started == death.started else { return nil }
+        return world.hosts.first { world.instance(provider.key, on: $0)?.isCritical == false }.map {
+            "\($0.name) still lists \(Names.text(provider.key)), which was killed"
+        }
+    }
+}

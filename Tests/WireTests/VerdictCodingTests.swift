@@ -1,0 +1,43 @@
+import DiscoveryCore
+import Testing
+
+@testable import DiscoveryWire
+
+/// Version 2 carries verdicts and their events. Release 1.0 would refuse a whole message for one.
+@Suite struct VerdictCodingTests {
+    private let cancel: Record
+    private let verdict: Record
+
+    init() throws {
+        let key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
+        cancel = Record(key: key, version: 5, kind: .cancelled)
+        verdict = Record(
+            key: key.health, version: 7, kind: .critical(reason: Array("port 1 refuses".utf8)),
+            origin: Array("n:1".utf8), silence: 9)
+    }
+
+    @Test(arguments: ExchangeVersion.allCases)
+    func `only version 2 has a verdict`(version: ExchangeVersion) throws {
+        var (changes, bytes) = (Changes(isSameZone: true), [UInt8]())
+        changes.records = [verdict, cancel]
+        ExchangeWriter.append(.changes(changes), in: version, to: &bytes)
+        if version == .v1 { changes.records = [cancel] }
+        #expect(try ExchangeReader.exchange(bytes.span) == .changes(changes))
+    }
+
+    @Test(arguments: ExchangeVersion.allCases)
+    func `only version 2 has the events of health`(version: ExchangeVersion) throws {
+        let events = Event.Kind.allCases.map {
+            Event(kind: $0, key: cancel.key, version: 1, time: 2)
+        }
+        var bytes: [UInt8] = []
+        ExchangeWriter.append(.events(events), in: version, to: &bytes)
+        let expected = version == .v1 ? Array(events.prefix(9)) : events
+        #expect(try ExchangeReader.reply(bytes.span) == .events(expected))
+    }
+
+    @Test func `a file with a verdict is refused`() {
+        let bytes = StoredRecord.bytes(of: verdict, in: .v2)
+        #expect(throws: Rejection.self) { try StoredRecord.record(bytes, in: .v2, WireLimits()) }
+    }
+}
