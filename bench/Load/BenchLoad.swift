@@ -74,7 +74,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness, tls
+    case fairness, tls, crash
 }
 
 extension Bench {
@@ -90,6 +90,7 @@ extension Bench {
         case .loops: return try loops()
         case .mallocs: return try mallocs()
         case .cluster: return try cluster()
+        case .crash: return try crash()
         case .store: return try store()
         case .rights: return try rights()
         case .tls: return try tls()

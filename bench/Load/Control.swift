@@ -61,6 +61,9 @@ final class Control {
         }
     }
 
+    /// Lets child processes inherit the connection of the last `exchange`.
+    func share() { _ = fcntl(descriptor, F_SETFD, 0) }
+
     func receive() throws -> Reply {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)

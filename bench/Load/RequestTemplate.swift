@@ -106,6 +106,13 @@ struct Fleet {
                 + "&region=sh&status=1&version=\(version)&zone=sh001", token: token)
     }
 
+    /// One address, on loopback: the only kind that a node probes here.
+    func register(port: UInt16) -> RequestTemplate {
+        SDK.post(
+            "/discovery/register",
+            form: "addrs=grpc%3A%2F%2F127.0.0.1%3A\(port)&\(identity)&status=1")
+    }
+
     var renew: RequestTemplate { SDK.post("/discovery/renew", form: identity) }
     var cancel: RequestTemplate { SDK.post("/discovery/cancel", form: identity, token: token) }
     var fetch: RequestTemplate {

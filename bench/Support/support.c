@@ -109,6 +109,22 @@ int bench_free_port(void) {
     return result;
 }
 
+int bench_listen(uint16_t *port) {
+    int descriptor = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {.sin_family = AF_INET};
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(address);
+    if (descriptor < 0 || bind(descriptor, (struct sockaddr *)&address, size) != 0 ||
+        listen(descriptor, 16) != 0 ||
+        getsockname(descriptor, (struct sockaddr *)&address, &size) != 0) {
+        int error = errno;
+        close(descriptor);
+        return -error;
+    }
+    *port = ntohs(address.sin_port);
+    return descriptor;
+}
+
 static _Noreturn void become(char *const *argv, int output, int first_core, int core_count,
                              const char *preload, const char *counter) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);

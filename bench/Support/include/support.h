@@ -49,6 +49,9 @@ int bench_connect(uint16_t port, int nonblocking, int timeout_milliseconds, uint
 /// A port of 127.0.0.1 that nobody uses now, or -errno.
 int bench_free_port(void);
 
+/// A listener on a free port of 127.0.0.1 that child processes inherit, or -errno.
+int bench_listen(uint16_t *port);
+
 /// Closes with a reset: leaves no TIME_WAIT behind that would use up the ports of the next round.
 void bench_reset(int descriptor);
 
