@@ -17,10 +17,10 @@ import Testing
 
         func start(
             _ host: String, app: String = "a.b", zone: String = "sh001", at address: String? = nil,
-            status: InstanceStatus = .up
+            status: InstanceStatus = .up, behind gateway: [String] = []
         ) {
             test.wait(Duration.millisecond)
-            let addrs = ["http://\(address ?? host):80"]
+            let addrs = ["http://\(address ?? host):80"] + gateway
             #expect(
                 test.register(host, app: app, zone: zone, status: status, addrs: addrs)?.code == 0)
             alive.append((host, app, zone))
@@ -74,8 +74,7 @@ import Testing
         fleet.run(seconds: 600)
         #expect(fleet.test.hosts() == ["old1", "old2"])
         for host in ["new1", "new2"] { fleet.start(host) }
-        fleet.run(seconds: 30)
-        fleet.test.wait(2 * Duration.second)
+        fleet.run(seconds: 210)
         #expect(fleet.test.hosts() == ["new1", "new2"])
     }
 
@@ -120,16 +119,57 @@ import Testing
         #expect(fleet.test.hosts().count == 6)
     }
 
-    @Test func `a deploy on this side of a partition replaces nobody on the other`() {
+    /// far1 to far3 have been cut off for five minutes.
+    private func partitioned() -> Fleet {
         let fleet = Fleet(["far1", "far2", "far3", "near1", "near2"])
         fleet.silence("far1", "far2", "far3")
+        fleet.run(seconds: 300)
+        return fleet
+    }
+
+    @Test(arguments: [0, 30, 150])
+    func `a deploy on this side of a partition replaces nobody on the other`(overlap: Int) {
+        let fleet = partitioned()
         for (old, new) in [("near1", "new1"), ("near2", "new2")] {
             fleet.start(new)
+            fleet.run(seconds: overlap)
             fleet.silence(old)
             #expect(fleet.test.cancel(old)?.code == 0)
             fleet.run(seconds: 300)
         }
         #expect(fleet.test.hosts() == ["far1", "far2", "far3", "new1", "new2"])
+    }
+
+    @Test(arguments: [nil, "near1"])
+    func `during a partition, successors replace those that have just died`(address: String?) {
+        let fleet = partitioned()
+        fleet.silence("near1", "near2")
+        fleet.start("new1", at: address)
+        fleet.start("new2")
+        #expect(fleet.hostsAfterLease() == ["far1", "far2", "far3", "new1", "new2"])
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts().count == 5)
+    }
+
+    @Test func `the address of a gateway replaces nobody`() {
+        let fleet = Fleet([])
+        for host in ["a", "b", "c"] { fleet.start(host, behind: ["http://gateway"]) }
+        fleet.run(seconds: 300)
+        fleet.silence("a", "b", "c")
+        fleet.run(seconds: 120)
+        fleet.start("new", app: "c.d", behind: ["http://gateway"])
+        #expect(fleet.hostsAfterLease() == ["a", "b", "c"])
+    }
+
+    @Test func `a crash loop with new names on one address leaves the last`() {
+        let fleet = Fleet(["other"])
+        for host in ["a", "b", "c"] {
+            fleet.start(host, at: "same")
+            fleet.run(seconds: 30)
+            fleet.silence(host)
+        }
+        fleet.start("d", at: "same")
+        #expect(fleet.hostsAfterLease() == ["d", "other"])
     }
 
     @Test func `a replaced instance that renews again is protected again`() {

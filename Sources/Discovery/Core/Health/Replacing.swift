@@ -31,26 +31,42 @@ extension Node {
 
     /// Called when the instance has renewed, while there are vacancies.
     mutating func fillVacancies(with slot: UInt32, at now: Moment) {
-        guard leases[slot].canReplace else { return }
+        if leases[slot].claim == .nothing { return }
+        let age = now.wall.subtractingSaturated(registry.instance(at: slot).upSince)
+        if age > 3 * settings.lease { return leases.setClaim(.nothing, of: slot) }
+        takeAddresses(for: slot)
+        if leases[slot].claim == .addressOrPlace { takePlace(for: slot, age: age, at: now) }
+    }
+
+    /// An address that several silent instances share may be a gateway's, and says nothing of them,
+    /// unless the newcomer is the same to consumers.
+    private mutating func takeAddresses(for slot: UInt32) {
         let new = registry.instance(at: slot)
-        // Two renewals after its start, every instance that it may have replaced is overdue.
-        if now.wall.subtractingSaturated(new.upSince) > 2 * settings.lease {
-            return leases.forbidReplacing(slot)
-        }
-        let home = place(of: new.key)
         for address in addressPlaces(of: new) {
             while let old = vacancies.first(at: address, in: leases),
                 new.upSince > registry.slots[Int(old)].renewed
             {
-                let isSibling = place(of: registry.instance(at: old).key) == home
+                let silent = registry.instance(at: old)
+                let isSibling = place(of: silent.key) == place(of: new.key)
+                let isTwin = isSibling && silent.content.hasSameAddresses(as: new.content)
+                if !isTwin, vacancies.isShared(address, in: leases) { break }
                 supersede(old, by: new)
-                if isSibling { leases.forbidReplacing(slot) }
+                if isSibling { leases.setClaim(.address, of: slot) }
             }
         }
-        guard leases[slot].canReplace, new.ownStatus == .up,
-            let old = vacancies.first(at: home, in: leases), isSuccessor(new, of: old)
-        else { return }
-        leases.forbidReplacing(slot)
+    }
+
+    /// The likely predecessor fell silent around the newcomer's start. One that was overdue by then
+    /// may be behind a partition, so it waits until no other has ended for two leases.
+    private mutating func takePlace(for slot: UInt32, age: Int64, at now: Moment) {
+        let new = registry.instance(at: slot)
+        let home = place(of: new.key)
+        let recently = now.monotonic.subtractingSaturated(
+            age.addingSaturated(settings.overdueAfter))
+        var old = vacancies.first(at: home, after: recently, in: leases)
+        if old == nil, age >= 2 * settings.lease { old = vacancies.first(at: home, in: leases) }
+        guard let old, new.ownStatus == .up, isSuccessor(new, of: old) else { return }
+        leases.setClaim(.address, of: slot)
         let since = registry.slots[Int(old)].renewed.subtractingSaturated(overlap)
         if !vacancies.takeDeparture(from: home, since: since) { supersede(old, by: new) }
     }

@@ -8,7 +8,7 @@ struct Vacancies {
     }
 
     /// By a hash of the place, the longest silent first. No result depends on the table's order.
-    private var entries: [UInt64: Queue<Entry>] = [:]
+    private var entries: [UInt64: [Entry]] = [:]
     private var entryCount = 0
     /// By the hash of app and zone: when instances left in other ways, wall nanoseconds. A newcomer
     /// makes up for these first, so a deploy during a partition replaces no silent instance.
@@ -28,7 +28,8 @@ struct Vacancies {
 
     mutating func add(_ entry: Entry, at place: UInt64, now: Int64) {
         if entryCount >= Self.countMax { return }
-        entries[place, default: Queue()].insert(entry) { $0.renewed > entry.renewed }
+        let position = position(after: entry.renewed, at: place)
+        entries[place, default: []].insert(entry, at: position)
         entryCount += 1
         nextSweep = nextSweep ?? now.addingSaturated(Self.sweepInterval)
     }
@@ -40,14 +41,34 @@ struct Vacancies {
         nextSweep = nextSweep ?? now.monotonic.addingSaturated(Self.sweepInterval)
     }
 
-    /// The slot of the instance that has been silent at this place for the longest time.
-    mutating func first(at place: UInt64, in leases: Leases) -> UInt32? {
-        while let entry = entries[place]?.first {
-            if Self.isValid(entry, leases) { return entry.slot }
-            _ = entries[place]?.popFirst()
-            entryCount -= 1
+    /// The slot of the instance that has been silent at this place for the longest time, among
+    /// those that renewed after `time`, monotonic.
+    mutating func first(at place: UInt64, after time: Int64 = .min, in leases: Leases) -> UInt32? {
+        entry(from: position(after: time, at: place), at: place, leases)?.slot
+    }
+
+    /// Whether several instances are silent at this place.
+    mutating func isShared(_ place: UInt64, in leases: Leases) -> Bool {
+        entry(from: 0, at: place, leases) != nil && entry(from: 1, at: place, leases) != nil
+    }
+
+    /// Drops the outdated entries from `start` on, and returns the one that is there then.
+    private mutating func entry(from start: Int, at place: UInt64, _ leases: Leases) -> Entry? {
+        guard let count = entries[place]?.count else { return nil }
+        let end = entries[place]?[start...].firstIndex { Self.isValid($0, leases) } ?? count
+        entries[place]?.removeSubrange(start..<end)
+        entryCount -= end - start
+        return end < count ? entries[place]?[start] : nil
+    }
+
+    private func position(after time: Int64, at place: UInt64) -> Int {
+        guard let list = entries[place] else { return 0 }
+        var (low, high) = (0, list.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if list[middle].renewed > time { high = middle } else { low = middle + 1 }
         }
-        return nil
+        return low
     }
 
     /// Uses up one departure that is no older than `time`. Returns false if there is none.
@@ -61,10 +82,8 @@ struct Vacancies {
 
     /// Drops outdated entries, and the departures before `time` from places without an entry.
     mutating func sweep(_ leases: Leases, departedBefore time: Int64, at now: Int64) {
-        entries = entries.compactMapValues { queue in
-            var queue = queue
-            queue.removeAll { !Self.isValid($0, leases) }
-            return queue.isEmpty ? nil : queue
+        entries = entries.mapValues { $0.filter { Self.isValid($0, leases) } }.filter {
+            !$1.isEmpty
         }
         for place in Array(departures.keys) where entries[place] == nil {
             departures[place]?.removeAll { $0 < time }
