@@ -16,11 +16,11 @@ extension TestNode {
     }
 
     @discardableResult
-    func renew(_ host: String, on channel: UInt32) -> Outcome? {
+    func renew(_ host: String, on channel: UInt32, from source: UInt64 = 1) -> Outcome? {
         take(
             send { id, batch in
                 var renewal = Renewal(key: batch.store(key(host).packed))
-                renewal.channel = Channel(id: channel, source: (0, 1))
+                renewal.channel = Channel(id: channel, source: (0, source))
                 return .requested(id, .renew(renewal))
             })
     }
@@ -249,10 +249,33 @@ extension TestNode {
         for index in 2..<200 as Range<UInt32> { test.register("h\(index)", on: index) }
         test.wait(Duration.second)
         let routine = test.probes.count
-        #expect((1...Probe.socketsMax / 2).contains(routine))
+        #expect(routine == 24)
         test.close(1)
         test.wait(100 * Duration.millisecond)
         #expect(test.probes.dropFirst(routine).map(\.addresses) == [[Array("a".utf8)]])
+    }
+
+    @Test func `repeated probes that time out do not hold up a new instance`() {
+        for index in 1..<200 as Range<UInt32> {
+            ports["h\(index)"] = .unknown
+            test.register("h\(index)", on: index)
+        }
+        run(milliseconds: 1_000)
+        test.wait(3 * Duration.second)
+        #expect(test.probes.count == 16)
+        test.register("a", on: 999)
+        test.wait(300 * Duration.millisecond)
+        #expect(test.probes.dropFirst(16).map(\.addresses) == [[Array("a".utf8)]])
+    }
+
+    @Test func `a client that comes from another address is judged anew`() {
+        test.send { _, _ in .probesAllowed { _, source in source.low == 2 } }
+        test.register("a", on: 1)
+        run(milliseconds: 1_000)
+        #expect(called.isEmpty)
+        test.renew("a", on: 2, from: 2)
+        run(milliseconds: 1_000)
+        #expect(called == ["a"])
     }
 
     @Test func `a node without a rule never probes`() {

@@ -17,20 +17,23 @@ extension Node {
 
     /// 35 s for clients that renew every 30 s.
     private var lateAfter: Int64 { settings.lease / 3 + settings.lease / 18 }
+    /// An instance whose renewal stays late is probed every 10 s.
+    private var latePause: Int64 { settings.lease / 9 }
 
     /// Called when the client has registered or renewed here.
     @inline(__always)
     mutating func heard(_ slot: UInt32, on channel: Channel, at now: Int64) {
-        if !ports.isSettled(slot, on: channel.id) { updateWatch(slot, on: channel, at: now) }
+        if !ports.isSettled(slot, on: channel) { updateWatch(slot, on: channel, at: now) }
     }
 
     private mutating func updateWatch(_ slot: UInt32, on channel: Channel, at now: Int64) {
         guard let probeRule else { return }
         switch ports[slot].phase {
-        case .unseen:
+        case .unseen, .uncallable:
             let addresses = registry.instance(at: slot).content.addresses
             let callable = addresses.indices.filter { probeRule(addresses[$0], channel.source) }
             guard let last = callable.last, last < ProbeQueue.addressesMax else {
+                ports[slot].sourceMark = channel.sourceMark
                 return ports[slot].phase = .uncallable
             }
             ports[slot].callable = callable.reduce(0) { $0 | 1 << $1 }
@@ -41,7 +44,7 @@ extension Node {
             ports[slot].count = ports[slot].count == .max ? 127 : ports[slot].count + 1
             if ports[slot].count.nonzeroBitCount == 1 { ports.schedule(slot, at: now, now: now) }
         case .away, .suspected, .refusing: awaitRenewal(of: slot, at: now)
-        case .uncallable, .unproven, .proven: break
+        case .unproven, .proven: break
         }
         ports.link(slot, to: channel.id)
     }
@@ -70,7 +73,7 @@ extension Node {
 
     private mutating func timerEnded(of slot: UInt32, at now: Int64) {
         switch ports[slot].phase {
-        case .unproven: ports.enqueue(slot, in: .routine)
+        case .unproven: ports.enqueue(slot, in: ports[slot].count == 0 ? .routine : .repeated)
         case .suspected, .refusing: ports.enqueue(slot, in: .urgent)
         case .proven:
             let silence = leases.silence(of: slot, at: now)
@@ -80,16 +83,15 @@ extension Node {
             if silence < lateAfter { return awaitRenewal(of: slot, at: now) }
             ports[slot].phase = .suspected
             ports[slot].count = 1
-            ports.enqueue(slot, in: .routine)
+            ports.enqueue(slot, in: silence < lateAfter + latePause ? .routine : .repeated)
         case .unseen, .uncallable, .away: break
         }
     }
 
-    /// An instance whose renewal is late already is probed every 10 s.
     private mutating func awaitRenewal(of slot: UInt32, at now: Int64) {
         let left = lateAfter - leases.silence(of: slot, at: now)
         ports[slot].phase = .proven
-        ports.schedule(slot, at: now + (left > 0 ? left : settings.lease / 9), now: now)
+        ports.schedule(slot, at: now + (left > 0 ? left : latePause), now: now)
     }
 
     mutating func probed(_ id: UInt64, _ results: [Probe.Result], at now: Moment) {

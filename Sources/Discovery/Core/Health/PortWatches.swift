@@ -32,6 +32,8 @@ struct PortWatches {
         var count: UInt8 = 0
         /// Whether the connection has carried more than one register or renewal.
         var isChannelKept = false
+        /// While uncallable: the `Channel.sourceMark` for which that was decided.
+        var sourceMark: UInt8 = 0
         /// One bit for each lane in which the slot waits, perhaps for an earlier instance.
         fileprivate var lanes: UInt8 = 0
         fileprivate var wantsProbe = false
@@ -59,11 +61,11 @@ struct PortWatches {
 
     /// The hot path: whether a renewal on this connection changes nothing here.
     @inline(__always)
-    func isSettled(_ slot: UInt32, on channel: UInt32) -> Bool {
+    func isSettled(_ slot: UInt32, on channel: Channel) -> Bool {
         guard Int(slot) < watches.count else { return false }
         let watch = watches[Int(slot)]
-        return watch.phase == .uncallable
-            || (watch.phase == .proven && watch.channel == channel && watch.isChannelKept)
+        return (watch.phase == .uncallable && watch.sourceMark == channel.sourceMark)
+            || (watch.phase == .proven && watch.channel == channel.id && watch.isChannelKept)
     }
 
     @inline(__always)
@@ -71,8 +73,12 @@ struct PortWatches {
 
     @inline(__always)
     var nextDue: Int64? {
-        guard queue.count > 0, let due = queue.nextDue else { return wheel.nextDue }
-        return min(due, wheel.nextDue ?? due)
+        queue.count == 0 ? wheel.nextDue : nextDueWhileQueued
+    }
+
+    private var nextDueWhileQueued: Int64? {
+        let due = queue.nextDue { watches[Int($0)].callable.nonzeroBitCount }
+        return [due, wheel.nextDue].compactMap(\.self).min()
     }
 
     /// Forgets all about the slot.
@@ -145,7 +151,10 @@ struct PortWatches {
 
     /// The next slot to `begin` a probe for.
     mutating func dequeue(at now: Int64) -> UInt32? {
-        while queue.count > 0, let (slot, lane) = queue.pop(at: now) {
+        while queue.count > 0,
+            let (slot, lane) = queue.pop(
+                at: now, needs: { [watches] in watches[Int($0)].callable.nonzeroBitCount })
+        {
             self[slot].lanes &= ~(1 << lane.rawValue)
             if exchange(&self[slot].wantsProbe, with: false) { return slot }
         }

@@ -11,6 +11,9 @@ package struct Channel: Sendable {
         self.id = id
         self.source = source
     }
+
+    /// Tells nearly all sources apart.
+    var sourceMark: UInt8 { UInt8(truncatingIfNeeded: ByteHash.join(source.high, source.low)) }
 }
 
 /// Whether the node may connect to an address of an instance whose client calls from `source`.

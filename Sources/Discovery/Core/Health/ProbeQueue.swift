@@ -3,10 +3,13 @@ struct ProbeQueue {
     enum Lane: Int, CaseIterable {
         /// There is a sign of a crash.
         case urgent
+        /// The first probe of a new instance, or of a late one.
         case routine
+        /// An earlier probe has found nothing, so this one may well time out too.
+        case repeated
 
         /// How many sockets may be in use when a probe of this lane has begun.
-        var socketsMax: Int { self == .urgent ? Probe.socketsMax : Probe.socketsMax / 2 }
+        var socketsMax: Int { Probe.socketsMax - ProbeQueue.addressesMax * rawValue }
         /// How many probes may begin in one window: 10,000 and 1,000 a second.
         var startsMax: Int { self == .urgent ? 100 : 10 }
     }
@@ -23,8 +26,8 @@ struct ProbeQueue {
     private static let window = 10 * Duration.millisecond
 
     /// By lane.
-    private var waiting = [Queue<UInt32>(), Queue<UInt32>()]
-    private var starts = [0, 0]
+    private var waiting = Lane.allCases.map { _ in Queue<UInt32>() }
+    private var starts = Lane.allCases.map { _ in 0 }
     private var windowEnd = Int64.min
     private var flights: [Flight] = []
     private var sockets = 0
@@ -32,8 +35,9 @@ struct ProbeQueue {
     private(set) var count = 0
 
     /// When `pop` has a slot; nil if none waits, or only the end of a probe makes room.
-    var nextDue: Int64? {
-        let ready = Lane.allCases.filter(isReady)
+    /// `needs`: how many sockets the probe of a slot takes.
+    func nextDue(needs: (UInt32) -> Int) -> Int64? {
+        let ready = Lane.allCases.filter { isReady($0, needs) }
         if ready.isEmpty { return nil }
         return ready.contains { starts[$0.rawValue] < $0.startsMax } ? .min : windowEnd
     }
@@ -44,9 +48,12 @@ struct ProbeQueue {
     }
 
     /// The next slot that may be probed now.
-    mutating func pop(at now: Int64) -> (slot: UInt32, lane: Lane)? {
-        if now >= windowEnd { (windowEnd, starts) = (now.addingSaturated(Self.window), [0, 0]) }
-        for lane in Lane.allCases where isReady(lane) && starts[lane.rawValue] < lane.startsMax {
+    mutating func pop(at now: Int64, needs: (UInt32) -> Int) -> (slot: UInt32, lane: Lane)? {
+        if now >= windowEnd {
+            (windowEnd, starts) = (now.addingSaturated(Self.window), starts.map { _ in 0 })
+        }
+        for lane in Lane.allCases
+        where isReady(lane, needs) && starts[lane.rawValue] < lane.startsMax {
             guard let slot = waiting[lane.rawValue].popFirst() else { continue }
             starts[lane.rawValue] += 1
             count -= 1
@@ -55,8 +62,8 @@ struct ProbeQueue {
         return nil
     }
 
-    private func isReady(_ lane: Lane) -> Bool {
-        !waiting[lane.rawValue].isEmpty && sockets + Self.addressesMax <= lane.socketsMax
+    private func isReady(_ lane: Lane, _ needs: (UInt32) -> Int) -> Bool {
+        waiting[lane.rawValue].first.map { sockets + needs($0) <= lane.socketsMax } ?? false
     }
 
     mutating func begin(_ slot: UInt32, _ addresses: [[UInt8]]) -> Probe {
