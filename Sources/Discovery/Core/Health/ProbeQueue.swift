@@ -10,8 +10,8 @@ struct ProbeQueue {
 
         /// How many sockets may be in use when a probe of this lane has begun.
         var socketsMax: Int { Probe.socketsMax - ProbeQueue.addressesMax * rawValue }
-        /// How many probes may begin in one window: 10,000 and 1,000 a second.
-        var startsMax: Int { self == .urgent ? 100 : 10 }
+        /// How many probes may begin in one window: 50,000 and 1,000 a second.
+        var startsMax: Int { self == .urgent ? 500 : 10 }
     }
 
     private struct Flight {
