@@ -10,7 +10,8 @@ package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
 
     /// Reads a literal. An IPv6 address may name a link behind a `%`, which is ignored.
     package init?(_ text: String) {
-        let literal = String(text.prefix { $0 != "%" })
+        let literal =
+            text.utf8.firstIndex(of: UInt8(ascii: "%")).map { String(text[..<$0]) } ?? text
         // `inet_pton` takes a C string and would stop at a zero byte.
         if literal.utf8.contains(0) { return nil }
         var four = in_addr()

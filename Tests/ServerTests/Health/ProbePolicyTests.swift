@@ -29,7 +29,8 @@ import Testing
     @Test(arguments: [
         "", "://", "grpc://192.0.2.7", "http://localhost:80", "http://host.example:80",
         "http://192.0.2.7:0", "http://192.0.2.7:65536", "http://127.1:80", "http://2130706433:80",
-        "http://[fe80::1%eth0]:80", "unix:///run/a.sock", "http://192.0.2.7\0:80",
+        "http://[fe80::1%eth0]:80", "unix:///run/a.sock", "http://[::1", "http://[::1]80",
+        "http://192.0.2.7:", "http://192.0.2.7:+80", "http://::1:80", "http://192.0.2.7\0:80",
     ])
     func `names and other forms are no targets`(address: String) {
         #expect(ProbeTarget(Array(address.utf8)) == nil)
