@@ -110,6 +110,17 @@ import Testing
         #expect(fleet.test.hosts().filter { $0 != "new" } == ["old1", "old2", "old3"])
     }
 
+    @Test func `a renewal that another node reports late replaces nobody`() throws {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.start("new")
+        fleet.test.wait(61 * Duration.second)
+        var changes = Changes(isSameZone: true)
+        let version = try #require(fleet.test.held("new")?.version)
+        changes.renew(key("new"), version: version, silence: 50 * Duration.second)
+        fleet.test.hear(changes)
+        #expect(!fleet.test.notes.contains { if case .superseded = $0 { true } else { false } })
+    }
+
     @Test func `a partition right after a common start is protected`() {
         let fleet = Fleet([])
         for host in ["a", "b", "c", "d", "e", "f"] { fleet.start(host) }

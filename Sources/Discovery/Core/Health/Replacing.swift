@@ -31,7 +31,10 @@ extension Node {
 
     /// Called when the instance has renewed, while there are vacancies.
     mutating func fillVacancies(with slot: UInt32, at now: Moment) {
-        if leases[slot].claim == .nothing { return }
+        // A renewal that has waited at another node, or for the end of a stop, shows no life.
+        guard leases[slot].claim != .nothing, !leases.isOverdue(slot),
+            leases.silence(of: slot, at: now.monotonic) < overlap
+        else { return }
         let age = now.wall.subtractingSaturated(registry.instance(at: slot).upSince)
         if age > 3 * settings.lease { return leases.setClaim(.nothing, of: slot) }
         takeAddresses(for: slot)
