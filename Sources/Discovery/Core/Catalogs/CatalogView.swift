@@ -4,7 +4,7 @@ package final class CatalogView: Sendable {
         package let key: AppKey
         let zones: [ZoneGroup]
 
-        /// Of every status, sorted by zone and hostname.
+        /// The instances of every status, sorted by zone and hostname.
         package var instances: [Instance] { zones.flatMap { $0.members.map(\.instance) } }
     }
 

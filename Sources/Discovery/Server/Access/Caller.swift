@@ -6,10 +6,10 @@ struct Caller {
     let source: SourceAddress
     /// An IP literal.
     let address: String
-    /// It has shown `cluster.token`, or has an address in `cluster.allow`. False where neither is
-    /// configured, because nobody can show it then.
+    /// The caller has shown `cluster.token`, or has an address in `cluster.allow`. False where
+    /// neither is configured, because nobody can show it then.
     var isNode = false
-    /// It came through the admin listener.
+    /// The caller came through the admin listener.
     var isAdmin = false
     /// Nil if there are no ACLs, or the caller is a node.
     var principal: Principals.Principal?
