@@ -36,6 +36,16 @@ import Testing
         }
     }
 
+    @Test func `every node shows what the checks find`() {
+        for seed in 1...30 as ClosedRange<UInt64> {
+            var options = Options(seed: seed)
+            options.add(.checks)
+            options.limit(providers: 10, watchers: 3, seconds: 60)
+            let result = Runner.run(options)
+            if result.failure != nil { Issue.record("\(Runner.report(result))") }
+        }
+    }
+
     @Test func `the same seed gives the same trace in two processes`() async throws {
         var digests: Set<String> = []
         for _ in 0..<2 {

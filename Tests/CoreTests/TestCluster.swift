@@ -25,6 +25,8 @@ final class TestCluster {
     var cuts: Set<String> = []
     /// Directed pairs of which the second takes the first for none of its cluster.
     var notAdmitted: Set<String> = []
+    /// The nodes that speak exchange version 2. Two of them speak it with each other.
+    var current: Set<String> = []
     /// Further addresses of nodes.
     var aliases: [String: String] = [:]
     /// Every message that left a node.
@@ -212,10 +214,13 @@ final class TestCluster {
     /// `wall`: the clock of whoever answers, who tells whole seconds.
     private func reply(
         _ outcome: PeerReply.Outcome, from id: NodeID?, at wall: Int64, to call: PeerCall,
-        _ caller: TestNode
+        _ caller: TestNode, in version: ExchangeVersion = .v1
     ) {
         let seconds = wall / Duration.second * Duration.second
-        feed(caller, .peerReplied(call.id, PeerReply(node: id, wall: seconds, outcome: outcome)))
+        feed(
+            caller,
+            .peerReplied(
+                call.id, PeerReply(node: id, wall: seconds, version: version, outcome: outcome)))
     }
 
     private func deliver(_ call: PeerCall, from address: String, to caller: TestNode) {
@@ -241,12 +246,13 @@ final class TestCluster {
         if notAdmitted.contains("\(address)>\(call.address)") {
             return reply(.notAdmitted("code -403"), from: id, at: callee.now.wall, to: call, caller)
         }
-        guard let answer = callee.answer(call.exchange) else {
+        let version: ExchangeVersion = current.isSuperset(of: [address, name]) ? .v2 : .v1
+        guard let answer = callee.answer(call.exchange, in: version) else {
             return reply(.refused("no answer"), from: id, at: callee.now.wall, to: call, caller)
         }
         replies.append(answer)
         // The answer may be lost on the way back.
         if cuts.contains("\(call.address)>\(address)") { return fail(call, "cut off", caller) }
-        reply(.answered(answer), from: id, at: callee.now.wall, to: call, caller)
+        reply(.answered(answer), from: id, at: callee.now.wall, to: call, caller, in: version)
     }
 }

@@ -15,6 +15,7 @@ final class TestNode {
     private var calls: [PeerCall] = []
     /// Probes that nobody has carried out yet.
     var probes: [Probe] = []
+    var checks: [CheckRun] = []
     private var hasJoined = false
     /// What the node has handed to its store.
     private(set) var saves: [Transaction] = []
@@ -56,6 +57,7 @@ final class TestNode {
             case .note(let note): notes.append(note)
             case .call(let call): calls.append(call)
             case .probe(let probe): probes.append(probe)
+            case .check(let run): checks.append(run)
             case .joined: hasJoined = true
             case .save(let transaction): saves.append(transaction)
             }
@@ -226,10 +228,10 @@ final class TestNode {
     // MARK: Other nodes
 
     /// What the node answers to another one.
-    func answer(_ exchange: Exchange) -> ExchangeReply? {
+    func answer(_ exchange: Exchange, in version: ExchangeVersion = .v1) -> ExchangeReply? {
         guard
             case .exchanged(let reply, _)? = take(
-                send { id, _ in .requested(id, .exchange(exchange)) })
+                send { id, _ in .requested(id, .exchange(exchange, version)) })
         else {
             return nil
         }

@@ -36,6 +36,27 @@ import Testing
         #expect(try ExchangeReader.reply(bytes.span) == .events(expected))
     }
 
+    @Test(arguments: [StoreFormat.v1, .v2])
+    func `only format 2 has the results of checks, sources and lasting cancels`(format: StoreFormat)
+        throws
+    {
+        let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
+        let plain = Record.State(
+            content: try #require(content), status: .up, registered: 1, upSince: 2)
+        var (state, lasting) = (plain, cancel)
+        state.source = Array(1...16)
+        state.health = Health(.warning, reason: [114], observer: [110], since: 8)
+        lasting.isLasting = true
+        let records = [plain, state].map {
+            Record(key: cancel.key, version: 3, kind: .instance($0))
+        }
+        for (record, inFormat1) in [(records[1], records[0]), (lasting, cancel)] {
+            let bytes = StoredRecord.bytes(of: record, in: format)
+            let read = try StoredRecord.record(bytes, in: format, WireLimits())
+            #expect(read == (format == .v1 ? inFormat1 : record))
+        }
+    }
+
     @Test func `a file with a verdict is refused`() {
         let bytes = StoredRecord.bytes(of: verdict, in: .v2)
         #expect(throws: Rejection.self) { try StoredRecord.record(bytes, in: .v2, WireLimits()) }

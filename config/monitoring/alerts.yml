@@ -20,7 +20,20 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: providers keep ending without a cancel"
+          summary: "{{ $labels.instance }}: instances keep crashing, or fail their checks"
+      - alert: DiscoveryChecksDoubted
+        expr: discovery_checks_doubted == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: most hosts that this node checks are silent"
+      - alert: DiscoveryChecksNotMade
+        expr: >-
+          increase(discovery_check_runs_total{result="skipped"}[10m]) > 0 or
+          min_over_time(discovery_checks_waiting[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: checks are not allowed, or cannot keep their interval"
       - alert: DiscoveryStoreBehind
         expr: discovery_store_lag_milliseconds > 60000
         for: 1m

@@ -9,8 +9,8 @@ package final class Inspection: Sendable {
     package let consumers: [[UInt8]]
     /// The instances of the inspected app that take traffic, with its schedule.
     package let app: AppView?
-    /// The evidence against the critical instances of the inspected app.
-    package let verdicts: [InstanceKey: Verdict]
+    /// The evidence against the instances of the inspected app that do not pass.
+    package let health: [InstanceKey: Health]
     private let ring: EventRing
 
     fileprivate init(of node: inout Node, env: [UInt8], app index: UInt32?, at now: Moment) {
@@ -20,11 +20,11 @@ package final class Inspection: Sendable {
         drains = node.sharedDrains(at: now)
         ring = node.events
         if let index {
-            verdicts = node.verdicts(in: index)
+            health = node.health(in: index)
             consumers = node.watchers.consumers(of: index)
             app = node.view(index, nil, InstanceStatus.up.mask, nil, at: now, ageMax: .max)
         } else {
-            (verdicts, consumers, app) = ([:], [], nil)
+            (health, consumers, app) = ([:], [], nil)
         }
     }
 

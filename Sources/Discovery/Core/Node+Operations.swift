@@ -60,7 +60,8 @@ extension Node {
         case .changes(let changes):
             effects.append(.answer(id, .exchanged(.changes(take(changes, at: now)), version)))
         case .compare(let sum):
-            effects.append(.answer(id, .exchanged(compare(with: sum, at: now), version)))
+            effects.append(
+                .answer(id, .exchanged(compare(with: sum, in: version, at: now), version)))
         case .entries(let entries): comparisons.add((entries, version), for: id, of: batch)
         case .events(let query):
             eventQuestions.add(EventQuestion(query: query, version: version), for: id, of: batch)

@@ -7,7 +7,7 @@ package struct NodeReport: Sendable {
     package let tombstones: Int
     package let tombstonesDropped: Int
     package let drains: Int
-    package let critical: Int
+    package let health: HealthReport
     package let expected: Int
     package let overdue: Int
     package let isSelfPreserving: Bool
@@ -26,13 +26,33 @@ package struct NodeReport: Sendable {
     package let membersRefused: Int
 }
 
+package struct HealthReport: Sendable {
+    /// Instances.
+    package let critical: Int
+    package let warning: Int
+    package let permanent: Int
+    /// Checks that this node makes, and runs of them that wait for a socket or for the rate limit.
+    package let ownedChecks: Int
+    package let waitingChecks: Int
+    package let isInDoubt: Bool
+}
+
 extension Node {
+    package var healthReport: HealthReport {
+        let hidden = verdicts.keys.compactMap(checks.index).map { checks[$0].state }
+        return HealthReport(
+            critical: verdicts.count + checks.criticalCount - hidden.count { $0 == .critical },
+            warning: checks.warningCount - hidden.count { $0 == .warning },
+            permanent: permanents.count, ownedChecks: checks.ownedCount,
+            waitingChecks: checks.queue.count, isInDoubt: doubt.isOn && !checks.isEmpty)
+    }
+
     package func report(at now: Moment) -> NodeReport {
         NodeReport(
             statistics: statistics, instances: census,
             applications: applicationCount, waiters: waiterCount,
             tombstones: tombstoneCount,
-            tombstonesDropped: tombstonesDropped, drains: drainCount, critical: criticalCount,
+            tombstonesDropped: tombstonesDropped, drains: drainCount, health: healthReport,
             expected: expectedCount,
             overdue: overdueCount, isSelfPreserving: isSelfPreserving,
             isProtectedAtStart: isProtectedAtStart, isStopping: isStopping,

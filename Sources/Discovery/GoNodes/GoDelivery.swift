@@ -45,7 +45,9 @@ struct GoDelivery {
         case .record(let record):
             if record.kind == .cancelled { return true }
             // A Go node knows no records beside an instance. A drain reaches it as a status.
-            if record.state == nil { return false }
+            guard let state = record.state else { return false }
+            // What comes back with this mark renews no lease here.
+            if state.content.markedState == .critical { return true }
             silence = record.silence
         }
         return silence.addingSaturated(now - start) < settings.silenceMax

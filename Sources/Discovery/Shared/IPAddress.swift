@@ -35,6 +35,9 @@ package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
     /// Whether the address belongs to this machine alone.
     package var isLoopback: Bool { width == 32 ? bits >> 24 == 127 : bits == 1 }
 
+    /// Whether the address is valid only on one link, as those of cloud metadata services are.
+    package var isLinkLocal: Bool { width == 32 ? bits >> 16 == 0xA9FE : bits >> 118 == 0x3FA }
+
     /// The shortest literal.
     package var description: String {
         var bytes = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))

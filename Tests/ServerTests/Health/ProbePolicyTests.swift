@@ -1,3 +1,4 @@
+import DiscoveryCore
 import DiscoveryShared
 import Testing
 
@@ -51,6 +52,40 @@ import Testing
     ])
     func `the node never calls itself`(address: String) throws {
         #expect(try !permits(address, from: "192.0.2.1", allow: ["0.0.0.0/0", "::/0"]))
+    }
+
+    /// `source`: an IPv4 address; empty if it is not known.
+    @Test(
+        arguments: [
+            ("http://192.0.2.7/", [192, 0, 2, 7], "", nil),
+            ("http://localhost/", [192, 0, 2, 7], "", nil),
+            ("http://name.example/", [192, 0, 2, 7], "", nil),
+            ("http://192.0.2.8/", [192, 0, 2, 7], "", "checks.allow must have 192.0.2.8"),
+            ("tcp://192.0.2.7:1", [], "", "checks.allow must have 192.0.2.7"),
+            ("http://192.0.2.8/", [], "192.0.2.0/24", nil),
+            ("tcp://127.0.0.1:1", [127, 0, 0, 1], "", nil),
+            ("http://127.0.0.1/", [127, 0, 0, 1], "", "loopback or link-local"),
+            ("http://localhost/", [127, 0, 0, 1], "", "loopback or link-local"),
+            ("https://[::ffff:127.0.0.1]/", [127, 0, 0, 1], "", "loopback or link-local"),
+            ("http://169.254.7.7/", [169, 254, 7, 7], "", "loopback or link-local"),
+            ("http://[fe80::7]/", [192, 0, 2, 7], "", "loopback or link-local"),
+            ("http://127.0.0.1/", [127, 0, 0, 1], "127.0.0.0/8", nil),
+            ("http://127.0.0.9:7172/", [127, 0, 0, 1], "127.0.0.0/8", "the node's own"),
+            ("tcp://192.0.2.1:7171", [192, 0, 2, 1], "", "the node's own"),
+            ("http://0.0.0.0/", [192, 0, 2, 7], "0.0.0.0/0", "not the address of a host"),
+        ] as [(String, [UInt8], String, String?)])
+    func `a check that is not allowed is told why`(
+        text: String, source: [UInt8], allow: String, expected: String?
+    ) throws {
+        let policy = ProbePolicy(
+            allow: [AddressRange(allow)].compactMap(\.self),
+            ownAddresses: [try #require(IPAddress("192.0.2.1"))], ownPorts: [7171, 7172])
+        let entry = InstanceContent.Entry(
+            key: Array("discovery.check".utf8), value: Array(text.utf8))
+        let check = try #require(Declarations(metadata: [entry], addresses: []).checks.first)
+        let mapped = source.isEmpty ? [] : [UInt8](repeating: 0, count: 10) + [255, 255] + source
+        let objection = policy.objection(to: check, source: mapped)
+        #expect(expected.map { objection?.contains($0) == true } ?? (objection == nil))
     }
 
     @Test func `another machine may use the node's port numbers`() throws {

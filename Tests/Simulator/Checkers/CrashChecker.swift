@@ -69,7 +69,7 @@ final class CrashChecker: Checker {
 
     /// A node that has not taken the register of the present process may judge the one before it.
     private func wronged(
-        _ key: InstanceKey, _ host: Host, _ verdict: Verdict, _ world: World
+        _ key: InstanceKey, _ host: Host, _ verdict: Health, _ world: World
     ) -> String? {
         guard let provider = world.providers.first(where: { $0.key == key }),
             provider.state == .alive, verdict.since == host.clock.moment(at: world.now).wall

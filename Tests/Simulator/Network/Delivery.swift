@@ -125,7 +125,7 @@ enum Delivery {
             key: instance.key, version: instance.version,
             kind: .instance(
                 Record.State(
-                    content: instance.content, status: instance.status,
+                    content: instance.shown, status: instance.status,
                     registered: instance.registered, upSince: instance.upSince)),
             silence: max(0, wall - renewed))
     }

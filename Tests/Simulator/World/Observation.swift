@@ -28,6 +28,7 @@ enum Observation {
     /// The process of a provider is about to end.
     case killed(provider: Int)
     case probed(Host, provider: Int, Probe.Result)
+    case checked(Host, provider: Int)
     case healed
     case mustHaveConverged
     case ended

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc

@@ -48,7 +48,7 @@ extension Node {
         let kind = isCompared ? Question.Kind.sums : .greeting
         let exchange: Exchange =
             isCompared
-            ? .compare(sum: registry.total)
+            ? .compare(sum: total(in: cluster.peers[peer].version))
             : .changes(Changes(isSameZone: cluster.peers[peer].zone == settings.zone))
         if isCompared { cluster.peers[peer].statistics.comparisons += 1 }
         // Comparisons cover neither verdicts nor renewals. The peer may know of renewals that this
@@ -61,6 +61,21 @@ extension Node {
         cluster.peers[peer].asked(question, next: next, at: now.monotonic)
     }
 
+    /// Asks a peer whether it is reachable, unless something else shows that.
+    mutating func ping(_ peer: Int, ifSilentFor interval: Int64, at now: Int64) {
+        guard cluster.peers[peer].question == nil, cluster.peers[peer].comparison == nil,
+            now - (cluster.peers[peer].lastAnswered ?? now) >= interval
+        else { return }
+        let changes = Changes(isSameZone: cluster.peers[peer].zone == settings.zone)
+        cluster.peers[peer].question = Question(
+            call: call(peer, .changes(changes)), kind: .greeting)
+    }
+
+    /// The states of checks have a bucket of their own, which version 1 lacks.
+    private func total(in version: ExchangeVersion) -> UInt64 {
+        registry.total ^ (version == .v1 ? 0 : checks.digest)
+    }
+
     mutating func answered(
         _ question: Question, by peer: Int, _ reply: ExchangeReply, at now: Moment
     ) {
@@ -69,6 +84,8 @@ extension Node {
             cluster.peers[peer].statistics.skipped = 0
             cluster.peers[peer].comparison = Comparison(isComplete: isComplete, parts: [])
         case (.sums, .sums(let sums, let isComplete)) where registry.canCompare(sums):
+            let digest = sums.dropFirst(registry.bucketCount).first
+            if let digest, digest != checks.digest { resendHealth(to: peer, at: now.monotonic) }
             // A starting node asks all configured nodes, but learns from one at a time.
             if isAnotherTelling(than: peer) { return }
             cluster.peers[peer].statistics.skipped = 0
@@ -235,12 +252,13 @@ extension Node {
 
     // MARK: Answering
 
-    func compare(with sum: UInt64, at now: Moment) -> ExchangeReply {
+    func compare(with sum: UInt64, in version: ExchangeVersion, at now: Moment) -> ExchangeReply {
         let isComplete =
             protectedUntil == nil && cluster.completeFrom <= now.monotonic
             && !isBehindStop(at: now.monotonic)
-        if sum == registry.total { return .same(isComplete: isComplete) }
-        return .sums(registry.partSums, isComplete: isComplete)
+        if sum == total(in: version) { return .same(isComplete: isComplete) }
+        return .sums(
+            registry.partSums + (version == .v1 ? [] : [checks.digest]), isComplete: isComplete)
     }
 
     /// Returns what the other node lacks, or holds in an older version, in the parts that it asks

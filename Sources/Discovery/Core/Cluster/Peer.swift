@@ -111,6 +111,9 @@ struct Peer {
     /// False as long as it is not known, as for a node that does not admit this one.
     var isGoNode: Bool { node == nil && lastAnswered != nil && !isRefusing }
 
+    /// Whether the peer is a Go node or of release 1.0, and so knows nothing of health.
+    var isOlderRelease: Bool { isGoNode || (node != nil && version == .v1 && state != .thisNode) }
+
     /// Whether the peer has not acknowledged what it was to be told of the key.
     func isOwed(_ key: InstanceKey) -> Bool {
         outbox.holds(key) || delivery?.writes.contains { $0.key == key } == true

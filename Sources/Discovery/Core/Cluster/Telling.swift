@@ -108,7 +108,8 @@ extension Node {
         }
         // Asks the peer whether it has heard of the client since. The question goes behind the
         // record, so the peer knows the instance by then.
-        if record.silence >= settings.overdueAfter, let slot = registry.find(write.key.packed.span)
+        if record.silence >= settings.overdueAfter, let slot = registry.find(write.key.packed.span),
+            record.silence >= leases.overdueAfter(of: slot)
         {
             cluster.peers[peer].outbox.renew(slot, at: now)
         }
@@ -280,14 +281,19 @@ extension Node {
                 reply.wanted.append(UInt32(index))
             } else if version > renewal.version {
                 append(record(at: slot, now.monotonic), to: &reply, &size)
-            } else if renewal.silence < settings.overdueAfter {
+            }
+            if version != renewal.version, !hasHealthWork || !isSameWrite(version, renewal.version)
+            {
+                continue
+            }
+            if renewal.silence < leases.overdueAfter(of: slot) {
                 renew(slot, silence: renewal.silence, from: sender, at: now)
                 if !vacancies.isEmpty { fillVacancies(with: slot, at: now) }
             } else {
                 // A renewal this old is a question. It does not renew the lease here: nodes that
                 // ask each other would keep dead instances alive.
                 let silence = leases.silence(of: slot, at: now.monotonic)
-                if silence < settings.overdueAfter {
+                if silence < leases.overdueAfter(of: slot) {
                     reply.heard.append(
                         ChangesReply.Heard(renewal: UInt32(index), silence: silence))
                 }

@@ -3,13 +3,15 @@
 /// One table holds cancels, another one evictions. `StayingDead.swift` has the rules for what may
 /// come back. A table is limited in age and number. The applications share 64 shelves: when the
 /// table is full, the fullest shelf drops its oldest tombstone. So an application whose instances
-/// come and go by the thousand displaces its own.
+/// come and go by the thousand displaces its own. One more shelf has the lasting tombstones, of
+/// permanent instances: no lease would end such an instance if an old store brought it back.
 struct Tombstones {
     private struct Tombstone {
         /// Nil while the slot is vacant.
         var key: InstanceKey?
         var version: Int64
         let deadline: Int64
+        let isLasting: Bool
         /// The neighbours on the shelf.
         var previous: UInt32?
         var next: UInt32?
@@ -24,12 +26,13 @@ struct Tombstones {
 
     /// How long a tombstone is kept, nanoseconds.
     private let lifetime: Int64
+    static let lastingLifetime = 30 * Duration.day
     private let countMax: Int
     private let hash: ByteHash
     private var slots: [Tombstone] = []
     private var vacantSlots: [UInt32] = []
     private var table = KeyTable()
-    private var shelves = Array(repeating: Shelf(), count: 64)
+    private var shelves = Array(repeating: Shelf(), count: 64 + 1)
     /// When the first tombstone expires, monotonic, or a little before.
     private(set) var nextDue: Int64?
     /// How many tombstones were dropped because there were too many.
@@ -58,28 +61,33 @@ struct Tombstones {
     /// The tombstone as a record of that kind; nil if there is none.
     func record(of key: InstanceKey, _ kind: Record.Kind, at now: Int64) -> Record? {
         version(of: key, at: now).map {
-            Record(key: key, version: $0, kind: kind, silence: age(of: key, at: now))
+            var record = Record(key: key, version: $0, kind: kind, silence: age(of: key, at: now))
+            record.isLasting = find(key).map { self[$0].isLasting } == true
+            return record
         }
     }
 
     /// How long ago the instance was cancelled or evicted, nanoseconds.
     func age(of key: InstanceKey, at now: Int64) -> Int64 {
-        find(key).map { max(0, lifetime - (self[$0].deadline - now)) } ?? 0
+        find(key).map { max(0, now - burial(of: $0)) } ?? 0
     }
 
     /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
     /// is passed on does not live longer.
-    mutating func bury(_ key: InstanceKey, version: Int64, age: Int64 = 0, at now: Int64) {
+    mutating func bury(
+        _ key: InstanceKey, version: Int64, age: Int64 = 0, isLasting: Bool = false, at now: Int64
+    ) {
+        let lifetime = isLasting ? Self.lastingLifetime : lifetime
         if age >= lifetime { return }
         let deadline = now.addingSaturated(lifetime - age)
         if let known = self.version(of: key, at: now), known >= version { return }
         forget(key)
-        append(key, version: version, deadline: deadline)
+        append(key, version: version, deadline: deadline, isLasting: isLasting)
         changes.append(key)
         nextDue = min(nextDue ?? deadline, deadline)
         if count > countMax, let oldest = shelves.max(by: { $0.count < $1.count })?.first {
             dropped += 1
-            droppedUntil = max(droppedUntil, self[oldest].deadline - lifetime)
+            droppedUntil = max(droppedUntil, burial(of: oldest))
             changes.append(remove(oldest))
         }
     }
@@ -131,15 +139,24 @@ struct Tombstones {
         count == 0 ? nil : table.find(hash(key.packed.span)) { self[$0].key == key }
     }
 
-    private func shelf(of key: InstanceKey) -> Int {
-        let application = key.packed.span.extracting(key.application.range)
-        return Int(ByteHash.common(application)) % shelves.count
+    /// Monotonic.
+    private func burial(of slot: UInt32) -> Int64 {
+        self[slot].deadline - (self[slot].isLasting ? Self.lastingLifetime : lifetime)
     }
 
-    private mutating func append(_ key: InstanceKey, version: Int64, deadline: Int64) {
-        let shelf = shelf(of: key)
+    private func shelf(of key: InstanceKey, isLasting: Bool) -> Int {
+        let application = key.packed.span.extracting(key.application.range)
+        return isLasting
+            ? shelves.count - 1 : Int(ByteHash.common(application)) % (shelves.count - 1)
+    }
+
+    private mutating func append(
+        _ key: InstanceKey, version: Int64, deadline: Int64, isLasting: Bool
+    ) {
+        let shelf = shelf(of: key, isLasting: isLasting)
         let last = shelves[shelf].last
-        let tombstone = Tombstone(key: key, version: version, deadline: deadline, previous: last)
+        let tombstone = Tombstone(
+            key: key, version: version, deadline: deadline, isLasting: isLasting, previous: last)
         let slot = vacantSlots.popLast() ?? UInt32(slots.count)
         if slot == slots.count { slots.append(tombstone) } else { self[slot] = tombstone }
         table.insert(slot, hash(key.packed.span))
@@ -151,7 +168,8 @@ struct Tombstones {
     /// Returns the key that the slot had.
     private mutating func remove(_ slot: UInt32) -> InstanceKey {
         guard let key = self[slot].key.take() else { preconditionFailure("the slot is vacant") }
-        let (shelf, previous, next) = (shelf(of: key), self[slot].previous, self[slot].next)
+        let shelf = shelf(of: key, isLasting: self[slot].isLasting)
+        let (previous, next) = (self[slot].previous, self[slot].next)
         if let previous { self[previous].next = next } else { shelves[shelf].first = next }
         if let next { self[next].previous = previous } else { shelves[shelf].last = previous }
         shelves[shelf].count -= 1

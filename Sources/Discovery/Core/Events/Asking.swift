@@ -123,8 +123,9 @@ extension Node {
             let silence = leases.silence(of: slot, at: now)
             return EventReport.Row(
                 key: key, status: instance.status, isDrained: instance.isDrained,
-                silence: silence, isOverdue: silence >= settings.overdueAfter,
-                verdict: verdicts[slot]?.verdict)
+                silence: silence, isOverdue: silence >= leases.overdueAfter(of: slot),
+                health: health(of: slot), isPermanent: permanents.contains(slot),
+                checker: checker(of: slot))
         }
     }
 }

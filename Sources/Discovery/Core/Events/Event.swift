@@ -20,7 +20,11 @@ package struct Event: Equatable, Sendable {
         case refused
         /// `text` has the evidence, and `origin` the node that has seen it.
         case critical
+        /// The client of a crashed instance was heard again.
         case recovered
+        /// States of checks, with `text` and `origin` as for `critical`.
+        case warning
+        case passing
 
         /// Whether exchange version 1 and store format 1 have this kind.
         package var isInVersion1: Bool { rawValue <= Kind.refused.rawValue }
@@ -105,8 +109,11 @@ package struct EventReport: Equatable, Sendable {
         package var silence: Int64
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool
-        /// Nil unless the instance is critical.
-        package var verdict: Verdict?
+        /// Nil if the instance passes.
+        package var health: Health?
+        package var isPermanent = false
+        /// host:port of the node that makes the checks of the instance.
+        package var checker: String?
     }
 
     package static let rowsMax = 100

@@ -16,9 +16,9 @@ extension Node {
     private static let promptHangUp = 250 * Duration.millisecond
 
     /// 35 s for clients that renew every 30 s.
-    private var lateAfter: Int64 { settings.lease / 3 + settings.lease / 18 }
+    private func lateAfter(_ slot: UInt32) -> Int64 { leases.length(of: slot) / 18 * 7 }
     /// An instance whose renewal stays late is probed every 10 s.
-    private var latePause: Int64 { settings.lease / 9 }
+    private func latePause(_ slot: UInt32) -> Int64 { leases.length(of: slot) / 9 }
 
     /// Called when the client has registered or renewed here.
     @inline(__always)
@@ -27,7 +27,8 @@ extension Node {
     }
 
     private mutating func updateWatch(_ slot: UInt32, on channel: Channel, at now: Int64) {
-        guard let probeRule else { return }
+        // Only a renewal ends a verdict, and a permanent instance need not send one.
+        guard let probeRule, permanents.isEmpty || !permanents.contains(slot) else { return }
         switch ports[slot].phase {
         case .unseen, .uncallable:
             let addresses = registry.instance(at: slot).content.addresses
@@ -77,21 +78,22 @@ extension Node {
         case .suspected, .refusing: ports.enqueue(slot, in: .urgent)
         case .proven:
             let silence = leases.silence(of: slot, at: now)
-            if !leases.isHeardHere(slot) || silence >= settings.lease {
+            if !leases.isHeardHere(slot) || silence >= leases.length(of: slot) {
                 return ports[slot].phase = .away
             }
-            if silence < lateAfter { return awaitRenewal(of: slot, at: now) }
+            if silence < lateAfter(slot) { return awaitRenewal(of: slot, at: now) }
             ports[slot].phase = .suspected
             ports[slot].count = 1
-            ports.enqueue(slot, in: silence < lateAfter + latePause ? .routine : .repeated)
+            ports.enqueue(
+                slot, in: silence < lateAfter(slot) + latePause(slot) ? .routine : .repeated)
         case .unseen, .uncallable, .away: break
         }
     }
 
     private mutating func awaitRenewal(of slot: UInt32, at now: Int64) {
-        let left = lateAfter - leases.silence(of: slot, at: now)
+        let left = lateAfter(slot) - leases.silence(of: slot, at: now)
         ports[slot].phase = .proven
-        ports.schedule(slot, at: now + (left > 0 ? left : latePause), now: now)
+        ports.schedule(slot, at: now + (left > 0 ? left : latePause(slot)), now: now)
     }
 
     mutating func probed(_ id: UInt64, _ results: [Probe.Result], at now: Moment) {

@@ -1,19 +1,20 @@
-/// Critical instances: there is evidence that they do not serve, so consumers see them as waiting.
+/// Crashed instances: they are critical, so consumers see them as waiting.
 ///
 /// A verdict is a record beside one version of the instance. It holds until the client is heard
 /// again. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
 /// verdict is in no digest and not stored: each round of anti-entropy sends it again.
 extension Node {
     struct HeldVerdict {
-        let verdict: Verdict
-        /// `Verdict.since`, monotonic.
+        let verdict: Health
+        /// `Health.since`, monotonic.
         let time: Int64
     }
 
     /// Called with the evidence of this node's own probes.
     mutating func declareCritical(_ slot: UInt32, because reason: String, at now: Moment) {
         guard verdicts[slot] == nil else { return ports.reset(slot) }
-        let verdict = Verdict(reason: Array(reason.utf8), observer: selfOrigin, since: now.wall)
+        let verdict = Health(
+            .critical, reason: Array(reason.utf8), observer: selfOrigin, since: now.wall)
         statistics.crashes += 1
         hold(HeldVerdict(verdict: verdict, time: now.monotonic), for: slot, at: now)
         tell([registry.instance(at: slot).key.health], from: .client, at: now.monotonic)
@@ -21,16 +22,18 @@ extension Node {
 
     mutating func mergeVerdict(_ record: Record, _ reason: [UInt8], at now: Moment) -> Merged {
         guard let slot = registry.find(record.key.instance.packed.span), slot != selfSlot,
-            verdicts[slot] == nil
+            verdicts[slot] == nil, !permanents.contains(slot)
         else { return .same }
-        let version = registry.instance(at: slot).version
+        let held = registry.instance(at: slot).version
+        let version = isSameWrite(held, record.version) ? record.version : held
         let age = min(max(0, record.silence).addingSaturated(inputAge), Duration.day)
         if version > record.version || leases.silence(of: slot, at: now.monotonic) <= age {
             return .stale(self.record(at: slot, now.monotonic))
         }
         if version < record.version { return .same }
-        let verdict = Verdict(
-            reason: reason, observer: record.origin, since: now.wall.subtractingSaturated(age))
+        let verdict = Health(
+            .critical, reason: reason, observer: record.origin,
+            since: now.wall.subtractingSaturated(age))
         hold(HeldVerdict(verdict: verdict, time: now.monotonic - age), for: slot, at: now)
         return .taken
     }
@@ -41,7 +44,8 @@ extension Node {
         ports.reset(slot)
         noteDeparture(of: slot, at: now)
         leases.setExemption(.crashed, of: slot)
-        let instance = show(slot, isCritical: true, at: now)
+        let instance = registry.instance(at: slot)
+        showHealth(of: slot, at: now)
         effects.append(.note(.critical(instance.key, held.verdict)))
         remember(
             .critical, instance.key, version: instance.version, origin: held.verdict.observer,
@@ -64,22 +68,10 @@ extension Node {
     mutating func dropVerdict(on slot: UInt32, at now: Moment) {
         guard verdicts.removeValue(forKey: slot) != nil else { return }
         leases.setExemption(nil, of: slot)
-        let instance = show(slot, isCritical: false, at: now)
+        let instance = registry.instance(at: slot)
+        showHealth(of: slot, at: now)
         effects.append(.note(.recovered(instance.key)))
         remember(.recovered, instance.key, version: instance.version, at: now.wall)
-    }
-
-    private mutating func show(_ slot: UInt32, isCritical: Bool, at now: Moment) -> Instance {
-        let old = registry.instance(at: slot)
-        let new = old.changed(version: old.version, isCritical: isCritical)
-        registry.replace(slot, with: new, renewed: nil)
-        let app = registry.slots[Int(slot)].app
-        if new.status == old.status {
-            registry.dropViews(app)
-        } else {
-            publish(app, version: now.wall, at: now)
-        }
-        return new
     }
 
     /// `key` is an `InstanceKey.health`.
@@ -94,18 +86,9 @@ extension Node {
     }
 
     mutating func resendVerdicts(to peer: Int, at now: Int64) {
-        if cluster.peers[peer].isGoNode { return }
+        if cluster.peers[peer].isOlderRelease { return }
         for slot in verdicts.keys.sorted() {
             cluster.peers[peer].outbox.append(registry.instance(at: slot).key.health, since: now)
         }
-    }
-
-    /// The verdicts on the instances of an app.
-    func verdicts(in app: UInt32) -> [InstanceKey: Verdict] {
-        var found: [InstanceKey: Verdict] = [:]
-        for (slot, held) in verdicts where registry.slots[Int(slot)].app == app {
-            found[registry.instance(at: slot).key] = held.verdict
-        }
-        return found
     }
 }

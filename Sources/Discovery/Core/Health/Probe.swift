@@ -12,6 +12,13 @@ package struct Channel: Sendable {
         self.source = source
     }
 
+    /// `source` as 16 bytes, the highest first.
+    var sourceBytes: [UInt8] {
+        [source.high, source.low].flatMap { half in
+            (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) }
+        }
+    }
+
     /// Tells nearly all sources apart.
     var sourceMark: UInt8 { UInt8(truncatingIfNeeded: ByteHash.join(source.high, source.low)) }
 }
@@ -36,13 +43,4 @@ package struct Probe: Equatable, Sendable {
 
     /// How many addresses all probes under way may have. Each takes a file descriptor.
     package static let socketsMax = 32
-}
-
-/// The evidence that makes an instance critical.
-package struct Verdict: Equatable, Sendable {
-    package var reason: [UInt8]
-    /// host:port of the node that has seen it.
-    package var observer: [UInt8]
-    /// When it was seen, wall nanoseconds.
-    package var since: Int64
 }

@@ -70,6 +70,10 @@ package enum Input: Sendable {
     case probed(UInt64, [Probe.Result])
     /// Turns crash detection on, for the instances whose clients are heard from now on.
     case probesAllowed(ProbeRule)
+    /// The result of an `Effect.check`.
+    case checked(UInt64, CheckRun.Result)
+    /// Turns TCP and HTTP checks on. Before any instance is known.
+    case checksAllowed(CheckRule)
     /// The operator has changed these schedules. Before `started`: all schedules at the start.
     case scheduled([Scheduled])
     /// The settings were read again. The node takes those that can change while it runs.

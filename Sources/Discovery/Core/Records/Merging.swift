@@ -24,6 +24,50 @@ extension Node {
             return mergeSelf(record, selfSlot, at: now)
         }
         let slot = registry.find(record.key.packed.span)
+        if let state = record.state, settings.isHealthAware,
+            state.content.hasReservedKey
+                || slot.map({ registry.instance(at: $0).isCritical }) == true
+        {
+            return mergeWithHealth(record, state, slot, at: now)
+        }
+        return merge(record, slot, at: now)
+    }
+
+    /// Merges an instance that may have checks or a mark; see `Showing.swift`.
+    private mutating func mergeWithHealth(
+        _ record: Record, _ state: Record.State, _ known: UInt32?, at now: Moment
+    ) -> Merged {
+        var (record, state) = (record, state)
+        let marked = state.removeMark()
+        // A Go node takes a register for a renewal, so what it gives back is no sign of life.
+        if marked == .critical, state.health?.state != .critical {
+            if let known, registry.instance(at: known).isCritical {
+                (record.silence, state.registered) = (
+                    Duration.day, registry.instance(at: known).registered
+                )
+            } else if known == nil, evictions.version(of: record.key, at: now.monotonic) != nil,
+                Declarations(state.content).lifetime != .permanent
+            {
+                return .same
+            }
+        }
+        record.kind = .instance(state)
+        var merged = merge(record, known, at: now)
+        guard let slot = known ?? registry.find(record.key.packed.span) else { return merged }
+        switch (merged, mergeHealth(state, into: slot, at: now)) {
+        case (.same, let other): merged = other
+        case (.stale, .taken): tell([record.key], from: .client, at: now.monotonic)
+        default: break
+        }
+        if registry.instance(at: slot).version == record.version,
+            marked != (isToldAsCritical(slot) ? .critical : nil)
+        {
+            retell(slot, at: now.monotonic)
+        }
+        return merged
+    }
+
+    private mutating func merge(_ record: Record, _ slot: UInt32?, at now: Moment) -> Merged {
         if let slot, registry.instance(at: slot).version > record.version {
             return .stale(self.record(at: slot, now.monotonic))
         }
@@ -45,7 +89,7 @@ extension Node {
                 effects.append(.note(.survivedCancel(registry.instance(at: slot))))
                 return .stale(self.record(at: slot, now.monotonic))
             }
-            remove(slot, cancelled: record.version, age: age, at: now)
+            remove(slot, cancelled: record.version, age: age, isLasting: record.isLasting, at: now)
             effects.append(.note(.removed(record.key)))
             remember(
                 .cancelled, record.key, version: record.version,
@@ -57,7 +101,9 @@ extension Node {
             return .stale(cancel(of: record.key, version: known, at: now.monotonic))
         }
         if known == record.version { return .same }
-        cancels.bury(record.key, version: record.version, age: age, at: now.monotonic)
+        cancels.bury(
+            record.key, version: record.version, age: age, isLasting: record.isLasting,
+            at: now.monotonic)
         return .taken
     }
 
@@ -88,7 +134,8 @@ extension Node {
                 }
             }
         } else if let refused = refuseDead(
-            record.key, version: record.version, silence: record.silence, at: now)
+            record.key, version: record.version, silence: record.silence,
+            declarations(of: record.key, state.content), at: now)
         {
             return refused
         }
@@ -117,11 +164,13 @@ extension Node {
         return Record(
             instance, origin: registry.origins[instance.origin],
             silence: leases.silence(of: slot, at: now),
-            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0)
+            checked: checks.index(of: slot).map { checks[$0] },
+            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0,
+            isMarked: isToldAsCritical(slot))
     }
 
     func cancel(of key: InstanceKey, version: Int64, at now: Int64) -> Record {
-        Record(
-            key: key, version: version, kind: .cancelled, silence: cancels.age(of: key, at: now))
+        cancels.record(of: key, .cancelled, at: now)
+            ?? Record(key: key, version: version, kind: .cancelled)
     }
 }

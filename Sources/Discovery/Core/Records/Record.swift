@@ -28,6 +28,11 @@ package struct Record: Equatable, Sendable {
         /// the last one that takes traffic: their clients would ask for the empty list without a
         /// pause. Nodes of this project are sent the drain itself.
         package var isWaitingForGoNodes = false
+        /// For an instance with checks: the address that its register came from, as the 16 bytes of
+        /// IPv6, and the last result. Both are in no digest of an instance, and older nodes drop
+        /// them. The source is no metadata, so that no client can name one.
+        package var source: [UInt8] = []
+        package var health: Health?
 
         /// The status that a Go node is told.
         package var statusForGoNodes: InstanceStatus { isWaitingForGoNodes ? .waiting : status }
@@ -52,6 +57,8 @@ package struct Record: Equatable, Sendable {
     /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
     /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
     package var silence: Int64
+    /// Whether this is the cancel of a permanent instance, which is remembered for longer.
+    package var isLasting = false
 
     package init(
         key: InstanceKey, version: Int64, kind: Kind, origin: [UInt8] = [], silence: Int64 = 0
@@ -78,15 +85,21 @@ package struct Record: Equatable, Sendable {
     /// Roughly the bytes that the record takes in a message.
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
+            + (state?.health.map { $0.reason.count + $0.observer.count + 32 } ?? 0)
     }
 }
 
 extension Record {
-    init(_ instance: Instance, origin: [UInt8], silence: Int64, isWaitingForGoNodes: Bool = false) {
+    init(
+        _ instance: Instance, origin: [UInt8], silence: Int64, checked: CheckedInstance? = nil,
+        isWaitingForGoNodes: Bool = false, isMarked: Bool = false
+    ) {
         var state = State(
-            content: instance.content, status: instance.ownStatus,
+            content: isMarked ? instance.shown : instance.content,
+            status: isMarked ? .waiting : instance.ownStatus,
             registered: instance.registered, upSince: instance.upSince)
         state.isWaitingForGoNodes = isWaitingForGoNodes
+        if let checked { (state.source, state.health) = (checked.source, checked.health) }
         self.init(
             key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
             silence: silence)

@@ -27,10 +27,10 @@ extension Node {
         guard let slot else { return .same }
         let silence = leases.silence(of: slot, at: now.monotonic)
         // The client has renewed here, or at a node that told this one.
-        if silence < settings.overdueAfter {
+        if silence < leases.overdueAfter(of: slot) {
             return .stale(self.record(at: slot, now.monotonic))
         }
-        if silence < settings.lease { return .same }
+        if silence < leases.length(of: slot) { return .same }
         effects.append(.note(.evictedElsewhere(record.key, silence: silence)))
         evict(slot, version: record.version, at: now)
         return .taken
@@ -42,11 +42,13 @@ extension Node {
     /// was heard of since the eviction. Returns the answer to the sender; nil if the instance may
     /// come in.
     mutating func refuseDead(
-        _ key: InstanceKey, version: Int64, silence: Int64, at now: Moment
+        _ key: InstanceKey, version: Int64, silence: Int64,
+        _ declared: Declarations = Declarations(), at now: Moment
     ) -> Merged? {
         if let cancel = cancels.version(of: key, at: now.monotonic), cancel >= version {
             return .stale(self.cancel(of: key, version: cancel, at: now.monotonic))
         }
+        if declared.lifetime == .permanent { return nil }
         guard let evicted = evictions.version(of: key, at: now.monotonic) else {
             // Some tombstones were dropped because there were too many. This instance may have had
             // one, so it may come in only after its client has renewed.
@@ -61,7 +63,9 @@ extension Node {
         if evicted >= version {
             silence = silence.addingSaturated(inputAge)
         }
-        if (0..<settings.overdueAfter).contains(silence) { return nil }
+        if (0..<declared.overdueAfter(usual: settings.overdueAfter)).contains(silence) {
+            return nil
+        }
         let age = evictions.age(of: key, at: now.monotonic)
         if evicted < version, silence <= age { return nil }
         evictions.raise(key, to: version)
@@ -92,6 +96,7 @@ extension Node {
             let earlier = isBehindStop(at: lastStep) ? stall?.length ?? 0 : 0
             let length = (now - lastStep).addingSaturated(earlier)
             stall = Stall(end: now, length: length, lastCall: cluster.lastCall)
+            leases.listeningSince = now
             // A client renews three times per lease: a shorter stop makes none look dead.
             if length >= settings.lease / 3 {
                 leases.startListening(at: now)

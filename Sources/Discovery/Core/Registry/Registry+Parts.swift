@@ -7,6 +7,7 @@ extension Registry {
     /// The sum of everything.
     var total: UInt64 { sums.total ^ drains.sum }
     var partSums: [UInt64] { sums.parts + [drains.sum] }
+    var bucketCount: Int { drainPart + 1 }
     private var drainPart: Int { sums.parts.count }
 
     func canCompare(_ other: [UInt64]) -> Bool {

@@ -1,9 +1,11 @@
-/// Evidence that a silent instance is gone, and not just cut off.
+/// Why the silence of an instance says nothing of the network.
 package enum Exemption: Sendable {
     /// Its port was open, and refuses connections now.
     case crashed
     /// A newer instance has its address, or its place in the app.
     case replaced
+    /// It needs no renewals.
+    case permanent
 }
 
 /// Stops evictions if so many instances miss renewals that the network is the likelier cause.

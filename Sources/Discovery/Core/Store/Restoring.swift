@@ -4,7 +4,7 @@
 /// at once, and each has one lease to renew.
 extension Node {
     /// Older instances are left out: the other nodes may have forgotten by then that some of them
-    /// were evicted.
+    /// were evicted. Permanent instances have no such limit.
     package static let awayMax = 10 * Duration.minute
 
     /// Takes in the rows of the store. Nil: whatever it may hold is replaced.
@@ -28,7 +28,11 @@ extension Node {
             .sorted { $0.heard ?? .min < $1.heard ?? .min }
         for row in drains + instances + removed {
             guard let record = record(of: row, away: away, at: now) else { continue }
-            if record.state != nil, !takesInstances { continue }
+            if let state = record.state, !takesInstances,
+                declarations(of: record.key, state.content).lifetime != .permanent
+            {
+                continue
+            }
             // Merging an eviction is about an instance that is here.
             if record.kind == .evicted {
                 if registry.holds(record.key) { continue }
@@ -48,7 +52,7 @@ extension Node {
             saving.append(row.key, since: now.monotonic)
         }
         // A store that was killed while it was filled holds too little to answer from.
-        saving.hasRestoredAll = restored > 0 && stored.missing <= restored / 20
+        saving.hasRestoredAll = takesInstances && restored > 0 && stored.missing <= restored / 20
         if saving.hasRestoredAll { protectedUntil = nil }
         effects.append(.note(.restored(instances: restored, away: away)))
     }

@@ -6,6 +6,7 @@ package struct Snapshot: Sendable {
     private let slots: [Registry.Slot]
     private let origins: Origins
     private let leases: Leases
+    private let checks: CheckTable
     private let drains: Drains
     private let cancels: Tombstones
     private let evictions: Tombstones
@@ -19,7 +20,7 @@ package struct Snapshot: Sendable {
 
     fileprivate init(of node: borrowing Node, at now: Moment) {
         (slots, origins) = (node.registry.slots, node.registry.origins)
-        (leases, drains) = (node.leases, node.registry.drains)
+        (leases, checks, drains) = (node.leases, node.checks, node.registry.drains)
         (cancels, evictions, ring) = (node.cancels, node.evictions, node.events)
         (overdueAfter, moment) = (node.settings.overdueAfter, now.monotonic)
         time = now.wall
@@ -44,7 +45,10 @@ package struct Snapshot: Sendable {
         for (slot, held) in slots.enumerated() {
             guard let instance = held.instance else { continue }
             let silence = leases.silence(of: UInt32(slot), at: moment)
-            try add(Record(instance, origin: origins[instance.origin], silence: silence))
+            let checked = checks.index(of: UInt32(slot)).map { checks[$0] }
+            try add(
+                Record(
+                    instance, origin: origins[instance.origin], silence: silence, checked: checked))
         }
     }
 }

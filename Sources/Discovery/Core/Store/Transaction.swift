@@ -17,7 +17,10 @@ package struct Transaction: Sendable {
 
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: Int64, overdueAfter: Int64) {
-            let isInTime = record.state != nil && record.silence < overdueAfter
+            let limit = record.state.map {
+                Declarations($0.content).overdueAfter(usual: overdueAfter)
+            }
+            let isInTime = record.silence < limit ?? .min
             let heard = time.subtractingSaturated(record.silence)
             var record = record
             record.silence = 0

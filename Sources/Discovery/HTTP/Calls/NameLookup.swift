@@ -4,21 +4,38 @@ internal import Synchronization
 /// Looks up the name of a host with getaddrinfo. That blocks, so each look-up has a thread of its
 /// own. evdns is not used: it supports neither /etc/hosts nor nsswitch in full, and has had
 /// security bugs.
-enum NameLookup {
+package enum NameLookup {
     private static let threadCount = Atomic(0)
     /// A cluster has fewer names than that. More threads mean that no name server answers.
     private static let threadsMax = 64
 
     /// Tells the loop's connections to that host the outcome. False if there is no thread for it.
     static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
+        start(address.host, port: address.dialedPort) { outcome in
+            handle.perform { loop in
+                for connection in loop.callPool[address] ?? [] { connection.resolved(outcome) }
+            }
+        }
+    }
+
+    /// Calls `completion` on another thread with the IP addresses of the host. False if there is no
+    /// thread for it.
+    package static func addresses(
+        of host: String, completion: @escaping @Sendable (Result<[String], CallFailure>) -> Void
+    ) -> Bool {
+        start(host, port: 0) { completion($0.map { $0.map(\.host) }) }
+    }
+
+    private static func start(
+        _ host: String, port: UInt16,
+        completion: @escaping @Sendable (Result<[SocketAddress], CallFailure>) -> Void
+    ) -> Bool {
         if threadCount.load(ordering: .relaxed) >= threadsMax { return false }
         do {
             let thread = try startThread(named: "name-lookup") {
-                let outcome = SocketAddress.lookUp(address.host, port: address.dialedPort)
+                let outcome = SocketAddress.lookUp(host, port: port)
                 threadCount.subtract(1, ordering: .relaxed)
-                handle.perform { loop in
-                    for connection in loop.callPool[address] ?? [] { connection.resolved(outcome) }
-                }
+                completion(outcome)
             }
             threadCount.add(1, ordering: .relaxed)
             pthread_detach(thread)

@@ -1,71 +1,157 @@
 internal import Glibc
 
-/// What an attempt to connect says of a port.
-package enum PortState: Sendable {
+/// What an attempt to connect, and perhaps one request, says of a port.
+package enum ProbeOutcome: Equatable, Sendable {
+    /// A connection without a request was accepted.
     case open
+    case status(Int)
     /// The host has answered with a reset, as it does if nothing listens.
     case refused
-    /// A time-out, an ICMP message, or an error of this machine.
-    case unknown
+    /// What accepts connections fails at TLS or HTTP.
+    case broken(reason: String)
+    case timedOut
+    /// An ICMP message, or no route.
+    case unreachable(reason: String)
+    /// An error of this machine.
+    case notTried(reason: String)
 }
 
-/// Connects to a port, sends nothing, and closes. Loop thread only. Owned by `EventLoop.probes`
-/// until it has its result.
-@safe final class PortProbe: Socket {
-    private let completion: (PortState) -> Void
+/// A GET of which only the status matters.
+package struct ProbeRequest: Sendable {
+    let bytes: [UInt8]
+    let tls: (authorities: TrustedAuthorities, host: String)?
 
-    fileprivate init(_ loop: EventLoop, completion: @escaping (PortState) -> Void) {
-        self.completion = completion
+    /// Traps if a text would break the request apart. `tls`: nil for plain HTTP.
+    package init(
+        target: String, headers: [(name: String, value: String)],
+        tls: (authorities: TrustedAuthorities, host: String)?
+    ) {
+        precondition(!target.utf8.contains(0x20), "not a target: \(target)")
+        bytes =
+            headLines("GET \(target) HTTP/1.1", headers + [("Connection", "close")]) + "\r\n".utf8
+        self.tls = tls
+    }
+}
+
+/// Connects to a port, sends nothing or one request, and closes. Loop thread only. Owned by
+/// `EventLoop.probes` until it has its result.
+@safe final class PortProbe: Socket {
+    private enum Stage { case dialing, shakingHands, reading }
+
+    private let request: ProbeRequest?
+    private let completion: (ProbeOutcome) -> Void
+    private var stage = Stage.dialing
+    /// Read to its end if it is short: a close before that would reset the connection.
+    private var reply = CallReply(headBytesMax: 16_384, bodyBytesMax: 32_768)
+
+    fileprivate init(
+        _ loop: EventLoop, _ request: ProbeRequest?, completion: @escaping (ProbeOutcome) -> Void
+    ) {
+        (self.request, self.completion) = (request, completion)
         super.init(loop)
     }
 
     fileprivate func start(_ address: SocketAddress, timeoutMilliseconds: Int) {
-        open(openSocket(family: address.family), wakingWhen: [])
-        if descriptor < 0 { return finish(.unknown) }
-        // Queues ICMP errors, which would otherwise look like a reset; see `state(after:)`.
+        let opened = openSocket(family: address.family)
+        if opened < 0 { return finish(.notTried(reason: String(errno: errno))) }
+        open(opened, wakingWhen: [])
+        // Queues ICMP errors, which would otherwise look like a reset; see `dialed`.
         if address.family == AF_INET {
             setOption(descriptor, SOL_IP, IP_RECVERR, 1)
         } else {
             setOption(descriptor, SOL_IPV6, IPV6_RECVERR, 1)
         }
         let code = unsafe address.read { unsafe connect(descriptor, $0, $1) } ? 0 : errno
-        if code != EINPROGRESS { return finish(state(after: code)) }
+        if code != 0, code != EINPROGRESS { return dialed(code) }
         wake(when: .writable)
         timeLimit = .until(loop.monotonicNanoseconds + UInt64(timeoutMilliseconds) * 1_000_000)
     }
 
-    override func ready() { finish(state(after: connectError)) }
-
-    override func timedOut() { finish(.unknown) }
-
-    /// "Port unreachable" is ECONNREFUSED too, but only a firewall says that of a TCP port.
-    private func state(after code: Int32) -> PortState {
-        guard code == ECONNREFUSED else { return code == 0 ? .open : .unknown }
-        let isICMP = recv(descriptor, nil, 0, Int32(MSG_ERRQUEUE)) >= 0
-        return isICMP ? .unknown : .refused
+    override func ready() {
+        switch stage {
+        case .dialing: dialed(connectError)
+        case .shakingHands: shakeHands()
+        case .reading: read()
+        }
     }
 
-    func finish(_ state: PortState) {
+    override func timedOut() { finish(status ?? .timedOut) }
+
+    private func dialed(_ code: Int32) {
+        switch code {
+        case 0: break
+        // "Port unreachable" is ECONNREFUSED too, but only a firewall says that of a TCP port.
+        case ECONNREFUSED where recv(descriptor, nil, 0, Int32(MSG_ERRQUEUE)) < 0:
+            return finish(.refused)
+        case EADDRNOTAVAIL, EAGAIN, ENOBUFS, ENOMEM, EPERM, EACCES:
+            return finish(.notTried(reason: String(errno: code)))
+        default: return finish(.unreachable(reason: String(errno: code)))
+        }
+        guard let request else { return finish(.open) }
+        guard let (authorities, host) = request.tls else { return sendRequest() }
+        tls = TLSSession(authorities, for: host, on: descriptor)
+        if tls == nil { return finish(.notTried(reason: "out of memory")) }
+        stage = .shakingHands
+        wake(when: .readable)
+        shakeHands()
+    }
+
+    private func shakeHands() {
+        guard let tls else { return }
+        switch tls.shakeHands() {
+        case .bytes: sendRequest()
+        case .nothing: break
+        case .end: finish(.broken(reason: tls.failure))
+        }
+    }
+
+    private func sendRequest() {
+        guard let bytes = request?.bytes else { return }
+        stage = .reading
+        wake(when: send(bytes.span) == .part ? [.readable, .writable] : .readable)
+    }
+
+    private func read() {
+        if sendUnsent() == .all { wake(when: .readable) }
+        switch receive() {
+        case .nothing: break
+        case .end: finish(status ?? .broken(reason: "the connection ends without a response"))
+        case .bytes(let count):
+            let inbox = unsafe loop.inbox
+            do throws(Violation) {
+                _ = try reply.read(unsafe inbox.span.extracting(..<count))
+                if reply.isComplete { finish(.status(reply.status)) }
+            } catch {
+                finish(status ?? .broken(reason: "the response is not HTTP/1"))
+            }
+        }
+    }
+
+    /// A final status counts, whatever is wrong behind it.
+    private var status: ProbeOutcome? { reply.status >= 200 ? .status(reply.status) : nil }
+
+    func finish(_ outcome: ProbeOutcome) {
         release()
-        loop.later { [completion] in completion(state) }
+        loop.later { [completion] in completion(outcome) }
         loop.probes[ObjectIdentifier(self)] = nil
     }
 }
 
 extension EventLoop {
-    /// Finds out whether a port is open. `host` is an IP address; a name is never resolved. The
-    /// caller limits how many probes there are at once. Loop thread only.
+    /// Finds out whether a port is open, or what it answers to `request`. `host` is an IP address;
+    /// a name is never resolved. The caller limits how many probes there are. Loop thread only.
     ///
     /// `completion` is called once, in this thread, and never before `probe` has returned.
     package func probe(
-        _ host: String, port: UInt16, timeoutMilliseconds: Int,
-        completion: @escaping (PortState) -> Void
+        _ host: String, port: UInt16, request: ProbeRequest? = nil, timeoutMilliseconds: Int,
+        completion: @escaping (ProbeOutcome) -> Void
     ) {
         preconditionOnLoop()
         guard !hasStopped, let address = SocketAddress.literal(host, port: port) else {
-            return later { completion(.unknown) }
+            let reason = hasStopped ? "the node stops" : "no IP address"
+            return later { completion(.notTried(reason: reason)) }
         }
-        let probe = PortProbe(self, completion: completion)
+        let probe = PortProbe(self, request, completion: completion)
         probes[ObjectIdentifier(probe)] = probe
         probe.start(address, timeoutMilliseconds: timeoutMilliseconds)
     }

@@ -30,12 +30,17 @@ struct SocketAddress: Sendable {
 
     /// nil if `host` is no IPv4 or IPv6 literal.
     static func literal(_ host: String, port: UInt16) -> Self? {
+        var four = sockaddr_in()
+        if unsafe inet_pton(AF_INET, host, &four.sin_addr) == 1 {
+            (four.sin_family, four.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+            return Self(bytes: unsafe withUnsafeBytes(of: four) { unsafe Array($0) })
+        }
+        // getaddrinfo knows the names of links. It also accepts `0` and `127.1`, which the rest of
+        // the program treats as names.
         guard case .success(let all) = lookUp(host, port: port, flags: AI_NUMERICHOST) else {
             return nil
         }
-        // getaddrinfo also accepts `0` and `127.1`, which the rest of the program treats as
-        // names.
-        return all.first { $0.family == AF_INET6 || $0.host == host }
+        return all.first { $0.family == AF_INET6 }
     }
 
     /// The address that a system call writes; nil if the call fails.

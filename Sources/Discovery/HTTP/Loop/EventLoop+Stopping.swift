@@ -7,7 +7,7 @@ extension EventLoop {
         for listener in listeners { listener.release() }
         listeners = []
         for connection in callPool.values.joined() { connection.fail(.stopped) }
-        for probe in probes.values { probe.finish(.unknown) }
+        for probe in probes.values { probe.finish(.notTried(reason: "the node stops")) }
         runDeferred()
         for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)

@@ -53,6 +53,16 @@ package final class TrustedAuthorities: Sendable {
                 false
             }
     }
+
+    /// Takes any certificate. Only for health checks that ask for this.
+    package static func anyone() throws(TLSProblem) -> TrustedAuthorities {
+        try TrustedAuthorities()
+    }
+
+    private init() throws(TLSProblem) {
+        context = try unsafe TLSContext(TLS_client_method())
+        hasOwnExpired = false
+    }
 }
 
 /// Two readings of one file are not equal, because the file may have changed in between.

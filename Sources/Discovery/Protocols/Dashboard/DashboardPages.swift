@@ -179,10 +179,12 @@ struct DashboardPages {
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
             "registered": .milliseconds(row.instance.registered),
-            "verdict": inspection.verdicts[row.instance.key].map { verdict in
+            "isPermanent": .boolean(row.declared.lifetime == .permanent),
+            "overdueAfter": .milliseconds(row.overdueAfter),
+            "health": inspection.health[row.instance.key].map { health in
                 .record([
-                    "reason": text(verdict.reason), "node": text(verdict.observer),
-                    "since": .milliseconds(verdict.since),
+                    "state": .text(health.state.name), "reason": text(health.reason),
+                    "node": text(health.observer), "since": .milliseconds(health.since),
                 ])
             } ?? .null,
             "drain": drain.map { entry in

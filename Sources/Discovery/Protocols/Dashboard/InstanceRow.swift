@@ -5,7 +5,7 @@ internal import DiscoveryWire
 struct InstanceRow {
     /// How an instance is doing. What needs a person comes first.
     enum State: String, CaseIterable, Comparable {
-        case critical, overdue, drained, waiting, up
+        case critical, overdue, warning, drained, waiting, up
 
         static func < (one: State, other: State) -> Bool {
             allCases.firstIndex(of: one) ?? 0 < allCases.firstIndex(of: other) ?? 0
@@ -14,16 +14,22 @@ struct InstanceRow {
 
     let instance: Instance
     let silence: Int64
+    let declared: Declarations
+    let overdueAfter: Int64
     let state: State
 
     init(_ instance: Instance, silence: Int64, overdueAfter: Int64) {
         self.instance = instance
         self.silence = silence
+        declared = Declarations(instance.shown)
+        self.overdueAfter = declared.overdueAfter(usual: overdueAfter)
         state =
             if instance.isCritical {
                 .critical
-            } else if silence >= overdueAfter {
+            } else if silence >= self.overdueAfter {
                 .overdue
+            } else if instance.health == .warning {
+                .warning
             } else if instance.isDrained {
                 .drained
             } else {

@@ -13,4 +13,7 @@ struct CheckSettings: Sendable, Equatable {
         detectsCrashes = reader.boolean("checks.detect_crashes", default: detectsCrashes)
         allow = reader.addressRanges("checks.allow", countMax: Self.allowMax)
     }
+
+    /// For the trial node, whose clients are on its own machine.
+    mutating func allowLoopback() { allow += ["127.0.0.0/8", "::1"].compactMap(AddressRange.init) }
 }

@@ -23,8 +23,9 @@ extension Configuration {
 
     /// The table `[limits]`. `nodeCount`: how many other nodes are configured.
     mutating func readLimits(_ reader: inout SettingReader, machine: Machine, nodeCount: Int) {
+        node.checkSocketsMax = min(max(machine.filesMax / 64, 8), node.checkSocketsMax)
         let reserved =
-            Self.filesReserved + loops * Self.filesReservedPerLoop
+            Self.filesReserved + node.checkSocketsMax + loops * Self.filesReservedPerLoop
             + nodeCount * Self.filesReservedPerNode
         let fitting = max(machine.filesMax - reserved, Self.connectionsMin)
         reader.clamp(

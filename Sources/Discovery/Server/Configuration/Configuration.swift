@@ -130,7 +130,8 @@ extension Configuration {
         }
         for entry in isTrial ? NodeIdentity.trial : [] { reader.fillGap(with: entry) }
 
-        let configuration = Configuration(reading: &reader, machine: machine, protocols: protocols)
+        var configuration = Configuration(reading: &reader, machine: machine, protocols: protocols)
+        if isTrial { configuration.checks.allowLoopback() }
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
             throw ConfigurationProblems(all: reader.problems)

@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
 
 /// The IP address and port in an address of an instance.
@@ -5,49 +6,13 @@ struct ProbeTarget: Hashable {
     let host: IPAddress
     let port: UInt16
 
-    /// Reads `scheme://user@host:port/path`, of which only host and port are needed. Nil for a host
-    /// name, and for an IPv6 address that names a link. Works on bytes, because every register
-    /// comes here.
+    /// Nil for a host name, and for an IPv6 address that names a link.
     init?(_ address: [UInt8]) {
-        var (rest, scheme) = (address[...], address[..<0])
-        if let colon = rest.firstIndex(of: .colon), rest[colon...].starts(with: "://".utf8) {
-            (scheme, rest) = (rest[..<colon], rest[(colon + 3)...])
-        }
-        rest = rest.prefix {
-            $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#")
-        }
-        if let at = rest.lastIndex(of: UInt8(ascii: "@")) { rest = rest[(at + 1)...] }
-        let literal: ArraySlice<UInt8>
-        if rest.first == UInt8(ascii: "["), let end = rest.firstIndex(of: UInt8(ascii: "]")) {
-            (literal, rest) = (rest[..<end].dropFirst(), rest[(end + 1)...])
-        } else {
-            literal = rest.prefix { $0 != .colon }
-            rest = rest[literal.endIndex...]
-        }
-        guard !literal.contains(UInt8(ascii: "%")),
-            let port = rest.isEmpty ? Self.defaultPort(of: scheme) : Self.port(rest),
-            let host = IPAddress(String(decoding: literal, as: UTF8.self))
+        guard let parts = URLParts(address), !parts.host.contains(UInt8(ascii: "%")),
+            let host = IPAddress(String(decoding: parts.host, as: UTF8.self))
         else { return nil }
-        (self.host, self.port) = (host, port)
+        (self.host, port) = (host, parts.port)
     }
-
-    private static func defaultPort(of scheme: ArraySlice<UInt8>) -> UInt16? {
-        let name = scheme.map { $0 | 0x20 }
-        return name.elementsEqual("http".utf8) ? 80 : name.elementsEqual("https".utf8) ? 443 : nil
-    }
-
-    /// `text`: a colon and digits.
-    private static func port(_ text: ArraySlice<UInt8>) -> UInt16? {
-        let digits = text.dropFirst()
-        guard text.first == .colon, digits.first != UInt8(ascii: "+"),
-            let port = UInt16(String(decoding: digits, as: UTF8.self))
-        else { return nil }
-        return port == 0 ? nil : port
-    }
-}
-
-extension UInt8 {
-    fileprivate static var colon: UInt8 { UInt8(ascii: ":") }
 }
 
 /// Whom a node may call. A client chooses the addresses of its instance, so without this rule it
@@ -58,12 +23,54 @@ struct ProbePolicy: Sendable {
     let ownAddresses: [IPAddress]
     let ownPorts: [UInt16]
 
-    /// `source`: the address that the instance's client calls from.
+    /// Whether crash detection may connect. `source`: the address that the client calls from.
     func permits(_ address: [UInt8], from source: IPAddress) -> Bool {
+        guard let target = ProbeTarget(address) else { return false }
+        return objection(to: target.host, port: target.port, from: source, sendsBytes: false) == nil
+    }
+
+    /// A `CheckRule`. The addresses of a name are judged when the check runs.
+    func objection(to check: Check, source: [UInt8]) -> String? {
+        guard let host = Self.address(of: check, source: source) else { return nil }
+        return objection(to: host, of: check, source: source)
+    }
+
+    func objection(to host: IPAddress, of check: Check, source: [UInt8]) -> String? {
+        let objection = objection(
+            to: host, port: check.port, from: Self.address(source), sendsBytes: check.sendsBytes)
+        return switch objection {
+        case nil: nil
+        case .unspecified: "\(host) is not the address of a host"
+        case .ownPort: "port \(check.port) is one of the node's own"
+        case .local:
+            "checks.allow must have \(host), because it is a loopback or link-local address"
+        case .foreign:
+            "checks.allow must have \(host), because the register did not come from there"
+        }
+    }
+
+    /// Nil for a name that has to be resolved. To a client, `localhost` is its own machine.
+    static func address(of check: Check, source: [UInt8]) -> IPAddress? {
+        check.host == "localhost" ? address(source) : IPAddress(check.host)
+    }
+
+    private static func address(_ source: [UInt8]) -> IPAddress? {
+        source.isEmpty ? nil : IPAddress(ipv6: source.reduce(0) { $0 << 8 | UInt128($1) })
+    }
+
+    private enum Objection { case unspecified, ownPort, local, foreign }
+
+    private func objection(
+        to host: IPAddress, port: UInt16, from source: IPAddress?, sendsBytes: Bool
+    ) -> Objection? {
         // A connection to 0.0.0.0 or :: goes to this machine.
-        guard let target = ProbeTarget(address), target.host.bits != 0 else { return false }
-        let isHere = target.host.isLoopback || ownAddresses.contains(target.host)
-        if isHere, ownPorts.contains(target.port) { return false }
-        return target.host == source || allow.contains { $0.contains(target.host) }
+        if host.bits == 0 { return .unspecified }
+        if host.isLoopback || ownAddresses.contains(host), ownPorts.contains(port) {
+            return .ownPort
+        }
+        if allow.contains(where: { $0.contains(host) }) { return nil }
+        // Behind a proxy on this machine, every client calls from loopback.
+        if sendsBytes, host.isLoopback || host.isLinkLocal { return .local }
+        return host == source ? nil : .foreign
     }
 }

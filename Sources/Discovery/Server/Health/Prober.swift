@@ -53,12 +53,12 @@ final class Prober {
         }
     }
 
-    private func connected(to target: ProbeTarget, _ state: PortState) {
+    private func connected(to target: ProbeTarget, _ state: ProbeOutcome) {
         let result: Probe.Result =
             switch state {
             case .open: .open
             case .refused: .refused(port: target.port)
-            case .unknown: .unknown
+            case .status, .broken, .timedOut, .unreachable, .notTried: .unknown
             }
         if loop.monotonicNanoseconds >= recentEnd {
             (recent, recentEnd) = ([:], loop.monotonicNanoseconds + Self.reuseNanoseconds)

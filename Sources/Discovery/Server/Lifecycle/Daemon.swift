@@ -43,9 +43,7 @@ struct Daemon {
         let opening = Opening()
         let context = makeContext(services, reloader: reloader, onJoined: opening.begin)
         let group = try startLoops(services, context)
-        if configuration.checks.detectsCrashes {
-            tellNode(.probesAllowed(probeRule(ownPorts: group.ports)), context)
-        }
+        allowProbes(ownPorts: group.ports, context)
         services.watchFiles()
         opening.prepare { listen(group, context) }
         services.scheduler?.start { tellNode(.scheduled($0), context) }
@@ -132,15 +130,19 @@ struct Daemon {
         return group
     }
 
-    private func probeRule(ownPorts: [UInt16]) -> ProbeRule {
+    private func allowProbes(ownPorts: [UInt16], _ context: LoopDriver.Context) {
         let policy = ProbePolicy(
             allow: configuration.checks.allow,
             ownAddresses: Machine.current().addresses.compactMap(IPAddress.init), ownPorts: ownPorts
         )
-        return { address, source in
+        context.loops[LoopDriver.callingLoop].tell { $0.allowChecks(policy) }
+        tellNode(.checksAllowed { policy.objection(to: $0, source: $1) }, context)
+        guard configuration.checks.detectsCrashes else { return }
+        let rule: ProbeRule = { address, source in
             let bits = UInt128(source.high) << 64 | UInt128(source.low)
             return policy.permits(address, from: IPAddress(ipv6: bits))
         }
+        tellNode(.probesAllowed(rule), context)
     }
 
     /// Runs the node once, outside of the loops' turns.

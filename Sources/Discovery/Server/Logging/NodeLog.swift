@@ -33,6 +33,20 @@ struct NodeLog: Sendable {
             logger.info("instance critical: it takes no traffic", metadata: fields)
         case .recovered(let key):
             logger.info("instance recovered: its client was heard again", metadata: fields(of: key))
+        case .checksChanged(let key, let health):
+            var fields = fields(of: key)
+            fields["state"] = "\(health.state.name)"
+            fields["reason"] = "\(String(decoding: health.reason, as: UTF8.self))"
+            fields["seen_by"] = "\(String(decoding: health.observer, as: UTF8.self))"
+            logger.info("the checks of an instance have a new state", metadata: fields)
+        case .doubtChanged(isOn: true, let silent, let hosts):
+            logger.warning(
+                "most hosts that this node checks are silent, so silence takes no instance out",
+                metadata: ["silent": "\(silent)", "hosts": "\(hosts)"])
+        case .doubtChanged(isOn: false, let silent, let hosts):
+            logger.notice(
+                "silent checks count as failures again",
+                metadata: ["silent": "\(silent)", "hosts": "\(hosts)"])
         case .protectionEntered(let scope, let overdue, let expected, let allowed):
             logger.warning(
                 "evictions are paused: too many instances have stopped renewing at the same time",

@@ -5,8 +5,28 @@ extension MetricsPage {
         let statistics = report.statistics
         text.gauge(
             "discovery_instances_critical",
-            help: "Instances that take no traffic, because a node has found them crashed.",
-            report.critical)
+            help: "Instances that take no traffic, because they have crashed or fail a check.",
+            report.health.critical)
+        text.gauge(
+            "discovery_instances_warning", help: "Instances with a check in the state warning.",
+            report.health.warning)
+        text.gauge(
+            "discovery_instances_permanent", help: "Instances that need no renewals.",
+            report.health.permanent)
+        text.gauge(
+            "discovery_checks", help: "Checks that this node makes.", report.health.ownedChecks)
+        text.gauge(
+            "discovery_checks_waiting", help: "Checks that are due, and wait for a limit.",
+            report.health.waitingChecks)
+        text.gauge(
+            "discovery_checks_doubted",
+            help: "1 while most hosts that this node checks are silent.",
+            report.health.isInDoubt ? 1 : 0)
+        for outcome in CheckOutcome.allCases {
+            text.counter(
+                "discovery_check_runs_total", help: "Runs of TCP and HTTP checks, by result.",
+                labels: ["result": outcome.rawValue], UInt64(statistics.checks[outcome] ?? 0))
+        }
         text.counter(
             "discovery_crashes_total", help: "Instances that this node has found crashed.",
             UInt64(statistics.crashes))

@@ -14,13 +14,14 @@ final class LoopDriver: LoopDelegate {
         let stalls = StallWatch()
     }
 
-    /// The loop that makes the calls to other nodes, and the probes.
+    /// The loop that makes the calls to other nodes, the probes and the checks.
     static let callingLoop = 0
 
     let gateway: Gateway
-    /// Only `callingLoop` has these two.
+    /// Only `callingLoop` has these three.
     let caller: PeerCaller?
     private let prober: Prober?
+    private(set) var checker: CheckRunner?
     private unowned let loop: EventLoop
     private let context: Context
     private var turn: Turn
@@ -62,6 +63,7 @@ final class LoopDriver: LoopDelegate {
         if deadline <= now.monotonic { turn.batch.inputs.append(.ticked) }
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
         if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
+        if let checker, checker.hasResults { turn.batch.inputs += checker.takeResults() }
         if context.stalls.isBehindStall(at: now.monotonic) {
             gateway.dropAbandoned(from: &turn.batch)
         }
@@ -79,6 +81,7 @@ final class LoopDriver: LoopDelegate {
         deliver(turn.own)
         if !turn.calls.isEmpty { start(turn.calls) }
         if !turn.probes.isEmpty { start(turn.probes) }
+        if !turn.checks.isEmpty { start(turn.checks) }
     }
 
     // MARK: For other threads, through `LoopHandle.tell`
@@ -100,6 +103,16 @@ final class LoopDriver: LoopDelegate {
         guard let prober else { return context.loops[Self.callingLoop].tell { $0.start(probes) } }
         for probe in probes { prober.start(probe) }
         if prober.hasResults { loop.handle.wake() }
+    }
+
+    /// For `callingLoop`, before the node has any check.
+    func allowChecks(_ policy: ProbePolicy) { checker = CheckRunner(loop: loop, policy: policy) }
+
+    /// Makes the checks, or hands them to the loop that does.
+    func start(_ runs: [CheckRun]) {
+        guard let checker else { return context.loops[Self.callingLoop].tell { $0.start(runs) } }
+        for run in runs { checker.start(run) }
+        if checker.hasResults { loop.handle.wake() }
     }
 
     /// Runs the node in this turn, to learn when it is due next.

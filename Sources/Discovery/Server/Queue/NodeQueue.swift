@@ -64,6 +64,7 @@ actor NodeQueue {
             case .answer(let id, let outcome): turn.add(outcome, for: id)
             case .call(let call): turn.calls.append(call)
             case .probe(let probe): turn.probes.append(probe)
+            case .check(let run): turn.checks.append(run)
             case .joined: onJoined()
             case .save(let transaction): onSave(transaction)
             case .note(let note): log.tell(note)

@@ -19,6 +19,7 @@ struct Turn: ~Copyable, Sendable {
     /// Requests to other nodes.
     var calls: [PeerCall] = []
     var probes: [Probe] = []
+    var checks: [CheckRun] = []
 
     init(loop: Int, loopCount: Int) {
         self.loop = loop
@@ -43,6 +44,7 @@ struct Turn: ~Copyable, Sendable {
         batch.removeAll()
         own.removeAll(keepingCapacity: true)
         if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
+        if !checks.isEmpty { checks.removeAll(keepingCapacity: true) }
         if !probes.isEmpty { probes.removeAll(keepingCapacity: true) }
     }
 }

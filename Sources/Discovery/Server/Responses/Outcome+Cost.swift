@@ -25,7 +25,7 @@ extension Outcome {
         case .drains(let drains): drains.count * Self.drainBytes
         case .renewed(let instance, _), .senderIsOlder(let instance, _),
             .senderIsNewer(let instance, _):
-            instance.content.packed.count
+            instance.shown.packed.count
         case .done, .notFound, .everything, .unchanged, .nodes, .drained, .events, .inspection,
             .exchanged, .refused:
             0

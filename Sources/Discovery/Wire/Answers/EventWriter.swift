@@ -19,7 +19,12 @@ package enum EventWriter {
             out.append(#","drained":\#(row.isDrained),"overdue":\#(row.isOverdue)"#)
             out.append(#","silent_milliseconds":"#)
             out.append(number: row.silence / Duration.millisecond)
-            if let verdict = row.verdict { append(verdict, to: &out) }
+            if let health = row.health { append(health, to: &out) }
+            if row.isPermanent { out.append(#","permanent":true"#) }
+            if let checker = row.checker.map({ Array($0.utf8) }) {
+                out.append(#","checked_by":"#)
+                out.append(quoted: checker.span)
+            }
             out.append("}")
         }
         out.append(#"],"evictions_paused":\#(report.isSelfPreserving),"unheard":"#)
@@ -27,13 +32,13 @@ package enum EventWriter {
         out.append("}}")
     }
 
-    private static func append(_ verdict: Verdict, to out: inout [UInt8]) {
-        out.append(#","critical":{"reason":"#)
-        out.append(quoted: verdict.reason.span)
+    private static func append(_ health: Health, to out: inout [UInt8]) {
+        out.append(#","\#(health.state.name)":{"reason":"#)
+        out.append(quoted: health.reason.span)
         out.append(#","node":"#)
-        out.append(quoted: verdict.observer.span)
+        out.append(quoted: health.observer.span)
         out.append(#","since":"#)
-        out.append(number: verdict.since)
+        out.append(number: health.since)
         out.append("}")
     }
 
@@ -73,6 +78,8 @@ package enum EventWriter {
         case .refused: "refused"
         case .critical: "critical"
         case .recovered: "recovered"
+        case .warning: "warning"
+        case .passing: "passing"
         }
     }
 }

@@ -15,7 +15,7 @@ enum InstanceWriter {
     /// At least as many bytes as `write` appends. Each packed field has two length bytes. Doubled,
     /// they are room enough for its quotes and its comma.
     static func bound(_ instance: Instance, env: [UInt8]?) -> Int {
-        let content = instance.content
+        let content = instance.shown
         let contentBytes = content.packed.count * (content.isPlain ? 2 : JSONBound.escaped)
         let keyBytes = instance.key.packed.count + (env?.count ?? 0)
         return fixedBytes + contentBytes + keyBytes * JSONBound.escaped
@@ -26,7 +26,7 @@ enum InstanceWriter {
     static func write(
         _ instance: Instance, renewed: Int64, env: [UInt8]?, to out: inout OutputSpan<UInt8>
     ) {
-        let content = instance.content
+        let content = instance.shown
         let isPlain = content.isPlain
         let packed = content.packed.span
         var reader = content.reader

@@ -17,7 +17,7 @@ enum RecordReader {
         var (packed, origin) = (0..<0, 0..<0)
         var (version, silence): (Int64, Int64) = (0, 0)
         var kind: Record.Kind?
-        var isOverLimits = false
+        var (isOverLimits, isLasting) = (false, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
             case .key: packed = try value.range()
@@ -27,7 +27,7 @@ enum RecordReader {
             case .instance:
                 let state = try state(value.reader(), bytes, limits)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
-            case .cancelled: kind = .cancelled
+            case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted: kind = .evicted
             case .drain: kind = .drained(try drain(value.reader(), bytes))
             case .critical: kind = try critical(value.reader(), bytes)
@@ -39,6 +39,7 @@ enum RecordReader {
         var record = Record(
             key: try key(packed, bytes), version: version, kind: kind,
             origin: try text(origin, bytes), silence: silence)
+        record.isLasting = isLasting && kind == .cancelled
         if record.drain != nil { record.key = record.key.drain }
         if case .critical = kind { record.key = record.key.health }
         return .record(record)
@@ -77,7 +78,8 @@ enum RecordReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> Record.State? {
         var message = message
-        var (number, packed) = (0 as UInt8, 0..<0)
+        var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
+        var health: Health?
         var (registered, upSince): (Int64, Int64) = (0, 0)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
@@ -85,13 +87,51 @@ enum RecordReader {
             case .registered: registered = try value.fixed64(Int64.self)
             case .upSince: upSince = try value.fixed64(Int64.self)
             case .content: packed = try value.range()
+            case .source: source = try value.range()
+            case .health: health = try Self.health(value.reader(), bytes)
             }
         }
         guard let status = InstanceStatus(rawValue: number), !packed.isEmpty,
             let content = HeldContent.read(bytes.copy(packed), limits)
         else { return nil }
-        return Record.State(
+        var state = Record.State(
             content: content, status: status, registered: registered, upSince: upSince)
+        if source.count == 16 { state.source = bytes.copy(source) }
+        state.health = health
+        return state
+    }
+
+    /// Nil if a later release has added this state.
+    private static func health(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Health? {
+        var message = message
+        var (number, since): (UInt64, Int64) = (0, 0)
+        var (reason, observer) = (0..<0, 0..<0)
+        while let (field, value) = try message.next(Schema.Health.self, bytes) {
+            switch field {
+            case .state: number = try value.varint(UInt64.self)
+            case .since: since = try value.fixed64(Int64.self)
+            case .reason: reason = try value.range()
+            case .observer: observer = try value.range()
+            }
+        }
+        guard let state = UInt8(exactly: number).flatMap(Health.State.init) else { return nil }
+        return Health(
+            state, reason: try text(reason, bytes), observer: try text(observer, bytes),
+            since: since)
+    }
+
+    private static func lasts(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Bool {
+        var (message, isLasting) = (message, false)
+        while let (field, value) = try message.next(Schema.Cancelled.self, bytes) {
+            switch field {
+            case .isLasting: isLasting = try value.varint(UInt64.self) != 0
+            }
+        }
+        return isLasting
     }
 
     private static func drain(

@@ -10,7 +10,10 @@ enum RecordWriter {
         out.append(Field.origin, text: record.origin)
         switch record.kind {
         case .instance(let state): out.append(Field.instance) { append(state, to: &$0) }
-        case .cancelled: out.append(Field.cancelled) { _ in }
+        case .cancelled:
+            out.append(Field.cancelled) {
+                if record.isLasting { $0.append(Schema.Cancelled.isLasting, varint: 1) }
+            }
         case .evicted: out.append(Field.evicted) { _ in }
         case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
         case .critical(let reason):
@@ -36,6 +39,16 @@ enum RecordWriter {
         out.append(Field.registered, fixed64: state.registered)
         out.append(Field.upSince, fixed64: state.upSince)
         out.append(Field.content, bytes: state.content.packed)
+        if !state.source.isEmpty { out.append(Field.source, bytes: state.source) }
+        if let health = state.health { out.append(Field.health) { append(health, to: &$0) } }
+    }
+
+    private static func append(_ health: Health, to out: inout [UInt8]) {
+        typealias Field = Schema.Health
+        out.append(Field.state, varint: UInt64(health.state.rawValue))
+        out.append(Field.since, fixed64: health.since)
+        out.append(Field.reason, text: health.reason)
+        out.append(Field.observer, text: health.observer)
     }
 
     private static func append(_ drain: Drain, to out: inout [UInt8]) {

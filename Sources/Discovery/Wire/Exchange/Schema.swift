@@ -103,6 +103,19 @@ enum Schema {
         case registered = 2
         case upSince = 3
         case content = 4
+        case source = 5
+        case health = 6
+    }
+
+    enum Health: UInt8, ProtobufField {
+        case state = 1
+        case since = 2
+        case reason = 3
+        case observer = 4
+    }
+
+    enum Cancelled: UInt8, ProtobufField {
+        case isLasting = 1
     }
 
     enum Drain: UInt8, ProtobufField {

@@ -1,7 +1,7 @@
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
 /// The states that a person may want to look at, the worst first.
-const troubles = ["critical", "overdue", "drained", "waiting"];
+const troubles = ["critical", "overdue", "warning", "drained", "waiting"];
 const states = [...troubles, "up"];
 const find = (id) => document.getElementById(id);
 
@@ -109,8 +109,8 @@ function headline(answer, all) {
                 "Changes are sent as soon as the node is reachable.")];
     }
     if (counts.critical) {
-        return [h("h1", null, mark("critical"), `${many(counts.critical, "instance")} crashed`),
-            h("p", { class: "lead" }, "They take no traffic, and go when their leases end. ",
+        return [h("h1", null, mark("critical"), many(counts.critical, "critical instance")),
+            h("p", { class: "lead" }, "They have crashed or fail a check, and take no traffic. ",
                 h("a", { class: "name", href: to("/apps", { only: "critical" }) },
                     "Show their apps"))];
     }
@@ -242,20 +242,20 @@ async function drain(form) {
     await look();
 }
 
-function instance({ id, lease, overdueAfter, hasActions }, one) {
+function instance({ id, hasActions }, one) {
     const key = `${one.zone} ${one.host}`, isOpen = place.query.get("open") === key;
-    const silence = one.silence + age(), isLate = silence >= overdueAfter;
+    const silence = one.silence + age(), isLate = silence >= one.overdueAfter;
     const row = h("tr", { "data-key": key },
         h("th", { scope: "row" },
             h("a", { href: link({ open: isOpen ? "" : key }), "aria-expanded": String(isOpen) },
             mark(one.state), one.host), one.state !== "up" && h("small", null, ` ${one.state}`)),
         h("td", null, one.zone), h("td", { class: "wide" }, one.addrs[0]),
             h("td", { class: "wide" }, one.version),
-        h("td", { class: "lease" },
+        one.isPermanent ? h("td", null, "permanent") : h("td", { class: "lease" },
             h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
                 h("rect", { width: 100, height: 6 }),
                 h("rect", { class: isLate ? "late" : null, height: 6,
-                    width: Math.min(100, (100 * silence) / lease) })),
+                    width: Math.min(100, (100 * silence) / (one.overdueAfter * 1.5)) })),
             duration(silence)));
     if (!isOpen) return [row];
     const name = `${shell(id)} ${shell(one.host)} --env ${shell(answer.env)}`;
@@ -265,8 +265,8 @@ function instance({ id, lease, overdueAfter, hasActions }, one) {
         line("Addresses", one.addrs.join(", ")),
         line("Metadata", one.metadata.map((pair) => pair.join("=")).join(", ") || "none"),
         line("Registered", clock(one.registered)),
-        one.verdict && line("Critical", [`${one.verdict.reason}, seen by ${one.verdict.node} at `,
-            clock(one.verdict.since)]),
+        one.health && line(one.health.state === "critical" ? "Critical" : "Warning",
+            [`${one.health.reason}, seen by ${one.health.node} at `, clock(one.health.since)]),
         one.drain && line("Drained", [`${one.drain.reason}, by ${one.drain.author}, until `,
             clock(one.drain.end)]),
         one.drain ? line("Put it back", hasActions ? drainForm(one)

@@ -72,6 +72,7 @@ const shapes = {
 Object.assign(shapes, {
     evicted: shapes.overdue, refused: shapes.overdue, moved: shapes.changed,
     undrained: shapes.up, drain_ended: shapes.up, recovered: shapes.up,
+    warning: "M5 1h2v6.5h-2zM5 9h2v2h-2z", passing: shapes.up,
 });
 
 export const mark = (name) =>
@@ -94,6 +95,8 @@ export function story(event) {
     case "refused": return `refused${by}: ${event.text}`;
     case "critical": return `out of traffic: ${event.text}`;
     case "recovered": return "no longer critical: its client was heard again";
+    case "warning": return `warning: ${event.text}`;
+    case "passing": return "its checks pass";
     default: return event.kind;
     }
 }

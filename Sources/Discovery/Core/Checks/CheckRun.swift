@@ -1,0 +1,24 @@
+/// One run of a TCP or HTTP check. The owner of the `Node` reports the result exactly once: by
+/// `Input.checked` with the same `id`.
+package struct CheckRun: Sendable {
+    /// A text continues the name of the check: "refuses connections".
+    package enum Result: Equatable, Sendable {
+        case connected
+        case status(Int)
+        /// The host has answered, but not as a service does.
+        case failed(String)
+        /// Nothing has answered, which may be the fault of this node's network.
+        case silent(String)
+        /// The check was not made, and says nothing of the instance.
+        case skipped(String)
+    }
+
+    package var id: UInt64
+    package var check: Check
+    /// As in `Record.State`.
+    package var source: [UInt8]
+}
+
+/// Why the node may not make a check that was registered from `source`; nil if it may, or if only
+/// the addresses of a name can tell. A pure function.
+package typealias CheckRule = @Sendable (Check, _ source: [UInt8]) -> String?

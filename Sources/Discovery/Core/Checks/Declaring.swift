@@ -1,0 +1,95 @@
+/// Puts the `Declarations` of instances into effect.
+extension Node {
+    func declarations(of key: InstanceKey, _ content: InstanceContent) -> Declarations {
+        content.hasReservedKey && settings.isHealthAware && !key.isOfNode
+            ? Declarations(content) : Declarations()
+    }
+
+    /// The refusal of a client's write whose declarations are malformed or not allowed. `slot`: for
+    /// a `set`, which may keep the checks that the instance has.
+    func refusal(
+        of key: InstanceKey, _ content: InstanceContent, source: [UInt8], slot: UInt32? = nil
+    ) -> Outcome? {
+        let declared = declarations(of: key, content)
+        let old = slot.map { declarations(of: key, registry.instance(at: $0).content) }
+        if let problem = declared.problem, problem != old?.problem {
+            return .refused(.invalid, problem)
+        }
+        for check in declared.checks where check.kind != .ttl {
+            guard old?.checks.contains(check) != true, let objection = checkRule?(check, source)
+            else { continue }
+            return .refused(.invalid, "the check \(check.subject) is not allowed: \(objection)")
+        }
+        return nil
+    }
+
+    /// Starts the lease of a new instance, or the one that it declares now.
+    mutating func grantLease(
+        _ slot: UInt32, _ declared: Declarations, _ lease: Leases.Lease
+    ) {
+        let key = registry.instance(at: slot).key
+        let isPermanent = declared.lifetime == .permanent
+        if isPermanent { permanents.insert(slot) }
+        // The renewals of a permanent instance matter only to a TTL check.
+        if isPermanent, declared.renewalInterval == nil { return }
+        leases.grant(
+            slot, zone: key.packed.span.extracting(key.zone.range), at: lease.renewed,
+            hasRenewed: lease.hasRenewed, isHere: lease.isHere, claim: lease.claim,
+            length: declared.leaseLength)
+        if isPermanent { leases.setExemption(.permanent, of: slot) }
+    }
+
+    /// Called before an instance is replaced by one with other content.
+    mutating func redeclare(_ slot: UInt32, _ content: InstanceContent, at now: Moment) {
+        let old = registry.instance(at: slot)
+        let (before, declared) = (
+            declarations(of: old.key, old.content), declarations(of: old.key, content)
+        )
+        if before == declared { return }
+        if (before.lifetime, before.renewalInterval) != (
+            declared.lifetime, declared.renewalInterval
+        ) {
+            dropVerdict(on: slot, at: now)
+            ports.reset(slot)
+            var lease = leases[slot]
+            // A shorter lease counts from now: the client did not know of it before.
+            if lease.state == .none
+                || declared.leaseLength ?? settings.lease < leases.length(of: slot)
+            {
+                lease.renewed = now.monotonic
+            }
+            leases.end(slot)
+            permanents.remove(slot)
+            grantLease(slot, declared, lease)
+        }
+        if before.checks != declared.checks {
+            checks.remove(slot)
+            showHealth(of: slot, at: now)
+        }
+        startChecks(of: slot, declared, at: now)
+    }
+
+    mutating func startChecks(of slot: UInt32, _ declared: Declarations, at now: Moment) {
+        if declared.checks.isEmpty { return }
+        let index =
+            checks.index(of: slot)
+            ?? checks.insert(CheckedInstance(slot: slot, checks: declared.checks))
+        checks[index].removeAfter = declared.removeAfter
+        assign(index, due: now.monotonic, at: now.monotonic)
+    }
+
+    /// Called when a new version is stored. `isNewProcess`: it comes from a register.
+    mutating func noteSource(_ source: [UInt8], of slot: UInt32, isNewProcess: Bool, at now: Int64)
+    {
+        guard let index = checks.index(of: slot) else { return }
+        if !source.isEmpty { checks[index].source = source }
+        if isNewProcess, checks[index].isOwned, checks[index].state != .passing {
+            checks.own(index, due: now, now: now)
+        }
+    }
+
+    /// The address that the instance was registered from, if it has checks.
+    func source(of slot: UInt32) -> [UInt8] {
+        checks.index(of: slot).map { checks[$0].source } ?? []
+    }
+}

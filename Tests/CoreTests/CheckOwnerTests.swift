@@ -1,0 +1,172 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Which node makes a check, and how the others learn of its results.
+@Suite struct CheckOwnerTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]])
+    private let hosts = (0..<30).map { "h\($0)" }
+
+    private func owners() -> [String: Set<String>] {
+        Dictionary(grouping: rig.runs, by: \.host).mapValues { Set($0.map(\.node)) }
+    }
+
+    @Test func `each check has one owner in its zone, and passing results are not sent`() {
+        for host in hosts { rig.register(host, "/ interval=2s", at: "e1") }
+        rig.register("far", "/ interval=2s", zone: "nodeless")
+        let before = rig.cluster.traffic.count
+        rig.run(seconds: 25)
+        #expect(owners().count == 31 && owners().values.allSatisfy { $0.count == 1 })
+        #expect(Set(hosts.flatMap { owners()[$0] ?? [] }) == ["d1", "d2", "d3"])
+        for sent in rig.cluster.traffic[before...] {
+            if case .changes(let changes) = sent.exchange { #expect(changes.records.isEmpty) }
+        }
+    }
+
+    @Test func `a change of state reaches all nodes once, and leaves the version alone`() {
+        rig.register("a", "/ interval=1s")
+        let version = rig["d1"].held("a")?.version
+        rig.results["a"] = .status(503)
+        rig.run(seconds: 3)
+        #expect(rig.states("a") == Array(repeating: .critical, count: 4) && agree(rig.nodes))
+        #expect(rig.nodes.allSatisfy { $0.held("a")?.version == version })
+        let before = rig.cluster.traffic.count
+        rig.run(seconds: 25)
+        for sent in rig.cluster.traffic[before...] {
+            if case .changes(let changes) = sent.exchange { #expect(changes.records.isEmpty) }
+        }
+    }
+
+    /// A stopped process closes no connection, like a machine that loses its power.
+    @Test func `within 10 s another node checks what a dead one did, and nothing else moves`() {
+        for host in hosts { rig.register(host, "/ interval=1h") }
+        rig.run(seconds: 7)
+        let orphans = owners().filter { $0.value == ["d2"] }.keys
+        rig.cluster.kill("d2")
+        rig.cluster.record("d2").answer = { _ in nil }
+        rig.runs = []
+        rig.run(seconds: 10)
+        #expect(!orphans.isEmpty && rig.runs.map(\.host).sorted() == orphans.sorted())
+    }
+
+    @Test func `a new owner keeps a critical state until it sees a success`() throws {
+        rig.results["a"] = .status(503)
+        rig.register("a", "/ interval=1s")
+        rig.run(seconds: 12)
+        rig.cluster.kill(try #require(rig.runs.last).node)
+        rig.run(seconds: 12) { #expect(rig.states("a").allSatisfy { $0 == .critical }) }
+        rig.results = [:]
+        rig.run(seconds: 2)
+        #expect(rig.states("a") == [.passing, .passing, .passing])
+    }
+
+    @Test func `nobody takes over for a zone that is cut off`() {
+        rig.register("a", "/ interval=1s", zone: "sh002")
+        rig.answer = { node, _ in node == "e1" ? .status(200) : .silent("does not answer") }
+        for node in ["d1", "d2", "d3"] { rig.cluster.cut(node, "e1") }
+        rig.run(seconds: 30)
+        #expect(owners() == ["a": ["e1"]])
+        #expect(rig.states("a", zone: "sh002").allSatisfy { $0 == .passing })
+    }
+
+    @Test(arguments: [200, 503])
+    func `anti-entropy brings a state that was lost`(status: Int) {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
+        rig.results["a"] = .status(status == 200 ? 503 : 200)
+        rig.register("a", "/ interval=1s")
+        rig.run(seconds: 2)
+        rig.cluster.cut("d1", "e1")
+        rig.results["a"] = .status(status)
+        rig.run(seconds: 4)
+        for peer in rig["d1"].node.cluster.peers.indices {
+            rig["d1"].node.cluster.peers[peer].outbox = Outbox()
+        }
+        #expect(rig.states("a")[0] != rig.states("a")[1])
+        rig.cluster.cuts = []
+        rig.run(seconds: 15)
+        #expect(rig.states("a") == Array(repeating: status == 200 ? .passing : .critical, count: 2))
+    }
+
+    @Test func `a starting node learns the state and the source with the instance`() {
+        rig.results["a"] = .status(503)
+        rig.register("a", "/")
+        rig.run(seconds: 1)
+        rig.cluster.kill("e1")
+        rig.start("e1")
+        #expect(rig["e1"].held("a")?.isCritical == true)
+        #expect(rig["e1"].node.checks[0].source == Array(repeating: 0, count: 15) + [7])
+    }
+}
+
+/// Nodes that know nothing of health.
+@Suite struct OlderNodeHealthTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2", "old"]])
+
+    private func fail() {
+        rig.register("a", "/ interval=1s")
+        rig.results["a"] = .status(503)
+        rig.run(seconds: 4)
+    }
+
+    @Test func `release 1.0 shows a critical instance as waiting, with the evidence`() {
+        fail()
+        #expect(rig["old"].held("a")?.status == .waiting)
+        #expect(rig.mark("a", at: "old")?.hasPrefix("critical: http://a/ answers 503") == true)
+        rig.run(seconds: 15)
+        let version = rig["old"].held("a")?.version
+        rig.run(seconds: 30)
+        #expect(rig.nodes.allSatisfy { $0.held("a")?.version == version }, "versions come to rest")
+        rig.results = [:]
+        rig.run(seconds: 2)
+        #expect(rig["old"].listed == ["a"] && rig.mark("a", at: "old") == nil)
+    }
+
+    @Test func `a copy that only release 1.0 has kept does not keep a healthy instance out`() {
+        fail()
+        for node in ["d1", "d2"] { rig.cluster.kill(node) }
+        rig.results = [:]
+        rig.start("d1")
+        rig.run(seconds: 5)
+        #expect(rig["d1"].listed == ["a"] && rig["old"].listed == ["a"])
+    }
+
+    @Test func `a crash reaches release 1.0, and a renewal there ends it`() {
+        rig["d1"].allowProbes()
+        rig["d1"].register("a", on: 1)
+        rig.run(seconds: 2) { rig["d1"].answerProbes { _ in .open } }
+        rig["d1"].close(1)
+        rig.run(seconds: 5) { rig["d1"].answerProbes { _ in .refused(port: 80) } }
+        #expect(rig.nodes.allSatisfy { $0.listed.isEmpty })
+        _ = rig["old"].renew("a")
+        rig.run(seconds: 1)
+        #expect(rig.nodes.allSatisfy { $0.listed == ["a"] })
+    }
+
+    @Test func `release 1.0 never evicts a permanent instance`() {
+        rig.register("a")
+        rig.run(seconds: 200) { #expect(rig["old"].listed == ["a"]) }
+    }
+
+    @Test func `a Go node is not told of the last instance of an app`() {
+        let cluster = TestCluster()
+        let go = cluster.record("go", isGo: true)
+        let node = cluster.start("d1", seeds: ["go"])
+        let ttl = [("discovery.check", "ttl=2s")]
+        func told() -> InstanceStatus? { go.records.last { $0.key.host == "a" }?.state?.status }
+        _ = node.register("a", metadata: ttl)
+        cluster.wait(5 * Duration.second)
+        #expect(node.listed == [] && told() == .up)
+        _ = node.register("b")
+        cluster.settle()
+        #expect(told() == .waiting)
+        _ = node.cancel("b")
+        cluster.settle()
+        #expect(told() == .up)
+    }
+
+    @Test func `a register of a copy with the mark has the client's own status`() {
+        let node = TestNode()
+        _ = node.register("a", status: .waiting, metadata: [("discovery.health", "critical: x")])
+        #expect(node.listed == ["a"] && node.held("a")?.shown == content())
+    }
+}

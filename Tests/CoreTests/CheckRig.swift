@@ -1,0 +1,102 @@
+@testable import DiscoveryCore
+
+/// Nodes that make checks, and the services that answer them. A service is named by its host.
+final class CheckRig {
+    struct Run {
+        let node: String
+        let host: String
+        /// Monotonic.
+        let time: Int64
+    }
+
+    let cluster = TestCluster()
+    /// By host; the others answer 200. Nil from `answer`: the run stays under way.
+    var results: [String: CheckRun.Result] = [:]
+    var answer: ((_ node: String, CheckRun) -> CheckRun.Result?)?
+    var runs: [Run] = []
+
+    private let zones: [String: [String]]
+    private let change: (inout NodeSettings) -> Void
+
+    /// `zones`: the addresses in each. Those that begin with "old" are of release 1.0.
+    init(
+        _ zones: [String: [String]] = ["sh001": ["d1"]],
+        _ change: @escaping (inout NodeSettings) -> Void = { _ in }
+    ) {
+        (self.zones, self.change) = (zones, change)
+        let addresses = zones.values.joined().sorted()
+        cluster.current = Set(addresses.filter { !$0.hasPrefix("old") })
+        for address in addresses { start(address) }
+        run(seconds: 5)
+    }
+
+    /// The rule objects to hosts that begin with "forbidden".
+    func start(_ address: String) {
+        let zone = zones.first { $0.value.contains(address) }?.key ?? ""
+        let node = cluster.start(
+            address, zone: zone, seeds: zones[zone] ?? [], zones: zones.filter { $0.key != zone }
+        ) {
+            $0.isHealthAware = !address.hasPrefix("old")
+            change(&$0)
+        }
+        node.send { _, _ in
+            .checksAllowed { check, _ in check.host.hasPrefix("forbidden") ? "checks.allow" : nil }
+        }
+    }
+
+    subscript(address: String) -> TestNode {
+        guard let node = cluster.nodes[address] else { preconditionFailure("no such node") }
+        return node
+    }
+
+    var nodes: [TestNode] { cluster.order.sorted().map { self[$0] } }
+
+    /// Registers a permanent instance, unless `lease` says otherwise.
+    @discardableResult
+    func register(
+        _ host: String, _ checks: String..., lease: String = "permanent", zone: String = "sh001",
+        at address: String = "d1", more: [(String, String)] = []
+    ) -> Outcome? {
+        let metadata =
+            checks.enumerated().map { ("discovery.check.\($0)", $1) } + [("discovery.lease", lease)]
+        var registration = Registration(
+            key: key(host, zone: zone),
+            content: content(addrs: ["http://\(host):80"], metadata: metadata + more), status: .up)
+        registration.channel = Channel(id: 1, source: (0, 7))
+        let id = self[address].send { id, _ in .requested(id, .register(registration)) }
+        cluster.settle()
+        return self[address].take(id)
+    }
+
+    func run(seconds: Double, eachSecond: () -> Void = {}) {
+        for step in 0..<Int(seconds * 10) {
+            if step % 10 == 0 { eachSecond() }
+            cluster.wait(100 * Duration.millisecond)
+            for address in cluster.order { answerChecks(of: address) }
+            cluster.settle()
+        }
+    }
+
+    private func answerChecks(of address: String) {
+        let node = self[address]
+        for run in exchange(&node.checks, with: []) {
+            runs.append(Run(node: address, host: run.check.host, time: cluster.now.monotonic))
+            let result: CheckRun.Result? =
+                if let answer { answer(address, run) } else {
+                    results[run.check.host] ?? .status(200)
+                }
+            if let result { node.send { _, _ in .checked(run.id, result) } }
+        }
+    }
+
+    /// By node, in the order of their addresses.
+    func states(_ host: String, zone: String = "sh001") -> [Health.State?] {
+        nodes.map { $0.node.held(key(host, zone: zone))?.health }
+    }
+
+    func mark(_ host: String, at address: String = "d1") -> String? {
+        let metadata = self[address].held(host)?.shown.unpacked.metadata
+        return metadata?.first { $0.key.elementsEqual(Health.markKey.utf8) }
+            .map { String(decoding: $0.value, as: UTF8.self) }
+    }
+}

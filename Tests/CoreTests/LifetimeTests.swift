@@ -1,0 +1,117 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Instances with a lease of their own, and permanent ones.
+@Suite struct LifetimeTests {
+    private let permanent = [("discovery.lease", "permanent")]
+
+    private func started() -> TestNode {
+        let node = TestNode()
+        node.wait(90 * Duration.second)
+        return node
+    }
+
+    @Test(arguments: [10, 600] as [Int64])
+    func `an instance is evicted when its own lease ends, on all nodes`(seconds: Int64) {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        rig.cluster.wait(90 * Duration.second)
+        rig.register("a", lease: "\(seconds)s")
+        for _ in 0..<4 {
+            rig.cluster.wait(seconds * Duration.second / 2)
+            #expect(rig["d1"].renew("a")?.code == 0)
+            #expect(rig.nodes.allSatisfy { $0.node.overdueCount == 0 })
+        }
+        rig.cluster.wait((seconds - 1) * Duration.second)
+        #expect(rig.nodes.allSatisfy { $0.listed == ["a"] })
+        rig.cluster.wait(2 * Duration.second)
+        #expect(rig.nodes.allSatisfy { $0.listed == [] })
+        rig.cluster.wait(60 * Duration.second)
+        #expect(rig.nodes.allSatisfy { $0.listed == [] })
+    }
+
+    @Test func `a stop of the node does not end a short lease`() {
+        let cluster = TestCluster()
+        let node = cluster.start("d1")
+        cluster.wait(90 * Duration.second)
+        _ = node.register("a", metadata: [("discovery.lease", "6s")])
+        cluster.stop("d1")
+        cluster.wait(20 * Duration.second)
+        cluster.resume("d1")
+        cluster.wait(5 * Duration.second)
+        #expect(node.listed == ["a"])
+        cluster.wait(2 * Duration.second)
+        #expect(node.listed == [])
+    }
+
+    @Test func `a permanent instance stays, and does not count for self-preservation`() {
+        let node = started()
+        for index in 0..<5 { _ = node.register("db\(index)", metadata: permanent) }
+        _ = node.register("beat", metadata: permanent + [("discovery.check", "ttl=24h")])
+        _ = node.register("a")
+        #expect(node.node.expectedCount == 1)
+        node.wait(92 * Duration.second)
+        #expect(node.listed.count == 6 && !node.isSelfPreserving)
+        node.wait(2 * Duration.hour)
+        #expect(node.listed.count == 6 && node.renew("db0")?.code == 0)
+    }
+
+    @Test func `a lifetime can change with a register`() {
+        let node = started()
+        _ = node.register("a")
+        _ = node.register("a", metadata: permanent)
+        node.wait(5 * Duration.minute)
+        #expect(node.listed == ["a"] && node.node.healthReport.permanent == 1)
+        _ = node.register("a")
+        node.wait(89 * Duration.second)
+        #expect(node.listed == ["a"] && node.node.healthReport.permanent == 0)
+        node.wait(2 * Duration.second)
+        #expect(node.listed == [])
+    }
+
+    @Test func `the end of the command that registered a permanent instance is no suspicion`() {
+        let node = started()
+        node.allowProbes()
+        var registration = Registration(
+            key: key("a"), content: content(metadata: permanent), status: .up)
+        registration.channel = Channel(id: 1, source: (0, 1))
+        node.send { id, _ in .requested(id, .register(registration)) }
+        node.wait(Duration.minute)
+        #expect(node.probes.isEmpty)
+    }
+
+    /// What a start finds that is `away` after the node's last moment.
+    private func restart(_ node: TestNode, away: Int64) -> TestNode {
+        var rows: [Transaction.Row] = []
+        node.node.snapshot(at: node.now).forEachRow { rows.append($0) }
+        let next = TestNode(at: Moment(wall: node.now.wall + away, monotonic: Duration.hour)) {
+            $0.hasStore = true
+            $0.startupProtection = Duration.minute
+        }
+        next.send { _, _ in .restored(Transaction(time: node.now.wall, rows: rows)) }
+        return next
+    }
+
+    @Test func `permanent instances and their health outlast any downtime`() {
+        let rig = CheckRig()
+        rig.results["sick"] = .status(500)
+        rig.register("db")
+        rig.register("sick", "/")
+        rig.register("leased", lease: "")
+        rig.run(seconds: 1)
+        let next = restart(rig["d1"], away: 400 * Duration.day)
+        #expect(["db", "sick", "leased"].map { next.held($0)?.status } == [.up, .waiting, nil])
+        #expect(next.isProtectedAtStart, "the other instances are still missing")
+    }
+
+    @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
+        let node = started()
+        _ = node.register("db", metadata: permanent)
+        let held = node.node.record(of: key("db"), at: node.now.monotonic)
+        let copy = try #require(held)
+        _ = node.cancel("db")
+        let later = restart(node, away: 29 * Duration.day)
+        #expect(later.hear([copy]).newer.map(\.isLasting) == [true] && later.held("db") == nil)
+        #expect(restart(node, away: 31 * Duration.day).node.tombstoneCount == 0)
+    }
+}

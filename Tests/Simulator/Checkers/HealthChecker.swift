@@ -1,0 +1,71 @@
+import DiscoveryCore
+
+/// Checks declared checks and permanent instances, once the faults have been over for a while.
+///
+/// One node checks each instance, in its zone if that has such a node. All nodes show it as
+/// critical if its service fails, and as up if not: Go nodes and the earlier release too. No node
+/// takes the status that it has told those for the client's. A permanent instance is everywhere.
+final class HealthChecker: Checker {
+    let name = "health"
+
+    /// By provider: the hosts that have checked it since the nodes had to agree.
+    private var checkers: [Int: Set<Int>] = [:]
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .checked(let host, let provider) where world.phase == .settled:
+            checkers[provider, default: []].insert(host.index)
+        case .ended where world.now - world.lastChange > world.options.convergenceBound:
+            return world.providers.lazy.compactMap { self.fault(of: $0, world) }.first
+        default: break
+        }
+        return nil
+    }
+
+    private func fault(of provider: Provider, _ world: World) -> String? {
+        let aware = world.hosts.filter { $0.own != nil && $0.release != .earlier }
+        let name = Names.text(provider.key)
+        guard let held = aware.lazy.compactMap({ world.instance(provider.key, on: $0) }).first
+        else {
+            return nil
+        }
+        if provider.neverWaits, held.ownStatus != .up { return "\(name) is stuck at status 2" }
+        guard provider.state == .alive || (provider.isPermanent && provider.state == .dead) else {
+            return nil
+        }
+        if provider.hasCheck, let what = misowned(provider, among: aware) {
+            return "\(name) \(what)"
+        }
+        let fails = provider.hasCheck && (provider.state == .dead || world.isSick(provider.index))
+        let others = aware.first.flatMap {
+            world.look(at: Names.app(provider.app), statuses: 1, on: $0)
+        }
+        for host in world.hosts {
+            guard let status = status(of: provider.key, on: host, world) else {
+                // Older nodes evict what has a TTL check and does not renew.
+                if provider.state == .alive || provider.index % 6 == 3 { continue }
+                return "\(host.name) lacks \(name), which is permanent"
+            }
+            // Nobody tells Go nodes of an app in which no instance takes traffic.
+            let isOlder = !aware.contains { $0 === host }
+            if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
+            if status != (fails ? .waiting : held.ownStatus) {
+                return
+                    "\(host.name) shows \(name) as \(status), which \(fails ? "fails" : "passes")"
+            }
+        }
+        return nil
+    }
+
+    private func misowned(_ provider: Provider, among aware: [Host]) -> String? {
+        let hosts = checkers[provider.index] ?? []
+        if hosts.count != 1 { return "is checked by \(hosts.count) nodes" }
+        let zone = String(decoding: provider.key.packed[provider.key.zone.range], as: UTF8.self)
+        let near = aware.filter { $0.zoneName == zone }.map(\.index)
+        return near.isEmpty || hosts.isSubset(of: near) ? nil : "is checked from another zone"
+    }
+
+    private func status(of key: InstanceKey, on host: Host, _ world: World) -> InstanceStatus? {
+        host.go.map { $0.instances[key]?.status } ?? world.instance(key, on: host)?.status
+    }
+}
