@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// `discovery fetch APPID…`: the instances of apps.
@@ -9,7 +10,8 @@ struct FetchCommand: ClientCommand {
         discussion: """
             Use this command to see where an app can be reached. Each line shows the status, \
             weight, version and addresses of an instance. Instances that take no traffic are shown \
-            only with --status waiting or --status all.
+            only with --status waiting or --status all. If an instance is critical or has a \
+            warning, a last column has the evidence.
 
             EXAMPLE
               $ discovery fetch demo.hello
@@ -66,21 +68,29 @@ struct FetchCommand: ClientCommand {
 
 /// The instances in the `data` of fetchs or polls.
 struct InstanceTable {
-    private var table = TextTable("APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS")
+    private var table: TextTable
     /// The number of instances by app. Apps without instances are left out.
     private(set) var counts: [String: Int] = [:]
 
     init(_ data: JSONTree) {
+        let instances = data.members.flatMap(\.value.instancesByZone).flatMap(\.value.items)
+        let hasHealth = instances.contains { !$0["metadata"][Health.markKey].text.isEmpty }
+        table = TextTable(
+            ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
+                + (hasHealth ? ["HEALTH"] : []))
         for app in data.members {
             for zone in app.value.instancesByZone {
                 for instance in zone.value.items {
                     counts[app.name, default: 0] += 1
-                    table.add(
+                    let health = Self.orDash(instance["metadata"][Health.markKey].text)
+                    let cells = [
                         app.name, zone.name, instance["hostname"].text,
                         instance["status"].integer == 1 ? "up" : "waiting",
                         Self.orDash(instance["metadata"]["weight"].text),
                         Self.orDash(instance["version"].text),
-                        instance["addrs"].items.map(\.text).joined(separator: " "))
+                        instance["addrs"].items.map(\.text).joined(separator: " "),
+                    ]
+                    table.add(cells + (hasHealth ? [health] : []))
                 }
             }
         }

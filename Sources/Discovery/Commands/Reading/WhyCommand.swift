@@ -130,7 +130,7 @@ struct InstanceStory {
             return "registered again with other addresses\(by)\(at) (do two programs share this "
                 + "hostname?)"
         case "changed": return "changed\(by)\(at)" + (text.isEmpty ? "" : ": \(text)")
-        case "cancelled": return "cancelled\(by)\(at)"
+        case "cancelled": return "cancelled\(by)\(at)" + (text.isEmpty ? "" : ": \(text)")
         case "evicted":
             let silent = event["silent_milliseconds"].integer / 1000
             return "evicted: no renewal for \(silent) s"
@@ -143,6 +143,8 @@ struct InstanceStory {
         case "critical":
             return "out of traffic: \(text)" + (node.isEmpty ? "" : ", seen by \(node)")
         case "recovered": return "no longer critical, because its client was heard again"
+        case "warning": return "warning: \(text), seen by \(node)"
+        case "passing": return "its checks pass, seen by \(node)"
         case let kind: return kind
         }
     }
@@ -171,11 +173,8 @@ struct InstanceStory {
     private func presence(_ hostname: String) -> String? {
         guard let instance = instances.first else { return nil }
         let silent = instance["silent_milliseconds"].integer / 1000
-        let verdict = instance["critical"]
-        if !verdict.members.isEmpty {
-            let since = LocalTime.text(Int(verdict["since"].integer / 1_000_000_000))
-            return "\(hostname) is critical since \(since), and takes no traffic: "
-                + "\(verdict["reason"].text), seen by \(verdict["node"].text)."
+        if let (since, evidence) = evidence(instance["critical"]) {
+            return "\(hostname) is critical since \(since), and takes no traffic: \(evidence)."
         }
         if instance["drained"] == .boolean(true) {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text
@@ -191,7 +190,20 @@ struct InstanceStory {
         if instance["status"].integer != 1 {
             return "\(hostname) is registered, but takes no traffic: its status is waiting."
         }
-        return "\(hostname) is registered and takes traffic."
+        let state = instance["permanent"] == .boolean(true) ? "permanent" : "registered"
+        if let (since, evidence) = evidence(instance["warning"]) {
+            return "\(hostname) is \(state) and takes traffic, with a warning since \(since): "
+                + "\(evidence)."
+        }
+        let checker = instance["checked_by"].text
+        return "\(hostname) is \(state) and takes traffic."
+            + (checker.isEmpty ? "" : " \(checker) checks it.")
+    }
+
+    private func evidence(_ health: JSONTree) -> (since: String, text: String)? {
+        if health.members.isEmpty { return nil }
+        let since = LocalTime.text(Int(health["since"].integer / 1_000_000_000))
+        return (since, "\(health["reason"].text), seen by \(health["node"].text)")
     }
 
     private func absence(_ hostname: String) -> String? {
@@ -201,6 +213,8 @@ struct InstanceStory {
         }
         let author = last["author"].text
         switch last["kind"].text {
+        case "cancelled" where !last["text"].text.isEmpty:
+            return "\(hostname) is gone since \(time(last)), because \(last["text"].text)."
         case "cancelled":
             return
                 "\(hostname) is gone because \(author.isEmpty ? "its client" : author) cancelled "

@@ -3,41 +3,53 @@ import Glibc
 
 /// Tries connections. Connecting has a time limit, but resolving a name has none.
 enum Probe {
-    /// Whether any address of the host takes a connection.
-    static func accepts(_ place: Endpoint, withinMilliseconds limit: Int) -> Bool {
+    enum State {
+        /// An address of the host takes a connection.
+        case open
+        /// All of them refuse.
+        case refused
+        case unknown
+    }
+
+    static func state(of place: Endpoint, withinMilliseconds limit: Int) -> State {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?
         guard unsafe getaddrinfo(place.host, "\(place.port)", &hints, &found) == 0 else {
-            return false
+            return .unknown
         }
         defer { unsafe freeaddrinfo(found) }
+        var state = State.refused
         var next = unsafe found
         while let entry = unsafe next {
             let kind =
                 unsafe entry.pointee.ai_socktype
                 | Int32(SOCK_CLOEXEC.rawValue) | Int32(SOCK_NONBLOCK.rawValue)
             let descriptor = unsafe socket(entry.pointee.ai_family, kind, 0)
-            if descriptor >= 0 {
-                defer { close(descriptor) }
-                let code = unsafe connect(
-                    descriptor, entry.pointee.ai_addr, entry.pointee.ai_addrlen)
-                if code == 0 || (errno == EINPROGRESS && isOpen(descriptor, limit)) {
-                    if !isItself(descriptor) { return true }
-                }
-            }
             unsafe next = entry.pointee.ai_next
+            if descriptor < 0 {
+                if errno != EAFNOSUPPORT { state = .unknown }
+                continue
+            }
+            defer { close(descriptor) }
+            var code =
+                unsafe connect(descriptor, entry.pointee.ai_addr, entry.pointee.ai_addrlen) == 0
+                ? 0 : errno
+            if code == EINPROGRESS { code = connectError(descriptor, limit) }
+            if code == 0, !isItself(descriptor) { return .open }
+            // A name may have an IPv6 address that this machine cannot use.
+            if ![0, ECONNREFUSED, EADDRNOTAVAIL].contains(code) { state = .unknown }
         }
-        return false
+        return state
     }
 
-    private static func isOpen(_ descriptor: Int32, _ limit: Int) -> Bool {
+    private static func connectError(_ descriptor: Int32, _ limit: Int) -> Int32 {
         var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-        guard unsafe poll(&wanted, 1, Int32(clamping: limit)) == 1 else { return false }
+        guard unsafe poll(&wanted, 1, Int32(clamping: limit)) == 1 else { return ETIMEDOUT }
         var failure: Int32 = 0
         var length = socklen_t(MemoryLayout<Int32>.size)
         let code = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &failure, &length)
-        return code == 0 && failure == 0
+        return code == 0 ? failure : errno
     }
 
     /// Whether a connection is connected to itself. That can happen on a port of the range that

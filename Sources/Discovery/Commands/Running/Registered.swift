@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
@@ -50,8 +51,9 @@ final class Registered: Sendable {
             if case .broken = error { throw error }
             key = []
         }
+        let (metadata, declared) = try run.declarations.declare(run.meta, addresses: run.addr)
         content =
-            [("version", run.version), ("metadata", Pair.json(run.meta))]
+            [("version", run.version), ("metadata", Pair.json(metadata))]
             + run.addr.map { ("addrs", $0) }
         guard let place = run.addr.first.flatMap(Registered.place) else {
             throw .broken(
@@ -61,7 +63,8 @@ final class Registered: Sendable {
         }
         self.place = place
         self.caller = caller
-        self.renewMilliseconds = renewMilliseconds
+        self.renewMilliseconds = min(
+            renewMilliseconds, Int((declared.renewalInterval ?? .max) / Duration.millisecond))
         self.callSeconds = callSeconds
     }
 
@@ -109,6 +112,7 @@ final class Registered: Sendable {
     private func keep() {
         var post = Post(caller: caller, key: key, callSeconds: callSeconds)
         var due = DispatchTime.now()
+        var renewalDue = due
         var probes = 0
         while true {
             _ = wished.wait(timeout: due)
@@ -124,9 +128,28 @@ final class Registered: Sendable {
                 // From here on the instance is neither renewed nor registered again.
                 due = .distantFuture
             case .keep:
-                due = .now() + .milliseconds(advance(&post, &probes))
+                if post.isRegistered || post.port.isClosed { watchPort(&post) }
+                if renewalDue <= .now() {
+                    renewalDue = .now() + .milliseconds(advance(&post, &probes))
+                }
+                due = min(renewalDue, .now() + .milliseconds(PortWatch.pauseMilliseconds))
             }
         }
+    }
+
+    /// Keeps the instance waiting while its port is closed.
+    private func watchPort(_ post: inout Post) {
+        let wasClosed = post.port.isClosed
+        post.port.note(Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2))
+        if wasClosed != post.port.isClosed {
+            let change =
+                wasClosed
+                ? "accepts connections again" : "refuses connections, so the instance is waiting"
+            StandardStream.error.write(line: "discovery run: \(place) \(change)")
+        }
+        guard post.isRegistered, post.sentStatus != post.status else { return }
+        // Without an answer the status is unknown, and is sent again.
+        post.sentStatus = post.send(.set, [("status", post.status)]) == 0 ? post.status : nil
     }
 
     /// Takes the next step to register the program or to renew it. Returns the milliseconds until
@@ -137,7 +160,8 @@ final class Registered: Sendable {
             if code == -404 { return register(&post) }
             return code == nil ? Registered.retryMilliseconds : renewMilliseconds
         }
-        guard Probe.accepts(place, withinMilliseconds: Registered.probeMilliseconds * 2) else {
+        guard Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2) == .open
+        else {
             probes += 1
             if probes * Registered.probeMilliseconds == Registered.patienceMilliseconds {
                 StandardStream.error.write(
@@ -153,7 +177,8 @@ final class Registered: Sendable {
         guard post.complete(instance) else { return Registered.retryMilliseconds }
         let isNew = !post.mayBeRegistered
         if isNew { warnOfOther(post.key) }
-        post.isRegistered = post.send(.register, content + [("status", "1")]) == 0
+        post.isRegistered = post.send(.register, content + [("status", post.status)]) == 0
+        post.sentStatus = post.status
         if post.isRegistered, isNew {
             let name = Dictionary(post.key) { $1 }
             StandardStream.error.write(
@@ -191,6 +216,10 @@ final class Registered: Sendable {
         private(set) var key: [(String, String)]
         let callSeconds: Int
         var isRegistered = false
+        var port = PortWatch()
+        var status: String { port.isClosed ? "2" : "1" }
+        /// The status that the registry has taken last.
+        var sentStatus: String?
         /// Whether a register was sent. Even if its answer was lost, the registry may have taken
         /// it.
         private(set) var mayBeRegistered = false

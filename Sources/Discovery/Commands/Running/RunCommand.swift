@@ -10,7 +10,8 @@ struct RunCommand: ClientCommand {
         discussion: """
             Use this command for a program that does not register itself. The command starts the \
             program, waits until its port accepts connections, registers it and renews the \
-            registration. When the program ends, the registration is cancelled at once.
+            registration. While the port refuses connections, the status of the instance is \
+            waiting. When the program ends, the registration is cancelled at once.
 
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
             status of the instance is set to waiting, so that consumers leave it. After --grace, \
@@ -50,6 +51,8 @@ struct RunCommand: ClientCommand {
             "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
             valueName: "key=value"))
     var meta: [Pair] = []
+
+    @OptionGroup var declarations: DeclarationOptions
 
     @Option(
         help: ArgumentHelp(

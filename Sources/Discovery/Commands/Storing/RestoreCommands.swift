@@ -13,8 +13,8 @@ struct RestoreCommand: ClientCommand {
             nodes, where newer ones win. The former store stays in the folder under another name.
 
             The file is a backup, or the registry.db of a stopped node, of this release or an \
-            earlier one. If it is older than ten minutes, the node leaves out its instances: \
-            living providers register again by themselves.
+            earlier one. If it is older than ten minutes, the node takes only its permanent \
+            instances: living providers register again by themselves.
 
             EXAMPLE
               $ discovery restore registry-backup.db --store /var/lib/discovery
@@ -41,7 +41,8 @@ struct RestoreCommand: ClientCommand {
             Int64(clamping: Clocks.wall).subtractingSaturated(time) > Node.awayMax
         else { return }
         try CommandOutput.write(
-            line: "the backup is older than ten minutes, so the node will leave out its instances")
+            line: "the backup is older than ten minutes, so the node will leave out its instances, "
+                + "except permanent ones")
     }
 }
 

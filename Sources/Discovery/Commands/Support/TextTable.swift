@@ -6,9 +6,13 @@ internal import DiscoveryWire
 struct TextTable {
     private var rows: [[String]]
 
-    init(_ head: String...) { rows = [head] }
+    init(_ head: String...) { self.init(head) }
 
-    mutating func add(_ row: String...) { rows.append(row.map { Message.shown($0) }) }
+    init(_ head: [String]) { rows = [head] }
+
+    mutating func add(_ row: String...) { add(row) }
+
+    mutating func add(_ row: [String]) { rows.append(row.map { Message.shown($0) }) }
 
     var lines: [String] {
         var widths = [Int](repeating: 0, count: rows[0].count)

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
@@ -11,9 +12,9 @@ struct ExportCommand: ClientCommand {
         discussion: """
             Use this command for a backup, or to copy instances to another registry with \
             discovery import. The output has the instances of all apps and envs, waiting ones too, \
-            but not the nodes of the registry (infra.discovery). Drains are left out: a drained \
-            instance has the status that its program gave it. One export can have about three \
-            million instances.
+            but not the nodes of the registry (infra.discovery). Drains and health are left out: \
+            each instance has the status that its program gave it. One export can have about \
+            three million instances.
 
             EXAMPLE
               $ discovery export --server 10.0.0.1:7171 > registry.ndjson
@@ -32,10 +33,17 @@ struct ExportCommand: ClientCommand {
         let registry = try nodes.connect()
         let drained = try ownStatuses(registry)
         for held in try HeldInstances(registry).all where env == nil || held["env"].text == env {
-            let status = drained[HeldInstances.key(of: held)]
+            let isMarked = !held["metadata"][Health.markKey].text.isEmpty
+            let status = isMarked ? .integer(1) : drained[HeldInstances.key(of: held)]
             let members = held.members.map { member in
-                member.name == "status"
-                    ? JSONTree.Member(name: member.name, value: status ?? member.value) : member
+                let value: JSONTree =
+                    switch member.name {
+                    case "status": status ?? member.value
+                    case "metadata" where isMarked:
+                        .object(member.value.members.filter { $0.name != Health.markKey })
+                    default: member.value
+                    }
+                return JSONTree.Member(name: member.name, value: value)
             }
             try CommandOutput.write(line: JSONTree.object(members).json)
         }
@@ -89,9 +97,9 @@ struct ImportCommand: ClientCommand {
         abstract: "Register all instances of an export.",
         discussion: """
             Use this command to copy the output of discovery export into another registry. The \
-            registry evicts each instance after 90 s, unless its program renews it. Instances that \
-            are already registered are skipped. If one line of the file cannot be read, no \
-            instance is registered.
+            registry evicts each instance after 90 s, unless it is permanent or its program \
+            renews it. Instances that are already registered are skipped. If one line of the file \
+            cannot be read, no instance is registered.
 
             EXAMPLE
               $ discovery import registry.ndjson --server 10.0.0.2:7171

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -6,6 +7,8 @@ internal import DiscoveryWire
 struct Pair: ExpressibleByArgument {
     let key: String
     let value: String
+
+    init(key: String, value: String) { (self.key, self.value) = (key, value) }
 
     init?(argument: String) {
         guard let sign = argument.firstIndex(of: "="), sign > argument.startIndex else {
@@ -39,13 +42,15 @@ struct RegisterCommand: ClientCommand {
         abstract: "Register an instance once, without renewing it.",
         discussion: """
             Use this command in scripts, or to try the registry. The registry evicts the instance \
-            after 90 s unless it is registered again. To keep a program registered for as long as \
-            it runs, start the program with discovery run.
+            after 90 s unless it is registered again. With --permanent it stays until it is \
+            cancelled, as a database should. To keep a program registered for as long as it runs, \
+            start the program with discovery run.
 
             EXAMPLE
               $ discovery register demo.hello --addr http://10.0.0.1:8080
               $ discovery register demo.hello host-1 --env prod --zone sh001 \\
                   --addr http://10.0.0.1:8080 --meta weight=20
+              $ discovery register demo.db db-1 --addr tcp://10.0.0.9:5432 --permanent --check tcp
 
             \(CommandFailure.exitCodes)
             """)
@@ -72,11 +77,39 @@ struct RegisterCommand: ClientCommand {
             valueName: "key=value"))
     var meta: [Pair] = []
 
+    @OptionGroup var declarations: DeclarationOptions
+
+    @Flag(help: "Keep the instance without renewals, until it is cancelled.")
+    var permanent = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --permanent and --check: cancel the instance once it is critical for this long.",
+            valueName: "time"))
+    var removeAfter: String?
+
     @OptionGroup var nodes: NodeOptions
 
     @OptionGroup var format: OutputOptions
 
+    func validate() throws {
+        if permanent, declarations.lease != nil {
+            throw ValidationError("Give either --permanent or --lease.")
+        }
+        if removeAfter != nil, !permanent || declarations.check.isEmpty {
+            throw ValidationError("--remove-after needs --permanent and --check.")
+        }
+    }
+
     func carryOut() throws(CommandFailure) {
+        var given = meta
+        if permanent {
+            given.append(Pair(key: Declarations.leaseKey, value: Declarations.permanent))
+        }
+        if let removeAfter {
+            given.append(Pair(key: Declarations.removeAfterKey, value: removeAfter))
+        }
+        let meta = try declarations.declare(given, addresses: addr).metadata
         if addr.contains(where: { !$0.contains("://") }) {
             DeprecatedUsage.warn(Aliases.addressWithoutScheme)
         }

@@ -1,0 +1,39 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+
+/// The flags for checks and for a lease, which become metadata.
+struct DeclarationOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            """
+            Health check that the registry makes: a URL with http, https or tcp, a path like \
+            /health, tcp for the first address, or ttl=30s. Options may follow: \
+            "/health interval=5s timeout=1s failures=3". Repeat the flag for each check.
+            """, valueName: "target"))
+    var check: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "How long the instance lives without a renewal, from 5s to 1h. Default: the node's.",
+            valueName: "time"))
+    var lease: String?
+
+    /// `metadata` with these flags, and what it declares. Throws if a node would refuse it.
+    func declare(
+        _ metadata: [Pair], addresses: [String]
+    ) throws(CommandFailure) -> (metadata: [Pair], declared: Declarations) {
+        var pairs = metadata
+        if let lease { pairs.append(Pair(key: Declarations.leaseKey, value: lease)) }
+        for (index, value) in check.enumerated() {
+            let key = Declarations.checkKey + (index == 0 ? "" : ".\(index + 1)")
+            pairs.append(Pair(key: key, value: value))
+        }
+        // An empty value, as of a variable that is not set, would declare nothing.
+        if lease == "" || check.contains("") { throw .broken("--check and --lease need a value") }
+        let declared = Declarations(
+            metadata: pairs.map { .init(key: Array($0.key.utf8), value: Array($0.value.utf8)) },
+            addresses: addresses.map { Array($0.utf8) })
+        if let problem = declared.problem { throw .broken(problem) }
+        return (pairs, declared)
+    }
+}
