@@ -49,6 +49,11 @@ public struct Registration: Sendable {
     /// gets. Consumers can choose by `cluster` or `color`: see `Picker.Options.require`.
     public var metadata: [String: String] = [:]
     public var status = InstanceStatus.up
+    /// At most 8. Nodes of release 1.0 and Go nodes make none.
+    public var checks: [HealthCheck] = []
+    /// How long the instance lives without a renewal, from 5 s to an hour; nil for the node's
+    /// lease. The client renews three times as often.
+    public var lease: Duration?
 
     public init(
         appID: String, addresses: [String], version: String = "",
@@ -59,5 +64,17 @@ public struct Registration: Sendable {
         self.version = version
         self.metadata = metadata
         self.status = status
+    }
+
+    public init(
+        appID: String, addresses: [String], version: String = "",
+        metadata: [String: String] = [:], status: InstanceStatus = .up, checks: [HealthCheck] = [],
+        lease: Duration? = nil
+    ) {
+        self.init(
+            appID: appID, addresses: addresses, version: version, metadata: metadata, status: status
+        )
+        self.checks = checks
+        self.lease = lease
     }
 }

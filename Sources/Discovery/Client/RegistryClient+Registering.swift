@@ -144,7 +144,7 @@ extension RegistryClient {
 
     private func keep(_ appID: String, _ number: Int) async {
         var backoff = Backoff()
-        var pause = registrations[appID]?.needsRegister == true ? .zero : renewalPause()
+        var pause = registrations[appID]?.needsRegister == true ? .zero : renewalPause(appID)
         while registrations[appID]?.number == number {
             do { try await Task.sleep(for: pause) } catch { return }
             do {
@@ -160,11 +160,11 @@ extension RegistryClient {
                     }
                 }
                 backoff.reset()
-                pause = renewalPause()
+                pause = renewalPause(appID)
             } catch is CancellationError {
                 return
             } catch {
-                pause = min(backoff.pause(using: &random), renewalPause())
+                pause = min(backoff.pause(using: &random), renewalPause(appID))
                 logger.warning(
                     "the instance could not be registered or renewed; trying again",
                     metadata: ["appid": "\(appID)", "reason": "\(error)"])
@@ -172,8 +172,10 @@ extension RegistryClient {
         }
     }
 
-    private func renewalPause() -> Duration {
-        configuration.renewInterval * Double.random(in: 0.9...1, using: &random)
+    private func renewalPause(_ appID: String) -> Duration {
+        let usual = configuration.renewInterval
+        let interval = min(usual, registrations[appID]?.registration.renewIntervalMax ?? usual)
+        return interval * Double.random(in: 0.9...1, using: &random)
     }
 
     /// Renews an instance. Returns true if it had to be registered again, because the registry had

@@ -30,7 +30,7 @@ package struct RegistryAPI: Sendable {
         fields.append(("status", "\(registration.status.rawValue)"))
         fields.append(("version", registration.version))
         fields += registration.addresses.map { ("addrs", $0) }
-        fields.append(("metadata", Self.object(registration.metadata)))
+        fields.append(("metadata", Self.object(registration.declaredMetadata)))
         return try await write("register", fields, at: node)
     }
 
