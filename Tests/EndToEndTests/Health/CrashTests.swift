@@ -9,9 +9,12 @@ struct ProviderProcess {
     let process: ForwarderProcess
 
     /// Returns once `node` has found the port open. `entry`: a proxy in front of the node.
-    init(_ host: String, at node: NodeProcess, through entry: String? = nil) throws {
+    init(
+        _ host: String, at node: NodeProcess, through entry: String? = nil,
+        listen: String = "127.0.0.1:0"
+    ) throws {
         self.host = host
-        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"])
+        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"], listen: listen)
         let before = try node.probes("open")
         try send("register", Form.register(host, [("addrs", "http://127.0.0.1:\(process.port)")]))
         try send("renew", Form.key(host))

@@ -89,6 +89,23 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(workload.renewals > 1_000)
     }
 
+    @Test func `the last release shows critical and permanent instances`() throws {
+        let (group, port) = (try startGroup(["sh001", "sh001"]), try ReservedPort())
+        #expect(try group[0].stop() == .exited(0))
+        let (new, old) = (try group.start(0), try group[1])
+        let metadata = #"{"discovery.lease":"permanent","discovery.check":"tcp interval=1s"}"#
+        #expect(
+            try new.register("db", [("addrs", "tcp://\(port.address)"), ("metadata", metadata)])
+                .code == 0)
+        #expect(try old.register("leased").code == 0)
+        #expect(try eventually { try old.mark().hasSuffix("refuses connections") })
+        #expect(try eventually(within: 30) { try old.hostnames() == ["db"] })
+        #expect(try old.upHosts == [] && old.metric("discovery_evictions_total") == 1)
+        let database = try ForwarderProcess(to: [group.seats[0].address], listen: port.address)
+        #expect(try eventually { try old.upHosts == ["db"] && old.mark() == "" })
+        withExtendedLifetime(database) {}
+    }
+
     /// Without peers, only the store can bring anything back.
     @Test func `a single node goes there and back, and keeps what both releases took`() throws {
         let group = try startGroup(["sh001"])
