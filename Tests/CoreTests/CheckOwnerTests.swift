@@ -87,6 +87,18 @@ import Testing
         #expect(rig.states("a") == Array(repeating: status == 200 ? .passing : .critical, count: 2))
     }
 
+    /// Defect: sending them all again overflowed the outbox in every round, with all other writes.
+    @Test func `more lost states than an outbox holds are brought too`() {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]]) { $0.cluster.outboxMax = 8 }
+        for host in hosts { rig.register(host, "/ interval=1s") }
+        rig.cluster.cut("d1", "e1")
+        rig.answer = { _, _ in .status(503) }
+        rig.run(seconds: 4)
+        rig.cluster.cuts = []
+        rig.run(seconds: 15)
+        #expect(rig["e1"].listed == [] && rig["e1"].hosts().count == 30)
+    }
+
     @Test func `a starting node learns the state and the source with the instance`() {
         rig.results["a"] = .status(503)
         rig.register("a", "/")
@@ -121,6 +133,15 @@ import Testing
         #expect(rig["old"].listed == ["a"] && rig.mark("a", at: "old") == nil)
     }
 
+    @Test func `status 1 that is set at release 1.0 does not bring a critical instance back`() {
+        fail()
+        _ = rig["old"].set([.init(key: key("a"), status: .up)])
+        rig.run(seconds: 1)
+        #expect(rig["old"].listed == [])
+        #expect(
+            Set(rig.nodes.map { $0.held("a")?.digest }).count == 1, "anti-entropy finds nothing")
+    }
+
     @Test func `a copy that only release 1.0 has kept does not keep a healthy instance out`() {
         fail()
         for node in ["d1", "d2"] { rig.cluster.kill(node) }
@@ -140,6 +161,16 @@ import Testing
         _ = rig["old"].renew("a")
         rig.run(seconds: 1)
         #expect(rig.nodes.allSatisfy { $0.listed == ["a"] })
+    }
+
+    /// Defect: the instance and its eviction went back and forth without a pause.
+    @Test func `release 1.0 may evict an instance with a longer lease, which stays here`() {
+        rig.register("a", lease: "1h")
+        rig.cluster.wait(5 * Duration.minute)
+        #expect(rig.nodes.map(\.listed) == [["a"], ["a"], []])
+        _ = rig["d1"].renew("a")
+        rig.run(seconds: 1)
+        #expect(rig["old"].listed == ["a"])
     }
 
     @Test func `release 1.0 never evicts a permanent instance`() {

@@ -46,9 +46,8 @@ struct GoDelivery {
             if record.kind == .cancelled { return true }
             // A Go node knows no records beside an instance. A drain reaches it as a status.
             guard let state = record.state else { return false }
-            // What comes back with this mark renews no lease here.
-            if state.content.markedState == .critical { return true }
-            silence = record.silence
+            // A crash may be found late. What comes back with its mark renews no lease here.
+            silence = state.content.markedState == .critical ? record.silence / 3 : record.silence
         }
         return silence.addingSaturated(now - start) < settings.silenceMax
     }

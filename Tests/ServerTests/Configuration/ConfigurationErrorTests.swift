@@ -116,15 +116,15 @@ import Testing
             "limits.connections_max = 1081",
             found(
                 "1081", for: "limits.connections_max",
-                allowed: "a whole number from 1 to 1000 "
-                    + "(ulimit -n lets the process open 1144 files, and 144 of them are needed for "
+                allowed: "a whole number from 1 to 983 "
+                    + "(ulimit -n lets the process open 1144 files, and 161 of them are needed for "
                     + "other things)")),
         Case(
             "nodes = [\"a:1\", \"b:1\"]\nlimits.connections_max = 1013",
             found(
                 "1013", for: "limits.connections_max",
-                allowed: "a whole number from 1 to 932 "
-                    + "(ulimit -n lets the process open 1144 files, and 212 of them are needed for "
+                allowed: "a whole number from 1 to 915 "
+                    + "(ulimit -n lets the process open 1144 files, and 229 of them are needed for "
                     + "other things)")),
         Case(
             "registry.protection_ceiling_seconds = 90\nregistry.lease_seconds = 91",

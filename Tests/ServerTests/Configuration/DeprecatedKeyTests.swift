@@ -64,15 +64,15 @@ import Testing
             ])
     }
 
-    @Test(arguments: [1_001, 1_080])
+    @Test(arguments: [984, 1_080])
     func `connections that fitted before are lowered to what fits`(_ count: Int) throws {
         let loaded = try load("limits.connections_max = \(count)")
-        #expect(loaded.configuration.http.connectionsMax == 1_000)
+        #expect(loaded.configuration.http.connectionsMax == 983)
         #expect(loaded.deprecations.count == 1)
     }
 
     @Test func `present keys and values give no warning`() throws {
-        let lines = "registry.tombstones_max = 1000\nlimits.connections_max = 1000"
+        let lines = "registry.tombstones_max = 1000\nlimits.connections_max = 983"
         #expect(try load(lines + "\ncluster.compare_seconds = 5").deprecations.isEmpty)
     }
 

@@ -40,14 +40,17 @@ final class HealthChecker: Checker {
         let others = aware.first.flatMap {
             world.look(at: Names.app(provider.app), statuses: 1, on: $0)
         }
-        for host in world.hosts {
+        // Go nodes repair nothing among themselves, so one that is not compared may miss a write.
+        for host in world.hosts where !host.isGo || aware.contains(where: { $0.zone == host.zone })
+        {
+            // Older nodes are not kept up to date on a silent instance with a TTL check.
+            let isOlder = !aware.contains { $0 === host }
+            if isOlder, provider.state == .dead, provider.index % 6 == 3 { continue }
             guard let status = status(of: provider.key, on: host, world) else {
-                // Older nodes evict what has a TTL check and does not renew.
-                if provider.state == .alive || provider.index % 6 == 3 { continue }
+                if provider.state == .alive { continue }
                 return "\(host.name) lacks \(name), which is permanent"
             }
             // Nobody tells Go nodes of an app in which no instance takes traffic.
-            let isOlder = !aware.contains { $0 === host }
             if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
             if status != (fails ? .waiting : held.ownStatus) {
                 return

@@ -73,7 +73,7 @@ extension Node {
     mutating func resendHealth(to peer: Int, at now: Int64) {
         guard cluster.peers[peer].target != nil else { return }
         for case let entry? in checks.entries where entry.state != .passing {
-            cluster.peers[peer].outbox.append(registry.instance(at: entry.slot).key, since: now)
+            cluster.peers[peer].resends.append(registry.instance(at: entry.slot).key, since: now)
         }
     }
 }

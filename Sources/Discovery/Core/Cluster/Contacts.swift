@@ -23,8 +23,9 @@ extension Node {
 
     /// Returns the contact of another zone; nil if the zone has none yet and no node there is
     /// reachable. The contact stays the same while it is reachable. But a Go node is replaced
-    /// by a reachable node of this project, which understands how old a renewal is. A new contact
-    /// is chosen by a hash that differs from node to node, so that not all nodes tell the same one.
+    /// by a reachable node of this project, which understands how old a renewal is, and a node of
+    /// release 1.0 by one that passes health on. A new contact is chosen by a hash that differs
+    /// from node to node, so that not all nodes tell the same one.
     private func contact(in zone: String) -> Int? {
         let members = cluster.peers.indices.filter {
             cluster.peers[$0].zone == zone && cluster.peers[$0].isWorthTelling
@@ -33,7 +34,8 @@ extension Node {
         let present = members.first { cluster.peers[$0].target != nil }
         let reachable = members.filter { cluster.peers[$0].isReachable }
         let own = reachable.filter { cluster.peers[$0].node != nil }
-        let candidates = own.isEmpty ? reachable : own
+        let current = own.filter { !cluster.peers[$0].isOlderRelease }
+        let candidates = [current, own].first { !$0.isEmpty } ?? reachable
         if let present, candidates.isEmpty || candidates.contains(present) { return present }
         return candidates.min { rank($0) < rank($1) }
     }
@@ -49,6 +51,7 @@ extension Node {
         takeBackDelivery(from: peer, at: now)
         var outbox = cluster.peers[peer].outbox
         cluster.peers[peer].outbox = Outbox()
+        cluster.peers[peer].resends = Outbox()
         cluster.peers[peer].statistics.divergent = 0
         let (zone, node) = (cluster.peers[peer].zone, cluster.peers[peer].node)
         let heir = cluster.peers.indices.first { index in

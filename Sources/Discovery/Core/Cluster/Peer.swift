@@ -73,6 +73,8 @@ struct Peer {
 
     /// What the peer still has to be told.
     var outbox = Outbox()
+    /// Keys whose health is sent again. They wait here, so that they cannot overflow the outbox.
+    var resends = Outbox()
     /// Changes that were sent to the peer and are not acknowledged yet.
     var delivery: Delivery?
     var question: Question?

@@ -43,6 +43,7 @@ extension Node {
             let transition = cluster.peers[peer].answered(
                 as: reply.node, own: cluster.id, at: now.monotonic)
             follow(transition, of: peer, "", at: now)
+            if hasHealthWork { noteOlderPeers() }
             conclude(call, to: peer, reply.outcome, at: now)
         }
     }
@@ -63,7 +64,9 @@ extension Node {
         {
             effects.append(.note(.earlierVersion(address, reply.version)))
         }
-        cluster.peers[peer].version = reply.version
+        if exchange(&cluster.peers[peer].version, with: reply.version) != reply.version {
+            chooseTargets(at: now.monotonic)
+        }
     }
 
     private mutating func refusedAll(

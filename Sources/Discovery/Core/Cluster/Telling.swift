@@ -39,6 +39,7 @@ extension Node {
     /// Later changes go with the next one.
     mutating func deliver(to peer: Int, at now: Moment) {
         boundOutbox(of: peer, at: now)
+        if cluster.peers[peer].resends.writeCount > 0 { takeResends(for: peer, at: now.monotonic) }
         guard let due = deliveryDue(of: peer), due <= now.monotonic else { return }
         var changes = Changes(isSameZone: cluster.peers[peer].target == .ownZone)
         var size = 0
@@ -50,6 +51,18 @@ extension Node {
         cluster.peers[peer].delivery = Delivery(call: call, writes: writes, changes: changes)
         cluster.peers[peer].statistics.writesSent += changes.records.count
         cluster.peers[peer].statistics.renewalsSent += changes.renewals.count
+    }
+
+    /// Adds some to the next message, unless the outbox or a comparison needs the room.
+    private mutating func takeResends(for peer: Int, at now: Int64) {
+        guard cluster.peers[peer].isReachable, cluster.peers[peer].delivery == nil,
+            cluster.peers[peer].comparison == nil,
+            cluster.peers[peer].outbox.writeCount <= cluster.settings.outboxMax / 2
+        else { return }
+        for _ in 0..<max(1, min(cluster.settings.batchCountMax, cluster.settings.outboxMax) / 4) {
+            guard let (key, _) = cluster.peers[peer].resends.popWrite() else { return }
+            cluster.peers[peer].outbox.append(key, since: now)
+        }
     }
 
     /// When the peer is to be sent the next changes, monotonic; nil if there are none, if the peer

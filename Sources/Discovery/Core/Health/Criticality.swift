@@ -88,7 +88,7 @@ extension Node {
     mutating func resendVerdicts(to peer: Int, at now: Int64) {
         if cluster.peers[peer].isOlderRelease { return }
         for slot in verdicts.keys.sorted() {
-            cluster.peers[peer].outbox.append(registry.instance(at: slot).key.health, since: now)
+            cluster.peers[peer].resends.append(registry.instance(at: slot).key.health, since: now)
         }
     }
 }

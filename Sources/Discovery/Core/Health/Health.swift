@@ -77,3 +77,13 @@ extension Record.State {
         return marked
     }
 }
+
+extension Record {
+    /// For the store, which release 1.0 may read without knowing the mark.
+    var unmarked: Record {
+        guard var state, state.removeMark() != nil else { return self }
+        var record = self
+        record.kind = .instance(state)
+        return record
+    }
+}

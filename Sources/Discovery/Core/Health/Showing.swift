@@ -9,8 +9,10 @@ extension Node {
         var nextReview = Int64.min
         /// When older nodes are next sent renewals of the permanent instances, monotonic.
         var nextRenewals = Int64.min
-        /// The `Peer.number`s of the older nodes at the last review.
-        var olderPeers: [UInt32] = []
+        /// Whether the older nodes have come or gone since the last review.
+        var isOutdated = false
+        /// Whether there are older nodes, and Go nodes among them.
+        var olderPeers = (any: false, go: false)
         /// Apps with critical instances and none that takes traffic, while there are Go nodes.
         var emptyApps: Set<UInt32> = []
     }
@@ -44,7 +46,7 @@ extension Node {
 
     /// Lets consumers see what `health(of:)` says.
     mutating func showHealth(of slot: UInt32, at now: Moment) {
-        let (old, wasMarked) = (registry.instance(at: slot), isToldAsCritical(slot))
+        let old = registry.instance(at: slot)
         let new = old.showing(health(of: slot))
         registry.replace(slot, with: new, renewed: nil)
         let app = registry.slots[Int(slot)].app
@@ -53,25 +55,31 @@ extension Node {
         } else {
             publish(app, version: now.wall, at: now)
         }
-        if wasMarked != isToldAsCritical(slot) { retell(slot, at: now.monotonic) }
+        if old.isToldAsCritical || isToBeToldAsCritical(slot) { retell(slot, at: now.monotonic) }
     }
 
     /// Go nodes are not told while no instance of the app takes traffic: their clients would ask
     /// for the empty list without a pause.
-    func isToldAsCritical(_ slot: UInt32) -> Bool {
+    func isToBeToldAsCritical(_ slot: UInt32) -> Bool {
         let instance = registry.instance(at: slot)
         guard instance.isCritical, instance.ownStatus == .up, hasOlderPeers else { return false }
         return upCount(beside: slot) > 0 || !cluster.peers.contains(where: \.isGoNode)
     }
 
-    /// Makes older nodes take the instance over as it is told now.
+    /// Makes older nodes take the instance over as it is to be told now.
     mutating func retell(_ slot: UInt32, at now: Int64) {
-        guard hasOlderPeers else { return }
         let old = registry.instance(at: slot)
-        registry.replace(
-            slot, with: old.changed(version: old.version.addingSaturated(1)), renewed: nil)
+        let new = old.changed(
+            version: old.version.addingSaturated(hasOlderPeers ? 1 : 0),
+            isToldAsCritical: isToBeToldAsCritical(slot))
+        registry.replace(slot, with: new, renewed: nil)
         registry.dropViews(registry.slots[Int(slot)].app)
         for peer in olderTargets { cluster.peers[peer].outbox.append(old.key, since: now) }
+    }
+
+    private mutating func retellIfChanged(_ slot: UInt32, at now: Int64) {
+        if registry.instance(at: slot).isToldAsCritical == isToBeToldAsCritical(slot) { return }
+        retell(slot, at: now)
     }
 
     private var olderTargets: [Int] {
@@ -86,7 +94,7 @@ extension Node {
             || (one.subtractingSaturated(other).magnitude < Node.retellingsMax && hasOlderPeers)
     }
 
-    /// Called when an app has changed; see `isToldAsCritical`.
+    /// Called when an app has changed; see `isToBeToldAsCritical`.
     mutating func retellCritical(of app: UInt32, at now: Int64) {
         guard !verdicts.isEmpty || checks.criticalCount > 0 || !showing.emptyApps.isEmpty,
             cluster.peers.contains(where: \.isGoNode)
@@ -97,8 +105,14 @@ extension Node {
         if isEmpty == showing.emptyApps.contains(app) { return }
         if isEmpty { showing.emptyApps.insert(app) } else { showing.emptyApps.remove(app) }
         for member in application.zones.flatMap(\.members) where member.instance.isCritical {
-            retell(member.slot, at: now)
+            retellIfChanged(member.slot, at: now)
         }
+    }
+
+    /// Called whenever a peer may have turned out to be of another kind.
+    mutating func noteOlderPeers() {
+        let older = (any: hasOlderPeers, go: cluster.peers.contains(where: \.isGoNode))
+        if exchange(&showing.olderPeers, with: older) != older { showing.isOutdated = true }
     }
 
     /// Does the periodic work, once a second.
@@ -107,15 +121,15 @@ extension Node {
         showing.nextReview = now.monotonic + Duration.second
         if !checks.isEmpty { reviewOwners(at: now) }
         if doubt.isOn { _ = isInDoubt(at: now.monotonic) }
-        let older = cluster.peers.filter(\.isOlderRelease).map(\.number)
-        // A node that is found now may hold the present versions without their marks.
-        if !Set(older).isSubset(of: exchange(&showing.olderPeers, with: older)) {
-            let slots = verdicts.keys + checks.entries.compactMap { $0?.slot }
-            for slot in Set(slots).sorted() where isToldAsCritical(slot) {
-                retell(slot, at: now.monotonic)
+        noteOlderPeers()
+        if exchange(&showing.isOutdated, with: false) {
+            showing.emptyApps = []
+            for slot in verdicts.keys.sorted() + checks.entries.compactMap({ $0?.slot }) {
+                retellIfChanged(slot, at: now.monotonic)
+                retellCritical(of: registry.slots[Int(slot)].app, at: now.monotonic)
             }
         }
-        if older.isEmpty || now.monotonic < showing.nextRenewals { return }
+        if !showing.olderPeers.any || now.monotonic < showing.nextRenewals { return }
         // Older nodes would evict a permanent instance.
         showing.nextRenewals = now.monotonic + min(settings.lease / 3, 30 * Duration.second)
         let slots = permanents.filter { leases[$0].state == .none }.sorted()

@@ -38,6 +38,7 @@ extension Node {
         _ record: Record, _ state: Record.State, _ known: UInt32?, at now: Moment
     ) -> Merged {
         var (record, state) = (record, state)
+        let status = state.status
         let marked = state.removeMark()
         // A Go node takes a register for a renewal, so what it gives back is no sign of life.
         if marked == .critical, state.health?.state != .critical {
@@ -59,9 +60,12 @@ extension Node {
         case (.stale, .taken): tell([record.key], from: .client, at: now.monotonic)
         default: break
         }
-        if registry.instance(at: slot).version == record.version,
-            marked != (isToldAsCritical(slot) ? .critical : nil)
-        {
+        let held = registry.instance(at: slot)
+        // An older node keeps the mark if a client sets the status there. And a Go node takes the
+        // mark from any response, also for an instance that it is not told of.
+        let isOut = marked == .critical && status == .waiting
+        let isAsTold = isOut ? held.isCritical : marked == nil && !held.isToldAsCritical
+        if held.version == record.version, !isAsTold, hasOlderPeers {
             retell(slot, at: now.monotonic)
         }
         return merged
@@ -165,8 +169,7 @@ extension Node {
             instance, origin: registry.origins[instance.origin],
             silence: leases.silence(of: slot, at: now),
             checked: checks.index(of: slot).map { checks[$0] },
-            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0,
-            isMarked: isToldAsCritical(slot))
+            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0)
     }
 
     func cancel(of key: InstanceKey, version: Int64, at now: Int64) -> Record {

@@ -92,11 +92,11 @@ package struct Record: Equatable, Sendable {
 extension Record {
     init(
         _ instance: Instance, origin: [UInt8], silence: Int64, checked: CheckedInstance? = nil,
-        isWaitingForGoNodes: Bool = false, isMarked: Bool = false
+        isWaitingForGoNodes: Bool = false
     ) {
         var state = State(
-            content: isMarked ? instance.shown : instance.content,
-            status: isMarked ? .waiting : instance.ownStatus,
+            content: instance.isToldAsCritical ? instance.shown : instance.content,
+            status: instance.isToldAsCritical ? .waiting : instance.ownStatus,
             registered: instance.registered, upSince: instance.upSince)
         state.isWaitingForGoNodes = isWaitingForGoNodes
         if let checked { (state.source, state.health) = (checked.source, checked.health) }

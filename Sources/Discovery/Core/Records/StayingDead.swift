@@ -26,8 +26,9 @@ extension Node {
     mutating func mergeEviction(_ record: Record, _ slot: UInt32?, at now: Moment) -> Merged {
         guard let slot else { return .same }
         let silence = leases.silence(of: slot, at: now.monotonic)
-        // The client has renewed here, or at a node that told this one.
-        if silence < leases.overdueAfter(of: slot) {
+        // The client has renewed here, or at a node that told this one. Release 1.0 knows only the
+        // node's lease, and would answer an older renewal with the eviction again.
+        if silence < min(leases.overdueAfter(of: slot), settings.overdueAfter) {
             return .stale(self.record(at: slot, now.monotonic))
         }
         if silence < leases.length(of: slot) { return .same }

@@ -160,14 +160,12 @@ extension Node {
     func holdsAll(at now: Int64) -> Bool { saving.hasRestoredAll || cluster.completeFrom <= now }
 
     func row(of key: InstanceKey, at now: Moment) -> Transaction.Row {
-        guard var record = record(of: key, at: now.monotonic) ?? tombstone(of: key, at: now) else {
+        guard let record = record(of: key, at: now.monotonic) ?? tombstone(of: key, at: now) else {
             return Transaction.Row(key: key, record: nil, heard: nil)
         }
-        if settings.isHealthAware, var state = record.state, state.removeMark() != nil {
-            record.kind = .instance(state)
-        }
         return Transaction.Row(
-            record, at: machineTime(at: now), overdueAfter: settings.overdueAfter)
+            settings.isHealthAware ? record.unmarked : record, at: machineTime(at: now),
+            overdueAfter: settings.overdueAfter)
     }
 
     /// The eviction of an instance, if it is remembered.

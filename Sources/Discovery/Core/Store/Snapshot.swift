@@ -37,7 +37,7 @@ package struct Snapshot: Sendable {
     ) throws(Failure) {
         func add(_ record: Record?) throws(Failure) {
             guard let record, !record.key.isOfNode else { return }
-            try visit(Transaction.Row(record, at: time, overdueAfter: overdueAfter))
+            try visit(Transaction.Row(record.unmarked, at: time, overdueAfter: overdueAfter))
         }
         for key in evictions.keys { try add(evictions.record(of: key, .evicted, at: moment)) }
         for key in cancels.keys { try add(cancels.record(of: key, .cancelled, at: moment)) }
