@@ -16,7 +16,7 @@ struct Options {
     var instances = 1_000
     /// Polls in `park`, and clients that reconnect in `tls`.
     var parked = 15_000
-    /// Polls in `wake`, and providers that crash at once.
+    /// Polls in `wake`, providers that crash at once, and checks.
     var waiters = 10_000
     /// The node that `drive` sends to.
     var port: UInt16 = 0
@@ -50,6 +50,7 @@ struct Options {
           mallocs    allocations per request
           cluster    three nodes: how fast a change shows, what replication costs, a start
           crash      how fast consumers know of killed providers, one and thousands
+          checks     what HTTP checks and crash detection cost a node
           store      what it costs to keep the registry on disk
           rights     what it costs to enforce rights
           tls        memory of polls over TLS; renewals while all their clients reconnect
@@ -66,7 +67,8 @@ struct Options {
           --rounds N          rounds, each node then baseline (15)
           --seconds S         seconds per side and round (0.5)
           --connections N     (64)   --instances N  of renew (1000)
-          --waiters N         of wake and crash (10000)   --parked N  of park and tls (15000)
+          --waiters N         of wake, crash and checks (10000)
+          --parked N          of park and tls (15000)
           --scale N           instances of scale (100000)   --full  a million of them
           --port N            of drive, which loops starts by itself
           --limit S           ends the run, whatever it does (900)
