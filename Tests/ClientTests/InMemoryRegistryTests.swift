@@ -78,7 +78,7 @@ private struct StreamedLog: LogHandler {
             let answer = try await api.poll(
                 [(appID: "stock", latest: latest)], at: "", within: .milliseconds(100))
             guard case .news(let news) = answer else { return nil }
-            return news["stock"]
+            return AppsAnswer.apps(in: news)["stock"]
         }
         let list = try #require(try await poll(0))
         #expect(list.instances.count == 1)

@@ -55,6 +55,10 @@ extension RegistryClient {
         let now = ContinuousClock.now
         // While no node answers, a forgotten list could not be fetched again.
         let mayForget = !isRegistryUnreachable
+        let before = polls[number].appIDs
+        defer {
+            for appID in before where apps[appID] == nil { polls[number].cursor.forget(appID) }
+        }
         polls[number].appIDs.removeAll { appID in
             guard appID != RegistryClient.nodesAppID, let app = apps[appID] else { return false }
             if !app.isUnused { apps[appID]?.lastUse = now }
@@ -124,7 +128,8 @@ extension RegistryClient {
         }
         let began = ContinuousClock.now
         let api = self.api
-        let poll = Task { try await api.poll(questions, at: node, within: time) }
+        let cursors = questions.map { cursor.cursor(of: $0.appID, at: node) }
+        let poll = Task { try await api.poll(questions, cursors: cursors, at: node, within: time) }
         polls[number].task = poll
         let result = await withTaskCancellationHandler {
             await poll.result
@@ -155,7 +160,8 @@ extension RegistryClient {
     }
 
     /// Takes in the answer of a poll. Returns whether it changed a list or a schedule.
-    private func take(_ news: [String: AppAnswer], _ number: Int) -> Bool {
+    private func take(_ data: JSONTree, _ number: Int) -> Bool {
+        let news = AppsAnswer.apps(in: polls[number].cursor.expand(data))
         var isNews = false
         for appID in polls[number].appIDs {
             guard let answer = news[appID] else { continue }

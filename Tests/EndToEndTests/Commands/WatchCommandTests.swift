@@ -36,7 +36,7 @@ extension SideBySideTests {
             first.child.send(SIGKILL)
             #expect(eventually { !next.requests.isEmpty })
             let poll = try #require(next.requests.first)
-            #expect(poll.path.hasSuffix("&latest_timestamp=0"))
+            #expect(poll.path.hasSuffix("&latest_timestamp=0&cursor=0"))
             watch.send(SIGTERM)
             _ = watch.waitForEnd(within: 5)
         }

@@ -5,8 +5,8 @@ internal import DiscoveryWire
 package struct RegistryAPI: Sendable {
     /// The outcome of a poll.
     enum Polled: Sendable {
-        /// The apps with news, by appid.
-        case news([String: AppAnswer])
+        /// The apps with news, by appid: whole lists or deltas.
+        case news(JSONTree)
         /// Nothing changed while the poll was held.
         case unchanged
         /// The node refuses this poll, or all polls at the moment.
@@ -103,7 +103,8 @@ package struct RegistryAPI: Sendable {
     /// Polls a node. `latest` is the timestamp that the client has of an app from this node. 0 asks
     /// for everything that the node has of it.
     func poll(
-        _ apps: [(appID: String, latest: Int64)], at node: String, within time: Swift.Duration
+        _ apps: [(appID: String, latest: Int64)], cursors: [String] = [], at node: String,
+        within time: Swift.Duration
     ) async throws -> Polled {
         var fields: Fields = [
             ("env", configuration.env), ("hostname", configuration.hostname),
@@ -112,6 +113,7 @@ package struct RegistryAPI: Sendable {
             fields.append(("appid", app.appID))
             fields.append(("latest_timestamp", "\(app.latest)"))
         }
+        fields += cursors.map { ("cursor", $0) }
         let hold = max(time - RegistryAPI.answerTime, time / 2)
         let request = RegistryRequest(
             method: .get, route: "polls", fields: fields,
@@ -119,7 +121,7 @@ package struct RegistryAPI: Sendable {
         let body = try await transport.send(request, to: node, within: time)
         let answer = try BadAnswer.read(RegistryAnswer.self, body)
         switch answer.code {
-        case 0: return .news(try BadAnswer.read(AppsAnswer.self, body).apps)
+        case 0: return .news(try BadAnswer.read(AppsAnswer.self, body).data)
         case -304: return .unchanged
         default: return .refused(code: answer.code, message: answer.message)
         }

@@ -14,16 +14,21 @@ package struct RegistryAnswer: JSONReadable {
 
 /// The answer of `polls` and `fetchs`.
 struct AppsAnswer: JSONReadable {
-    /// The apps by appid. One that cannot be read is left out, so that the others can be used.
-    let apps: [String: AppAnswer]
+    let data: JSONTree
 
     init?(_ tree: JSONTree) {
-        let data = tree["data"]
+        data = tree["data"]
         guard data == .null || data.membersIfAny != nil else { return nil }
+    }
+
+    var apps: [String: AppAnswer] { Self.apps(in: data) }
+
+    /// The apps by appid. One that cannot be read is left out, so that the others can be used.
+    static func apps(in data: JSONTree) -> [String: AppAnswer] {
         let found = data.members.compactMap { app in
             AppAnswer(app.value).map { (app.name, $0) }
         }
-        apps = Dictionary(found) { $1 }
+        return Dictionary(found) { $1 }
     }
 }
 

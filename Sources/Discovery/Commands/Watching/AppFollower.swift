@@ -47,7 +47,8 @@ struct AppFollower {
             cursor.answered(by: "\(answer.node)", now: .now)
             if isLost { StandardStream.error.write(line: "the registry answers again") }
             isLost = false
-            if answer.code == 0, take(answer.data) { news = answer.data }
+            let lists = cursor.expand(answer.data)
+            if answer.code == 0, take(lists) { news = lists }
             outcome = news == nil ? .noNews : .news
         } catch {
             switch error {
@@ -69,6 +70,7 @@ struct AppFollower {
             let latest = cursor.latest(
                 of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone, now: .now)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
+            fields.append(("cursor", cursor.cursor(of: app.name, at: "\(node)")))
         }
         return fields
     }

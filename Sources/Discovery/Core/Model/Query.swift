@@ -47,6 +47,8 @@ package struct Query: Sendable {
             /// Not for clients that ignore empty lists: they would ask again without a pause.
             /// A wait on a catalog always behaves so.
             package static var emptyIsChange: Options { Options(rawValue: 4) }
+            /// The response will be compressed, so it costs less; see `Pacing`.
+            package static var isCompressed: Options { Options(rawValue: 8) }
         }
 
         /// Nanoseconds. `NodeSettings.pollHold` is the limit.
@@ -79,6 +81,8 @@ package struct AskedApp: Sendable {
     package var latest: Int64
     /// The caller may not read the app. It is reported as missing, and never waited for.
     package var isHidden = false
+    /// Only in a wait: the client takes a delta, and has the list with this cursor.
+    package var cursor: Cursor?
 
     package init(app: ByteRange, latest: Int64) {
         self.app = app

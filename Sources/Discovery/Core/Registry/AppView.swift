@@ -25,6 +25,10 @@ package final class AppView: Sendable {
     package let instanceCount: Int
     /// Roughly the memory of the instances in these zones, whatever their status.
     package let byteCount: Int
+    /// Nil if no delta can start from this view.
+    package let cursor: Cursor?
+    /// If it is there, it stands for `zones`. Only for a wait with `AskedApp.cursor`.
+    package let delta: Delta?
     package let attachment: (any ViewAttachment)?
 
     /// The memory for each instance, once the registry has changed and shares no block any more.
@@ -58,7 +62,8 @@ package final class AppView: Sendable {
 
     init(
         app: AppKey, latest: Int64, zones: [Zone], env: [UInt8]?, schedule: ZoneSchedule?,
-        filter: [UInt8]?, statuses: UInt8, made: Int64, byteCount: Int = 0,
+        filter: [UInt8]?, statuses: UInt8, made: Int64, byteCount: Int = 0, cursor: Cursor? = nil,
+        delta: Delta? = nil,
         attachment: (any ViewAttachment)? = nil
     ) {
         self.app = app
@@ -71,6 +76,7 @@ package final class AppView: Sendable {
         self.made = made
         self.byteCount = byteCount
         self.attachment = attachment
-        instanceCount = zones.reduce(0) { $0 + $1.count }
+        (self.cursor, self.delta) = (cursor, delta)
+        instanceCount = zones.reduce(delta?.changed.count ?? 0) { $0 + $1.count }
     }
 }

@@ -15,6 +15,11 @@ struct Application {
     private(set) var schedule: ZoneSchedule?
     /// The views that readers asked for since the last write, one per kind of question.
     var views: [AppView] = []
+    /// The same for deltas, one for each kind of question and cursor.
+    var deltas: [AppView] = []
+    /// See `Cursor.change`. Counts also the writes that wake nobody.
+    private(set) var lastChange: UInt64 = 0
+    var history: History?
     /// The application is in `Node.aging`: the node will drop its old views.
     var isAging = false
 
@@ -103,7 +108,7 @@ struct Application {
     /// that of the write that made the change; nil if no write did.
     mutating func change(version: Int64?) {
         timestamp.change(version: version)
-        views.removeAll()
+        dropViews()
     }
 
     /// Changes the schedule that consumers see beside the instances.
@@ -115,11 +120,20 @@ struct Application {
     /// See `LatestTimestamp.clamp`.
     mutating func clamp(to wall: Int64) {
         timestamp.clamp(to: wall)
-        views.removeAll()
+        dropViews()
     }
 
     /// Drops the outdated views, but keeps the timestamp, because consumers see no change.
-    mutating func dropViews() { views.removeAll() }
+    mutating func dropViews() {
+        views.removeAll()
+        if !deltas.isEmpty { deltas = [] }
+    }
+
+    /// `key`: nil for the schedule.
+    mutating func note(_ key: InstanceKey?, change: UInt64) {
+        lastChange = change
+        history?.append(key, change: change, countMax: instanceCount + 16)
+    }
 
     mutating func dropEmptyZones() { zones.removeAll { $0.count == 0 } }
 

@@ -51,7 +51,8 @@ package final class BilibiliDecoder {
     {
         switch format {
         case .plain: nil
-        case .poll where hasPassword(request), .polls where hasPassword(request):
+        case .poll where hasPassword(request), .polls where hasPassword(request),
+            .deltas where hasPassword(request):
             AnyEncoder(BilibiliEncoder(format: format, hidesNodeAddresses: true))
         default: BilibiliEncoder.shared(for: format)
         }

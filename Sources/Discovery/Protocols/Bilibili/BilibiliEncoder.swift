@@ -36,7 +36,9 @@ struct BilibiliEncoder: ResponseEncoder {
     private func appFragment(of view: AppView) -> AppFragment {
         if case .balance(let zone) = format { return .balance(view.decision(for: zone)) }
         let key = view.app.packed
-        return .list(format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span))
+        return .list(
+            format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span),
+            withCursor: format == .deltas)
     }
 
     /// The same object for all requests, unless the format has a parameter.
@@ -48,6 +50,7 @@ struct BilibiliEncoder: ResponseEncoder {
         case .fetchs(let shape): shape == .array ? fetchs.array : fetchs.byZone
         case .poll: poll
         case .polls: polls
+        case .deltas: deltas
         case .balance: make(format)
         }
     }
@@ -58,6 +61,7 @@ struct BilibiliEncoder: ResponseEncoder {
     private static let fetchs = (byZone: make(.fetchs(.byZone)), array: make(.fetchs(.array)))
     private static let poll = make(.poll)
     private static let polls = make(.polls)
+    private static let deltas = make(.deltas)
 
     private static func make(_ format: ResponseFormat) -> AnyEncoder {
         AnyEncoder(BilibiliEncoder(format: format))
@@ -65,16 +69,17 @@ struct BilibiliEncoder: ResponseEncoder {
 }
 
 private enum AppFragment: FragmentEncoder {
-    case list(InstancesShape, hidesAddresses: Bool)
+    case list(InstancesShape, hidesAddresses: Bool, withCursor: Bool)
     /// For callers in this zone; see `AppView.decision`.
     case balance([UInt8]?)
 
     func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage) {
         try body.stream { out, spill throws(MemoryShortage) in
             switch self {
-            case .list(let shape, let hidesAddresses):
+            case .list(let shape, let hidesAddresses, let withCursor):
                 try ViewWriter.appendFragment(
-                    of: view, shape: shape, hidesAddresses: hidesAddresses, to: &out, spill)
+                    of: view, shape: shape, hidesAddresses: hidesAddresses, withCursor: withCursor,
+                    to: &out, spill)
             case .balance(let zone):
                 try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)
             }

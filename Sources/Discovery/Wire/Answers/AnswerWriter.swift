@@ -33,7 +33,9 @@ package enum AnswerWriter {
                 case (.fragment(let view), .balance(let zone)):
                     BalanceWriter.append(view, zone: zone, to: &out) { _ in }
                 case (.fragment(let view), _):
-                    ViewWriter.appendFragment(of: view, shape: format.shape, to: &out) { _ in }
+                    ViewWriter.appendFragment(
+                        of: view, shape: format.shape, withCursor: format == .deltas, to: &out
+                    ) { _ in }
                 }
             }
         case .everything(let view): RegistryWriter.append(view, to: &out) { _ in }
@@ -52,7 +54,9 @@ package enum AnswerWriter {
     package static func parts(
         _ views: [AppView], missing: [MissingApp], as format: ResponseFormat
     ) -> [AnswerPart] {
-        if format == .polls { return ViewWriter.parts(views, missing: missing.map(\.key)) }
+        if format == .polls || format == .deltas {
+            return ViewWriter.parts(views, missing: missing.map(\.key))
+        }
         if !format.isAboutOneApp { return ViewWriter.parts(views) }
         if let view = views.first {
             if case .balance = format { return [.fragment(view)] }

@@ -9,6 +9,8 @@ package enum ResponseFormat: Hashable, Sendable {
     case fetchs(InstancesShape)
     case poll
     case polls
+    /// `polls` with cursors.
+    case deltas
     /// For a caller in this zone.
     case balance(zone: [UInt8])
 
@@ -29,7 +31,7 @@ package enum ResponseFormat: Hashable, Sendable {
     var isAboutOneApp: Bool {
         switch self {
         case .fetch, .poll, .balance: true
-        case .plain, .renew, .fetchs, .polls: false
+        case .plain, .renew, .fetchs, .polls, .deltas: false
         }
     }
 
@@ -37,7 +39,7 @@ package enum ResponseFormat: Hashable, Sendable {
     package var shape: InstancesShape {
         switch self {
         case .fetch(let shape), .fetchs(let shape): shape
-        case .plain, .renew, .poll, .polls, .balance: .byZone
+        case .plain, .renew, .poll, .polls, .deltas, .balance: .byZone
         }
     }
 }

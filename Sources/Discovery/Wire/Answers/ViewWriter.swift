@@ -11,9 +11,11 @@ package enum ViewWriter {
     /// `hidesAddresses`: each instance has an empty env and no addresses.
     package static func appendFragment<Failure: Error>(
         of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
+        withCursor: Bool = false,
         to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
+        if let delta = view.delta { return DeltaWriter.append(delta, of: view, to: &out) }
         let rows = RowWriter(env: hidesAddresses ? [] : view.env, pieceBytes: pieceBytes)
         switch shape {
         case .byZone: out.append(#"{"instances":"#)
@@ -37,6 +39,11 @@ package enum ViewWriter {
             out.append(#","scheduler":"#)
             out.append(contentsOf: schedule.encoded)
         }
+        appendEnd(of: view, withCursor: withCursor, to: &out)
+    }
+
+    static func appendEnd(of view: AppView, withCursor: Bool, to out: inout [UInt8]) {
+        if withCursor, let cursor = view.cursor { out.append(#","cursor":"\#(cursor.text)""#) }
         out.append(#","latest_timestamp":"#)
         out.append(number: view.latest)
         out.append("}")

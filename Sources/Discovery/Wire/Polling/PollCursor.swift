@@ -1,4 +1,4 @@
-/// The timestamps that a consumer got with its last polls, and sends with the next one.
+/// The timestamps and cursors that a consumer got with its last polls, and sends with the next one.
 ///
 /// They are valid only for the node that gave them. Another node is asked for everything, so that
 /// it answers at once.
@@ -6,6 +6,7 @@ package struct PollCursor: Sendable {
     /// The node that gave the timestamps, host:port; nil: there are none.
     package private(set) var node: String?
     private var latest: [String: Int64] = [:]
+    private var bases: [String: DeltaBase] = [:]
     /// When this node gave its first answer.
     private var nodeSince: ContinuousClock.Instant?
 
@@ -23,13 +24,40 @@ package struct PollCursor: Sendable {
         return latest[app] ?? (hasList && !mayLack ? PollCursor.older : 0)
     }
 
+    /// The `cursor` to send for an app in the next poll.
+    package func cursor(of app: String, at node: String?) -> String {
+        (node == self.node ? bases[app]?.cursor : nil) ?? "0"
+    }
+
+    /// The `data` of a response to `polls`, with whole lists in place of deltas. An app whose delta
+    /// does not fit is left out, and asked for anew.
+    package mutating func expand(_ data: JSONTree) -> JSONTree {
+        var lists: [JSONTree.Member] = []
+        for app in data.members {
+            let isDelta = app.value["base"] != .null
+            bases[app.name] = isDelta ? bases[app.name]?.applying(app.value) : DeltaBase(app.value)
+            if !isDelta {
+                let members = app.value.members.filter { $0.name != "cursor" }
+                lists.append(
+                    .init(name: app.name, value: members.isEmpty ? app.value : .object(members)))
+            } else if let list = bases[app.name]?.list(latest: app.value["latest_timestamp"]) {
+                lists.append(.init(name: app.name, value: list))
+            } else {
+                forget(app.name)
+            }
+        }
+        return .object(lists)
+    }
+
+    package mutating func forget(_ app: String) { (latest[app], bases[app]) = (nil, nil) }
+
     /// Older than any timestamp, but not 0: nodes take 0 for "knows nothing".
     private static let older: Int64 = 1
     private static let renewalInterval = Duration.seconds(30)
 
     /// To be called after every answer. If another node gave the timestamps, they are forgotten.
     package mutating func answered(by node: String, now: ContinuousClock.Instant) {
-        if node != self.node { (self.node, latest, nodeSince) = (node, [:], now) }
+        if node != self.node { (self.node, latest, bases, nodeSince) = (node, [:], [:], now) }
     }
 
     /// Stores the timestamp of an app. Returns false if the app had the same one already.

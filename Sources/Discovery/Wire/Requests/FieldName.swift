@@ -2,7 +2,7 @@
 enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
     case latest, dirty, setTimestamp, replication, fromZone, format
-    case seconds, reason, force, since, allZones
+    case seconds, reason, force, since, allZones, cursor
 
     static let count = FieldName.allCases.count
 
@@ -31,6 +31,7 @@ enum FieldName: UInt8, CaseIterable {
         case .force: "force"
         case .since: "since"
         case .allZones: "all_zones"
+        case .cursor: "cursor"
         }
     }
 
@@ -41,7 +42,7 @@ enum FieldName: UInt8, CaseIterable {
         case .zone: "zone is required; most clients take it from the variable ZONE"
         case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
             .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
-            .since, .allZones:
+            .since, .allZones, .cursor:
             "\(text) is required"
         }
     }

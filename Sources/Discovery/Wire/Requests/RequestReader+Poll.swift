@@ -35,6 +35,7 @@ extension RequestReader {
             let app = item.isEmpty ? .empty : pack([env, item], to: &batch)
             batch.askedApps.append(AskedApp(app: app, latest: 0))
         }
+        if !fields.first(.cursor).isEmpty { try readCursors(appCount, first, &batch) }
         try readTimestamps(appCount, first, &batch)
         // Clients that send their list as one comma-joined value replace all they know.
         let options: Query.Wait.Options =
@@ -42,6 +43,21 @@ extension RequestReader {
         return Query(
             .apps(first..<batch.askedApps.count, .init(zone: copy(zone, to: &batch))),
             wait: .init(hold: hold(header), consumer: consumer(&batch), options: options))
+    }
+
+    private mutating func readCursors(
+        _ appCount: Int, _ first: Int, _ batch: inout Batch
+    ) throws(Rejection) {
+        try fields.list(.cursor, into: &items, countMax: limits.appsMax)
+        guard items.count == appCount else {
+            throw Rejection(
+                "cursor must be given once per appid, as 0 if there is none: got \(items.count) "
+                    + "for \(appCount) appids")
+        }
+        for (offset, item) in items.enumerated() {
+            batch.askedApps[first + offset].cursor = Cursor(
+                fields.bytes.span.extracting(item.range))
+        }
     }
 
     /// Reads one timestamp per application. Empty values do not count, as on Go nodes.
@@ -57,9 +73,9 @@ extension RequestReader {
         var place = first
         for (offset, item) in items.enumerated() {
             let latest = try fields.number(.latest, at: item)
-            let app = batch.askedApps[first + offset].app
-            if app.isEmpty { continue }
-            batch.askedApps[place] = AskedApp(app: app, latest: latest)
+            if batch.askedApps[first + offset].app.isEmpty { continue }
+            batch.askedApps[place] = batch.askedApps[first + offset]
+            batch.askedApps[place].latest = latest
             place += 1
         }
         batch.askedApps.removeLast(batch.askedApps.count - place)

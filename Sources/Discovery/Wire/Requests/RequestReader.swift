@@ -47,7 +47,9 @@ package struct RequestReader: ~Copyable {
         case .fetchs: return (.query(try fetchMany(&batch)), .fetchs(requestedShape))
         case .fetchAll: return (.query(Query(.everything)), .plain)
         case .poll: return (.query(try poll(holdHeader, &batch)), .poll)
-        case .polls: return (.query(try polls(holdHeader, &batch)), .polls)
+        case .polls:
+            let query = try polls(holdHeader, &batch)
+            return (.query(query), fields.first(.cursor).isEmpty ? .polls : .deltas)
         case .balance:
             let (query, zone) = try balance(&batch)
             return (.query(query), .balance(zone: zone))

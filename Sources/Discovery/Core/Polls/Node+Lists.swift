@@ -1,0 +1,50 @@
+/// What a poll gets of one app: a delta, or the whole list at the pace that it can be afforded.
+extension Node {
+    /// `infra.discovery` has no deltas, because it is shown differently in each env.
+    mutating func take(_ cursor: Cursor, of polled: inout PolledApp, _ waiter: Watchers.Waiter) {
+        polled.takesDeltas = !polled.isNodesApp
+        guard polled.takesDeltas, let app = polled.app else { return }
+        registry.keepHistory(of: app)
+        let own = registry.cursor(of: app, zone: waiter.zone, statuses: waiter.statuses)
+        if polled.latest > 0, cursor.list == own.list, cursor.change <= own.change {
+            polled.base = cursor.change
+        }
+    }
+
+    /// `latest`, `base`: what the client has, as in `Watchers.Subscription`.
+    mutating func view(
+        of app: UInt32, for waiter: Watchers.Waiter, latest: Int64, base: UInt64, isNodesApp: Bool,
+        at now: Moment
+    ) -> AppView {
+        if base > 0, registry.hasHistory(of: app, since: base) {
+            startAging(app, at: now.monotonic)
+            return registry.delta(
+                app, since: base, zone: waiter.zone, statuses: waiter.statuses, at: now.monotonic)
+        }
+        let (zone, env) = isNodesApp ? (nil, waiter.env) : (waiter.zone, nil)
+        let view = view(app, zone, waiter.statuses, env, at: now, ageMax: .max)
+        if latest > 0 { charge(view, of: app, for: waiter, at: now) }
+        return view
+    }
+
+    @inline(__always)
+    mutating func charge(
+        _ view: AppView, of app: UInt32, for waiter: Watchers.Waiter, at now: Moment
+    ) {
+        guard view.byteCount > Pacing.freeBytes, view.delta == nil else { return }
+        pacing.charge(
+            app, latest: registry.applications[Int(app)].latest(), byteCount: view.byteCount,
+            isCompressed: waiter.isCompressed, at: now.monotonic)
+    }
+
+    mutating func isHeldBack(_ app: UInt32, at now: Moment) -> Bool {
+        !pacing.isEmpty
+            && pacing.holdsBack(
+                app, latest: registry.applications[Int(app)].latest(), at: now.monotonic)
+    }
+
+    /// Called for a waiter that a wake-up leaves out. The pause may have ended during the wake-up.
+    mutating func holdBack(_ app: UInt32, at now: Moment) {
+        if !pacing.startTimer(of: app) { watchers.release(app, at: now.monotonic) }
+    }
+}

@@ -1,0 +1,55 @@
+/// Names one state of one list on one run of one node.
+package struct Cursor: Equatable, Sendable {
+    /// A hash of the node's id, the app and the filter.
+    package var list: UInt64
+    /// The number of the app's last change. Numbers are counted across apps, and never used again.
+    package var change: UInt64
+
+    package init(list: UInt64, change: UInt64) { (self.list, self.change) = (list, change) }
+
+    /// Of a client that has no list yet.
+    package static var none: Cursor { Cursor(list: 0, change: 0) }
+}
+
+/// Which instances of an app have changed lately. Kept once a client has asked for deltas.
+struct History {
+    /// A client that is further behind gets the whole list. This also bounds the work for a delta.
+    static let countMax = 256
+
+    /// The oldest change that a delta can start from.
+    private(set) var oldest: UInt64
+    /// A nil key: the schedule.
+    private var entries = Queue<(change: UInt64, key: InstanceKey?)>()
+
+    init(from change: UInt64) { oldest = change }
+
+    /// `countMax`: a small app needs no long history, because its list is as short.
+    mutating func append(_ key: InstanceKey?, change: UInt64, countMax: Int) {
+        entries.append((change, key))
+        while entries.count > min(countMax, Self.countMax), let dropped = entries.popFirst() {
+            oldest = dropped.change
+        }
+    }
+
+    /// Each key once, in the order of zone and hostname.
+    func changes(after change: UInt64) -> (keys: [InstanceKey], hasSchedule: Bool) {
+        let later = entries.all.filter { $0.change > change }.map(\.key)
+        let keys = Set(later.compactMap(\.self)).sorted { one, other in
+            let zones = (one.packed[one.zone.range], other.packed[other.zone.range])
+            return zones.0 == zones.1
+                ? one.isHostPreceding(other) : zones.0.lexicographicallyPrecedes(zones.1)
+        }
+        return (keys, later.contains(nil))
+    }
+}
+
+/// What turns the list of the cursor `base` into that of an `AppView`.
+package struct Delta: Sendable {
+    package let base: Cursor
+    /// The instances that are new or have changed, in the order of zone and hostname.
+    package var changed: [RegistryView.Row] = []
+    /// Those that are not in the list. The base need not have had them.
+    package var removed: [InstanceKey] = []
+    /// Whether `AppView.schedule` replaces that of the base.
+    package var hasSchedule: Bool
+}

@@ -1,0 +1,44 @@
+/// Deltas: what has changed in a list since a cursor.
+extension Registry {
+    /// The present cursor of a list.
+    func cursor(of app: UInt32, zone: [UInt8]?, statuses: UInt8) -> Cursor {
+        let name = applications[Int(app)].key.packed + [statuses] + (zone ?? [])
+        return Cursor(
+            list: ByteHash.join(nodeID, ByteHash.common.wide(name.span)),
+            change: applications[Int(app)].lastChange)
+    }
+
+    /// Whether a delta can start from this change of the app.
+    @inline(__always)
+    func hasHistory(of app: UInt32, since change: UInt64) -> Bool {
+        change >= applications[Int(app)].history?.oldest ?? .max
+            && change <= applications[Int(app)].lastChange
+    }
+
+    /// Takes time only for the changes, however large the app is. Needs `hasHistory`.
+    func makeDelta(
+        _ app: UInt32, since change: UInt64, zone: [UInt8]?, statuses: UInt8, at now: Int64
+    ) -> AppView {
+        let application = applications[Int(app)]
+        let cursor = cursor(of: app, zone: zone, statuses: statuses)
+        let (keys, hasSchedule) = application.history?.changes(after: change) ?? ([], false)
+        var delta = Delta(base: Cursor(list: cursor.list, change: change), hasSchedule: hasSchedule)
+        // Never 0, which is an empty list.
+        var byteCount = 100
+        for key in keys where zone?.elementsEqual(key.packed[key.zone.range]) != false {
+            let held = find(key.packed.span).map { slots[Int($0)] }
+            if let held, let instance = held.instance, instance.status.mask & statuses != 0 {
+                delta.changed.append(RegistryView.Row(instance: instance, renewed: held.renewed))
+                byteCount += instance.byteCount
+            } else {
+                delta.removed.append(key)
+                byteCount += key.packed.count
+            }
+        }
+        return AppView(
+            app: application.key, latest: application.latest(in: zone), zones: [], env: nil,
+            schedule: application.schedule, filter: zone, statuses: statuses, made: now,
+            byteCount: byteCount, cursor: cursor, delta: delta,
+            attachment: makeAttachment?(keys.count))
+    }
+}

@@ -1,0 +1,28 @@
+import DiscoveryCore
+
+/// Writes the part of one application in a response to `polls`, if it is a delta.
+enum DeltaWriter {
+    static func append(_ delta: Delta, of view: AppView, to out: inout [UInt8]) {
+        out.append(#"{"base":"\#(delta.base.text)""#)
+        for (index, row) in delta.changed.enumerated() {
+            out.append(index == 0 ? #","changed":["# : ",")
+            out.append(addingCapacity: InstanceWriter.bound(row.instance, env: nil)) { out in
+                InstanceWriter.write(row.instance, renewed: row.renewed, env: nil, to: &out)
+            }
+        }
+        if !delta.changed.isEmpty { out.append("]") }
+        for (index, key) in delta.removed.enumerated() {
+            out.append(index == 0 ? #","removed":[{"zone":"# : #",{"zone":"#)
+            out.append(quoted: key.zone, of: key.packed)
+            out.append(#","hostname":"#)
+            out.append(quoted: key.hostname, of: key.packed)
+            out.append("}")
+        }
+        if !delta.removed.isEmpty { out.append("]") }
+        if delta.hasSchedule {
+            out.append(#","scheduler":"#)
+            out.append(contentsOf: view.schedule?.encoded ?? Array("null".utf8))
+        }
+        ViewWriter.appendEnd(of: view, withCursor: true, to: &out)
+    }
+}
