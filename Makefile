@@ -46,14 +46,15 @@ deps:
 	    echo "Swift 6.3 or newer is needed and '$(SWIFT)' is not in PATH:" \
 	        "install it from https://www.swift.org/install" >&2; exit 1; }
 	@if ! { [ -e /usr/include/event2/event.h ] && [ -e /usr/include/sqlite3.h ] && \
+	    [ -e /usr/include/zlib.h ] && \
 	    [ -e /usr/include/openssl/sha.h ] && [ -e /usr/include/toml++/toml.h ] && \
 	    ls /usr/lib/*/pkgconfig/libevent_extra.pc >/dev/null 2>&1 && \
 	    command -v git >/dev/null && command -v g++ >/dev/null && \
 	    command -v dpkg-shlibdeps >/dev/null; }; then \
 	    $(SUDO) apt-get update && \
 	    $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev g++ dpkg-dev git \
-	        ca-certificates; fi
+	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev g++ dpkg-dev \
+	        git ca-certificates; fi
 
 # Build the server for production.
 build: deps

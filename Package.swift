@@ -83,9 +83,10 @@ let package = Package(
         // TLS, and hashes of tokens.
         .systemLibrary(
             name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         // HTTP over libevent: the only target that may import CLibevent. Knows no registry word.
         .target(
-            name: "DiscoveryHTTP", dependencies: ["CLibevent", "COpenSSL"],
+            name: "DiscoveryHTTP", dependencies: ["CLibevent", "COpenSSL", "CZlib"],
             path: "Sources/Discovery/HTTP", swiftSettings: strict),
         // TOML, with the headers of toml++ (libtomlplusplus-dev).
         .target(name: "CTOML"),
@@ -165,7 +166,8 @@ let package = Package(
 
         // What several test targets need.
         .target(
-            name: "TestSupport", dependencies: ["DiscoveryCore", "COpenSSL"], path: "Tests/Support",
+            name: "TestSupport", dependencies: ["DiscoveryCore", "COpenSSL", "CZlib"],
+            path: "Tests/Support",
             swiftSettings: strict),
         .testTarget(
             name: "CoreTests", dependencies: ["DiscoveryCore", "TestSupport"],
@@ -175,7 +177,9 @@ let package = Package(
             swiftSettings: strict),
         .testTarget(
             name: "WireTests",
-            dependencies: ["DiscoveryWire", "DiscoveryCore", "DiscoveryGoNodes", "Simulator"],
+            dependencies: [
+                "DiscoveryWire", "DiscoveryCore", "DiscoveryGoNodes", "Simulator", "TestSupport",
+            ],
             swiftSettings: strict),
         .testTarget(
             name: "HTTPTests",

@@ -11,6 +11,7 @@ package final class BodyCache: ViewAttachment {
     private static let fragmentsMax = 128
 
     private let responses = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
+    private let gzipped = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
     private let fragments = Mutex(Entries<FragmentKey, SharedBody>(countMax: fragmentsMax))
     private let memory: MemoryBudget?
     private let rowBytes: Int
@@ -30,6 +31,14 @@ package final class BodyCache: ViewAttachment {
 
     package func response(_ encoder: AnyEncoder) -> Response? {
         responses.withLock { $0.find(encoder) }
+    }
+
+    package func gzipped(_ encoder: AnyEncoder) -> Response? {
+        gzipped.withLock { $0.find(encoder) }
+    }
+
+    package func insert(gzipped response: Response, for encoder: AnyEncoder) -> Response {
+        gzipped.withLock { $0.insert(response, for: encoder) }
     }
 
     package func fragment(_ encoder: any FragmentEncoder) -> SharedBody? {

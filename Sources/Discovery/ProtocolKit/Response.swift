@@ -13,6 +13,13 @@ package struct Response: Sendable {
         self.head = head
         self.body = body
     }
+
+    /// A smaller body fits into a few packets, and is never compressed.
+    package static let gzipBytesMin = 16 * 1024
+
+    package func gzipped(in memory: MemoryBudget) -> Response {
+        Response(ResponseHead(gzipped: head), body.gzipped(in: memory))
+    }
 }
 
 /// The label `code` in metrics.
@@ -43,6 +50,10 @@ package final class ResponseHead: Sendable {
             status: status, reason: Self.reasons[status] ?? "", contentType: contentType,
             headers: headers.map { ($0.name, Message.shown($0.value)) })
         self.code = code ?? .outcome(status < 300 ? 0 : -status)
+    }
+
+    fileprivate init(gzipped plain: ResponseHead) {
+        (http, code) = (ReplyHead(gzipped: plain.http), plain.code)
     }
 
     package static let json = "application/json; charset=utf-8"

@@ -21,6 +21,7 @@ final class TCPProxy {
         /// Signalled once for each new mode.
         let isApplied = DispatchSemaphore(value: 0)
         let isEnded = Mutex(false)
+        let responseBytes = Atomic(0)
     }
 
     let port: UInt16
@@ -31,7 +32,7 @@ final class TCPProxy {
         self.port = port
         let shared = shared
         Thread.detachNewThread {
-            let connections = Connections(listener: listener, target: target)
+            let connections = Connections(listener: listener, target: target, shared: shared)
             var current = Mode.open
             while !shared.isEnded.withLock({ $0 }) {
                 let mode = shared.mode.withLock { $0 }
@@ -45,6 +46,9 @@ final class TCPProxy {
     deinit { shared.isEnded.withLock { $0 = true } }
 
     var address: String { "127.0.0.1:\(port)" }
+
+    /// What the node has sent so far.
+    var responseBytes: Int { shared.responseBytes.load(ordering: .relaxed) }
 
     /// In effect when this returns.
     func set(_ mode: Mode) {
@@ -71,12 +75,14 @@ final class TCPProxy {
 
         private let listener: Int32
         private let target: UInt16
+        private let shared: Shared
         private var pairs: [Pair] = []
 
         static let waitMilliseconds: Int32 = 10
         private static let pairsMax = 1_000
 
-        init(listener: Int32, target: UInt16) {
+        init(listener: Int32, target: UInt16, shared: Shared) {
+            self.shared = shared
             self.listener = listener
             self.target = target
         }
@@ -148,6 +154,7 @@ final class TCPProxy {
                 let count = unsafe recv(source, &piece, piece.count, 0)
                 if count < 0 { return isWaiting }
                 pair.hasEnded[side] = count == 0
+                if side == 1 { shared.responseBytes.add(count, ordering: .relaxed) }
                 if count == 0 { shutdown(sink, Int32(SHUT_WR)) }
                 pair.pending[side] = Array(piece[..<count])
                 if case .slow(let delay) = mode { pair.due[side] = .now + .milliseconds(delay) }

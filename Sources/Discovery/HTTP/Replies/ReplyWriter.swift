@@ -25,6 +25,13 @@ package final class ReplyHead: Sendable {
         let line = "HTTP/1.1 \(status) \(reason)"
         text = headLines(line, type + headers) + "Date: ".utf8
     }
+
+    /// The same head for a body of `SharedBody.gzipped`.
+    package init(gzipped plain: ReplyHead) {
+        (status, closes, hasBody) = (plain.status, plain.closes, plain.hasBody)
+        let headers = "Content-Encoding: gzip\r\nVary: Accept-Encoding\r\nDate: "
+        text = Array(plain.text.dropLast("Date: ".utf8.count)) + headers.utf8
+    }
 }
 
 /// How a request wants to be answered.

@@ -8,9 +8,10 @@ package final class SharedBody: Sendable {
     /// Bytes that are charged to a budget for as long as they live.
     final class Piece: Sendable {
         let bytes: [UInt8]
+        let deflated = Mutex<Deflated?>(nil)
         private let memory: MemoryBudget?
         /// Memory needed besides the bytes: this object, and the head of the array.
-        private static let overhead = 96
+        private static let overhead = 112
 
         init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
             bytes = Array(capacity: contents.count) { $0.write(contents) }
@@ -34,6 +35,11 @@ package final class SharedBody: Sendable {
     package init(_ contents: ArraySlice<UInt8>, in memory: MemoryBudget? = nil) {
         pieces = contents.isEmpty ? [] : [Piece(contents.span, in: memory)]
         count = contents.count
+    }
+
+    init(pieces: [Piece]) {
+        self.pieces = pieces
+        count = pieces.reduce(0) { $0 + $1.bytes.count }
     }
 
     package init(joining bodies: [SharedBody]) {

@@ -95,6 +95,11 @@ final class Gateway {
             if policy.right != .nothing {
                 try check(&operation, policy, of: request, &entered, &batch)
             }
+            if case .query(var query) = operation, request.acceptsGzip {
+                entered.acceptsGzip = true
+                query.wait?.options.insert(.isCompressed)
+                operation = .query(query)
+            }
             if policy.access == .write {
                 operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
             }
@@ -198,7 +203,7 @@ final class Gateway {
         if case .refused(.overloaded, let message) = outcome {
             LoopLog.limitReached(message, by: request.source)
         }
-        switch responder.respond(to: outcome, with: request.encoder) {
+        switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
         case .inBuffer(let head):
             responder.withBuffer { loop.reply(request.ticket, head.http, $0) }
             count(head, for: request)
@@ -211,7 +216,8 @@ final class Gateway {
     private func offload(_ outcome: Outcome, for request: PendingRequest) {
         do throws(Rejection) {
             try context.large.add(
-                outcome, with: request.encoder, for: request.ticket, from: request.source,
+                outcome, with: request.encoder, gzip: request.acceptsGzip, for: request.ticket,
+                from: request.source,
                 percentMax: loop.sourcePercentMax)
             var request = request
             if request.waitStart == loop.monotonicNanoseconds { request.waitStart = nil }

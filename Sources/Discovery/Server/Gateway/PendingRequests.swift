@@ -13,6 +13,7 @@ struct PendingRequest {
     /// For a query with a wait: when the turn began that passed it to the node. If the outcome
     /// comes in a later turn, the query was held, and is not timed.
     var waitStart: UInt64?
+    var acceptsGzip = false
 }
 
 /// The pending requests of one loop.

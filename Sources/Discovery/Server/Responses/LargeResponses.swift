@@ -41,7 +41,7 @@ final class LargeResponses: Sendable {
 
     /// Throws if there is no room for the job. Callable from any thread.
     func add(
-        _ outcome: Outcome, with encoder: AnyEncoder, for ticket: Ticket,
+        _ outcome: Outcome, with encoder: AnyEncoder, gzip: Bool = false, for ticket: Ticket,
         from source: SourceAddress, percentMax: Int
     ) throws(Rejection) {
         let line =
@@ -50,7 +50,7 @@ final class LargeResponses: Sendable {
             case .inspection: inspections
             default: apps
             }
-        try line.add(outcome, encoder, ticket, from: source) { () throws(Rejection) in
+        try line.add(outcome, encoder, gzip: gzip, ticket, from: source) { () throws(Rejection) in
             let (room, weight) = self.room(for: outcome)
             return try room.enter(from: source, percentMax: percentMax, weight: weight)
         }
@@ -88,9 +88,10 @@ private final class EncodingLine: Sendable {
 
         let content: Content
         let encoder: AnyEncoder
+        let gzip: Bool
 
-        init(_ outcome: Outcome, _ encoder: AnyEncoder, _ ticket: Ticket) {
-            self.encoder = encoder
+        init(_ outcome: Outcome, _ encoder: AnyEncoder, gzip: Bool, _ ticket: Ticket) {
+            (self.encoder, self.gzip) = (encoder, gzip)
             content =
                 switch outcome {
                 case .everything: .everything
@@ -113,6 +114,7 @@ private final class EncodingLine: Sendable {
         /// Without its snapshot of the registry: the job takes the latest one when it begins.
         let outcome: Outcome
         let encoder: AnyEncoder
+        let gzip: Bool
         let source: SourceAddress
         let place: WaitingRoom.Place
         var tickets: [Ticket]
@@ -146,10 +148,11 @@ private final class EncodingLine: Sendable {
 
     /// `enter` is called only if the response needs a job of its own.
     func add(
-        _ outcome: Outcome, _ encoder: AnyEncoder, _ ticket: Ticket, from source: SourceAddress,
+        _ outcome: Outcome, _ encoder: AnyEncoder, gzip: Bool, _ ticket: Ticket,
+        from source: SourceAddress,
         enter: () throws(Rejection) -> WaitingRoom.Place
     ) throws(Rejection) {
-        let subject = Subject(outcome, encoder, ticket)
+        let subject = Subject(outcome, encoder, gzip: gzip, ticket)
         try state.withLock { state throws(Rejection) in
             if let copy = outcome.registry { keepLatest(copy, in: &state) }
             if var job = state.jobs.removeValue(forKey: subject) {
@@ -161,6 +164,7 @@ private final class EncodingLine: Sendable {
             }
             state.jobs[subject] = Job(
                 outcome: outcome.replacingRegistry(by: Self.noRegistry), encoder: encoder,
+                gzip: gzip,
                 source: source, place: try enter(), tickets: [ticket])
             state.order.add(subject, from: source, byteCount: 1)
             if !state.isWorking { queue.async { [self] in work() } }
@@ -183,7 +187,8 @@ private final class EncodingLine: Sendable {
         while let (outcome, job) = next() {
             let response: Response?
             do {
-                response = try Responder.encode(outcome, with: job.encoder, in: memory)
+                response = try Responder.encode(
+                    outcome, with: job.encoder, gzip: job.gzip, in: memory)
             } catch {
                 response = nil
             }

@@ -24,20 +24,47 @@ struct Responder {
     /// What this turn has encoded, besides the responses below `freeBytes`.
     private var turnBytes = 0
 
-    init(memory: MemoryBudget) { body = ResponseBody(.small, in: memory) }
+    private let memory: MemoryBudget
 
-    mutating func respond(to outcome: Outcome, with encoder: AnyEncoder) -> Result {
+    init(memory: MemoryBudget) {
+        self.memory = memory
+        body = ResponseBody(.small, in: memory)
+    }
+
+    /// `gzip`: whether the client accepts it.
+    mutating func respond(to outcome: Outcome, with encoder: AnyEncoder, gzip: Bool = false)
+        -> Result
+    {
         let cache = outcome.cache
+        let result = respond(to: outcome, with: encoder, cache, gzip: gzip)
+        guard gzip, case .shared(let plain) = result, plain.body.count >= Response.gzipBytesMin
+        else {
+            return result
+        }
+        if let response = cache?.gzipped(encoder) { return .shared(response) }
+        guard spend(plain.body.gzipCost) else { return .tooLargeForTurn }
+        return .shared(Self.gzip(plain, of: encoder, cache, in: memory))
+    }
+
+    /// False if the turn has no time left for so many bytes.
+    private mutating func spend(_ cost: Int) -> Bool {
+        if cost < Self.freeBytes { return true }
+        if cost > Self.turnBytesMax - turnBytes { return false }
+        turnBytes += cost
+        return true
+    }
+
+    private mutating func respond(
+        to outcome: Outcome, with encoder: AnyEncoder, _ cache: BodyCache?, gzip: Bool
+    ) -> Result {
         if let response = cache?.response(encoder) { return .shared(response) }
         let cost = outcome.cost(with: encoder)
-        if cost >= Self.freeBytes {
-            if cost > Self.turnBytesMax - turnBytes { return .tooLargeForTurn }
-            turnBytes += cost
-        }
+        guard spend(cost) else { return .tooLargeForTurn }
         body.reset(outcome.allowance(cost: cost))
         do throws(MemoryShortage) {
             let head = try encoder.base.encode(outcome, into: &body)
-            if cache == nil, body.isSmallAndPlain { return .inBuffer(head) }
+            let isToCompress = gzip && body.bytes.count >= Response.gzipBytesMin
+            if cache == nil, body.isSmallAndPlain, !isToCompress { return .inBuffer(head) }
             return .shared(try body.finish(with: head, for: encoder, in: cache))
         } catch {
             body.reset(.small)
@@ -50,14 +77,30 @@ struct Responder {
     mutating func turnEnded() { turnBytes = 0 }
 
     /// Encodes a response of any size. Callable from any thread.
-    static func encode(_ outcome: Outcome, with encoder: AnyEncoder, in memory: MemoryBudget)
-        throws(MemoryShortage) -> Response
-    {
+    static func encode(
+        _ outcome: Outcome, with encoder: AnyEncoder, gzip: Bool = false, in memory: MemoryBudget
+    ) throws(MemoryShortage) -> Response {
         let cache = outcome.cache
-        if let response = cache?.response(encoder) { return response }
-        var body = ResponseBody(outcome.allowance(cost: outcome.cost(with: encoder)), in: memory)
-        let head = try encoder.base.encode(outcome, into: &body)
-        return try body.finish(with: head, for: encoder, in: cache)
+        let plain: Response
+        if let response = cache?.response(encoder) {
+            plain = response
+        } else {
+            var body = ResponseBody(
+                outcome.allowance(cost: outcome.cost(with: encoder)), in: memory)
+            let head = try encoder.base.encode(outcome, into: &body)
+            plain = try body.finish(with: head, for: encoder, in: cache)
+        }
+        guard gzip, plain.body.count >= Response.gzipBytesMin else { return plain }
+        return cache?.gzipped(encoder) ?? Self.gzip(plain, of: encoder, cache, in: memory)
+    }
+
+    /// Where memory is exhausted, the client gets the bytes that exist already.
+    private static func gzip(
+        _ plain: Response, of encoder: AnyEncoder, _ cache: BodyCache?, in memory: MemoryBudget
+    ) -> Response {
+        if memory.isExhausted, plain.body.gzipCost > 0 { return plain }
+        let response = plain.gzipped(in: memory)
+        return cache?.insert(gzipped: response, for: encoder) ?? response
     }
 }
 
