@@ -21,7 +21,7 @@ let package = Package(
         // fork with settings, CPU pinning, epoll: system calls of the load generator.
         .target(
             name: "BenchSupport", path: "Support",
-            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+            linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto"), .linkedLibrary("z")]),
         // The load generator and the side-by-side report.
         .executableTarget(
             name: "bench-load",

@@ -74,7 +74,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness, tls, crash, checks
+    case fairness, tls, crash, checks, deploy
 }
 
 extension Bench {
@@ -92,6 +92,7 @@ extension Bench {
         case .cluster: return try cluster()
         case .crash: return try crash()
         case .checks: return try checks()
+        case .deploy: return try deploy()
         case .store: return try store()
         case .rights: return try rights()
         case .tls: return try tls()

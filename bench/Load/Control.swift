@@ -14,7 +14,7 @@ final class Control {
     private static let answerBytesMax = 256 * 1024 * 1024
 
     private let port: UInt16
-    private var descriptor: Int32 = -1
+    private(set) var descriptor: Int32 = -1
 
     init(port: UInt16) {
         self.port = port

@@ -51,6 +51,7 @@ struct Options {
           cluster    three nodes: how fast a change shows, what replication costs, a start
           crash      how fast consumers know of killed providers, one and thousands
           checks     what HTTP checks and crash detection cost a node
+          deploy     bytes and CPU while a large app changes: plain, gzip and deltas
           store      what it costs to keep the registry on disk
           rights     what it costs to enforce rights
           tls        memory of polls over TLS; renewals while all their clients reconnect

@@ -71,10 +71,12 @@ enum SDK {
                 + "\(deadline)\r\nX1-Bmspy-User: bench\r\nAccept-Encoding: gzip\r\n\r\n\(form)")
     }
 
-    static func get(_ target: String) -> RequestTemplate {
+    /// `gzip`: only where the response is small, or the scenario decompresses it.
+    static func get(_ target: String, gzip: Bool = false) -> RequestTemplate {
         RequestTemplate(
             "GET \(target) HTTP/1.1\r\nHost: 127.0.0.1:7171\r\nUser-Agent: \(agent)\r\n"
-                + "\(deadline)\r\nX1-Bmspy-User: bench\r\nAccept-Encoding: gzip\r\n\r\n")
+                + "\(deadline)\r\nX1-Bmspy-User: bench\r\n"
+                + "Accept-Encoding: \(gzip ? "gzip" : "identity")\r\n\r\n")
     }
 }
 
@@ -124,17 +126,17 @@ struct Fleet {
     var renew: RequestTemplate { SDK.post("/discovery/renew", form: identity) }
     var cancel: RequestTemplate { SDK.post("/discovery/cancel", form: identity, token: token) }
     var fetch: RequestTemplate {
-        SDK.get("/discovery/fetch?appid=\(appid)&env=dev&status=1&zone=sh001")
+        SDK.get("/discovery/fetch?appid=\(appid)&env=dev&status=1&zone=sh001", gzip: perApp <= 20)
     }
     var fetchs: RequestTemplate {
-        SDK.get("/discovery/fetchs?appid=\(appid)&env=dev&status=1&zone=sh001")
+        SDK.get("/discovery/fetchs?appid=\(appid)&env=dev&status=1&zone=sh001", gzip: perApp <= 20)
     }
 
     /// A poll of one app: with `since` 0 it has news, with the current timestamp it hangs.
     func polls(since timestamp: Int) -> RequestTemplate {
         SDK.get(
             "/discovery/polls?appid=\(appid)&env=dev&hostname=watcher-{N}"
-                + "&latest_timestamp=\(timestamp)")
+                + "&latest_timestamp=\(timestamp)", gzip: perApp <= 20)
     }
 
     private var identity: String {

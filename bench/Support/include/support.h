@@ -70,4 +70,7 @@ int bench_tls_finish(int descriptor, const char *request);
 /// CLOCK_MONOTONIC in nanoseconds.
 int64_t bench_now(void);
 
+// Decompresses one gzip member. Returns its length, or -1 if it is broken or does not fit.
+long bench_gunzip(const uint8_t *bytes, size_t count, uint8_t *out, size_t room);
+
 #endif
