@@ -60,6 +60,22 @@ import Testing
         #expect(rig.states("a") == [.passing, .passing, .passing])
     }
 
+    @Test func `a loopback source counts only at the node that took the register`() {
+        var sources: [String: Set<Int>] = [:]
+        rig.answer = { node, run in
+            sources[node, default: []].insert(run.source.count)
+            return .connected
+        }
+        for host in hosts {
+            rig.register(host, "tcp interval=1s", at: "d2", from: 0xFFFF_7F00_0001)
+        }
+        rig.run(seconds: 2)
+        #expect(sources == ["d2": [16]])
+        rig.cluster.kill("d2")
+        rig.run(seconds: 8)
+        #expect(sources == ["d2": [16], "d1": [0], "d3": [0]])
+    }
+
     @Test func `nobody takes over for a zone that is cut off`() {
         rig.register("a", "/ interval=1s", zone: "sh002")
         rig.answer = { node, _ in node == "e1" ? .status(200) : .silent("does not answer") }

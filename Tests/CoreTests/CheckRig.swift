@@ -55,14 +55,14 @@ final class CheckRig {
     @discardableResult
     func register(
         _ host: String, _ checks: String..., lease: String = "permanent", zone: String = "sh001",
-        at address: String = "d1", more: [(String, String)] = []
+        at address: String = "d1", more: [(String, String)] = [], from source: UInt64 = 7
     ) -> Outcome? {
         let metadata =
             checks.enumerated().map { ("discovery.check.\($0)", $1) } + [("discovery.lease", lease)]
         var registration = Registration(
             key: key(host, zone: zone),
             content: content(addrs: ["http://\(host):80"], metadata: metadata + more), status: .up)
-        registration.channel = Channel(id: 1, source: (0, 7))
+        registration.channel = Channel(id: 1, source: (0, source))
         let id = self[address].send { id, _ in .requested(id, .register(registration)) }
         cluster.settle()
         return self[address].take(id)

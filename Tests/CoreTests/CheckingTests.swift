@@ -43,6 +43,28 @@ import Testing
         #expect(rig["d1"].latest() > before && rig["d1"].node.healthReport.warning == 1)
     }
 
+    @Test func `a check that cannot be made leaves a critical state for a while`() {
+        rig.results["a"] = .status(503)
+        rig.register("a", "/ interval=1s")
+        rig.run(seconds: 0.5)
+        rig.results["a"] = .skipped("no file is left")
+        rig.run(seconds: 4)
+        #expect(rig.states("a") == [.critical])
+        rig.run(seconds: 2)
+        #expect(rig.states("a") == [.warning])
+    }
+
+    @Test func `localhost is another host for each source`() {
+        rig.results["localhost"] = silent
+        for index in 2...21 {
+            rig.register("h\(index)", "http://localhost/ interval=1s", from: UInt64(index))
+        }
+        rig.run(seconds: 0.2)
+        #expect(rig.runs.count == 20)
+        rig.run(seconds: 4)
+        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthReport.isInDoubt)
+    }
+
     @Test func `the worst check decides`() {
         rig.register("a", "tcp://x:1 interval=1s", "tcp://y:1 interval=1s")
         for (failing, state) in [

@@ -104,6 +104,16 @@ import Testing
         #expect(next.isProtectedAtStart, "the other instances are still missing")
     }
 
+    @Test func `a restart is no renewal for a TTL that has run out`() {
+        let rig = CheckRig()
+        rig.register("a", "ttl=80s")
+        rig.cluster.wait(85 * Duration.second)
+        let next = restart(rig["d1"], away: Duration.second)
+        next.announce("d1")
+        next.wait(5 * Duration.second)
+        #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownedChecks == 1)
+    }
+
     @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
         let node = started()
         _ = node.register("db", metadata: permanent)

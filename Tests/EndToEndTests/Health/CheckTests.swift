@@ -153,7 +153,8 @@ extension SideBySideTests {
         {
             let (folder, port) = (try TemporaryFolder(), try ReservedPort())
             let settings = "[registry]\nlease_seconds = 3\n[store]\nfolder = \"\(folder.path)\"\n"
-            var node = try NodeProcess(settings)
+            let own = try ReservedPort()
+            var node = try NodeProcess(settings, flags: ["--listen", own.address])
             let register =
                 ["register", "demo.app", "--addr", "tcp://\(port.address)"] + Command.place
             for flags in [
@@ -167,7 +168,7 @@ extension SideBySideTests {
                     try node.hostnames() == ["db", "plain"] && node.upHosts == ["plain"]
                 })
             #expect(node.stop() == .exited(0))
-            node = try NodeProcess(settings)
+            node = try NodeProcess(settings, flags: ["--listen", own.address])
             #expect(try node.hostnames() == ["db", "plain"] && node.upHosts == ["plain"])
             let database = try ForwarderProcess(
                 to: ["127.0.0.1:\(node.port)"], listen: port.address)
@@ -188,6 +189,28 @@ extension SideBySideTests {
             let ended = try Command.run(
                 ["register", "a", "b", "--addr", "tcp://h:1", "--server", node.address] + flags)
             #expect(ended.code != 0 && ended.errors.contains(cause) && node.requests.isEmpty)
+        }
+
+        @Test func `import goes on behind a check that is not allowed`() throws {
+            let (node, folder) = (try NodeProcess(), try TemporaryFolder())
+            let lines = [("a", #"{"discovery.check":"/"}"#), ("b", "{}")].map { host, metadata in
+                #"{"env":"dev","appid":"demo.app","zone":"sh001","hostname":"\#(host)","status":1,"#
+                    + #""addrs":["http://127.0.0.1:1"],"metadata":\#(metadata)}"#
+            }
+            try folder.write("export", lines.joined(separator: "\n"))
+            let ended = try Command.run(["import", folder.path(of: "export")], node)
+            #expect(
+                ended.code == 2 && ended.errors.contains("line 1")
+                    && ended.errors.contains("checks.allow"))
+            #expect(try node.hostnames() == ["b"])
+        }
+
+        @Test func `run refuses to be permanent`() throws {
+            let ended = try Command.run(
+                ["run", "a", "--addr", "tcp://127.0.0.1:1", "--lease", "permanent"] + Command.place
+                    + ["--", "true"],
+                try NodeProcess())
+            #expect(ended.code == 4 && ended.errors.contains("cannot be permanent"))
         }
 
         @Test func `a Go node is told of a critical instance, and of its recovery`() throws {

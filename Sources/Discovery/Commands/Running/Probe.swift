@@ -4,8 +4,8 @@ import Glibc
 /// Tries connections. Connecting has a time limit, but resolving a name has none.
 enum Probe {
     enum State {
-        /// An address of the host takes a connection.
-        case open
+        /// This IP address of the host takes a connection.
+        case open(String)
         /// All of them refuse.
         case refused
         case unknown
@@ -28,7 +28,7 @@ enum Probe {
             let descriptor = unsafe socket(entry.pointee.ai_family, kind, 0)
             unsafe next = entry.pointee.ai_next
             if descriptor < 0 {
-                if errno != EAFNOSUPPORT { state = .unknown }
+                state = .unknown
                 continue
             }
             defer { close(descriptor) }
@@ -36,11 +36,20 @@ enum Probe {
                 unsafe connect(descriptor, entry.pointee.ai_addr, entry.pointee.ai_addrlen) == 0
                 ? 0 : errno
             if code == EINPROGRESS { code = connectError(descriptor, limit) }
-            if code == 0, !isItself(descriptor) { return .open }
-            // A name may have an IPv6 address that this machine cannot use.
-            if ![0, ECONNREFUSED, EADDRNOTAVAIL].contains(code) { state = .unknown }
+            if code == 0, !isItself(descriptor) {
+                return .open(unsafe literal(of: entry.pointee) ?? place.host)
+            }
+            if code != 0, code != ECONNREFUSED { state = .unknown }
         }
         return state
+    }
+
+    private static func literal(of entry: addrinfo) -> String? {
+        var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
+        let code = unsafe getnameinfo(
+            entry.ai_addr, entry.ai_addrlen, &text, socklen_t(NI_MAXHOST), nil, 0, NI_NUMERICHOST)
+        let bytes = text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
+        return code == 0 ? String(decoding: bytes, as: UTF8.self) : nil
     }
 
     private static func connectError(_ descriptor: Int32, _ limit: Int) -> Int32 {

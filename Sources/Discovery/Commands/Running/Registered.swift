@@ -17,6 +17,7 @@ final class Registered: Sendable {
     private let content: [(String, String)]
     /// The address where the program has to listen before it is registered.
     private let place: Endpoint
+    private let isWatching: Bool
     private let caller: RegistryConnection
     private let renewMilliseconds: Int
     /// How long one node has for an answer before the next is asked. A node lets a request wait for
@@ -61,7 +62,10 @@ final class Registered: Sendable {
                     "--addr", "\"\(run.addr.first ?? "")\"",
                     mustBe: "an address like \"http://10.0.0.1:8080\""))
         }
-        self.place = place
+        if declared.lifetime == .permanent {
+            throw .broken("a program of discovery run cannot be permanent: nothing would remove it")
+        }
+        (self.place, isWatching) = (place, run.watch)
         self.caller = caller
         self.renewMilliseconds = min(
             renewMilliseconds, Int((declared.renewalInterval ?? .max) / Duration.millisecond))
@@ -139,6 +143,7 @@ final class Registered: Sendable {
 
     /// Keeps the instance waiting while its port is closed.
     private func watchPort(_ post: inout Post) {
+        guard let place = post.port.place else { return }
         let wasClosed = post.port.isClosed
         post.port.note(Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2))
         if wasClosed != post.port.isClosed {
@@ -160,8 +165,8 @@ final class Registered: Sendable {
             if code == -404 { return register(&post) }
             return code == nil ? Registered.retryMilliseconds : renewMilliseconds
         }
-        guard Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2) == .open
-        else {
+        let state = Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
+        guard case .open(let address) = state else {
             probes += 1
             if probes * Registered.probeMilliseconds == Registered.patienceMilliseconds {
                 StandardStream.error.write(
@@ -170,6 +175,7 @@ final class Registered: Sendable {
             }
             return Registered.probeMilliseconds
         }
+        if isWatching { post.port.place = Endpoint(host: address, port: place.port) }
         return register(&post)
     }
 

@@ -54,6 +54,9 @@ struct RunCommand: ClientCommand {
 
     @OptionGroup var declarations: DeclarationOptions
 
+    @Flag(inversion: .prefixedNo, help: "Connect to the program's port every second.")
+    var watch = true
+
     @Option(
         help: ArgumentHelp(
             """

@@ -99,7 +99,8 @@ struct ImportCommand: ClientCommand {
             Use this command to copy the output of discovery export into another registry. The \
             registry evicts each instance after 90 s, unless it is permanent or its program \
             renews it. Instances that are already registered are skipped. If one line of the file \
-            cannot be read, no instance is registered.
+            cannot be read, no instance is registered. Instances with checks need their \
+            addresses in checks.allow of the nodes.
 
             EXAMPLE
               $ discovery import registry.ndjson --server 10.0.0.2:7171
@@ -133,16 +134,29 @@ struct ImportCommand: ClientCommand {
         let registry = try nodes.connect()
         let held = try held(of: Set(instances.map { App(of: $0.instance) }), by: registry)
         let missing = instances.filter { !held.contains(HeldInstances.key(of: $0.instance)) }
+        var refused = 0
         for (done, (line, instance)) in missing.enumerated() {
             do throws(CommandFailure) {
                 _ = try registry.post(.register, Self.fields(instance)).checked("")
             } catch {
                 let name = HeldInstances.name(of: instance)
+                // The address that allowed the check was that of its program, not of this command.
+                if case .refused(-400, let message) = error, message.hasPrefix("the check ") {
+                    StandardStream.error.write(
+                        line: Message.shown("\(file): line \(line): \(name): \(message)"))
+                    refused += 1
+                    continue
+                }
                 StandardStream.error.write(
                     line: "\(file): line \(line): the import stopped at \(Message.shown(name)); "
-                        + "instances registered before it: \(done)")
+                        + "instances registered before it: \(done - refused)")
                 throw error
             }
+        }
+        if refused > 0 {
+            let message =
+                "\(refused) instances have checks that are not allowed; the others are registered"
+            throw .refused(code: -400, message: message)
         }
         let known = instances.count - missing.count
         if format.json {

@@ -20,7 +20,7 @@ struct CheckQueue {
 
     private let socketsMax: Int
     private var usual = Queue<Item>()
-    /// Checks whose last run has timed out. They get only half of the sockets.
+    /// Checks whose last run was slow. They get only half of the sockets.
     private var slow = Queue<Item>()
     /// The tables are never walked: their order differs from run to run.
     private var flights: [UInt64: Item] = [:]

@@ -11,6 +11,8 @@ struct CheckedInstance {
         var streak = 0
         /// Since when nothing answers, monotonic.
         var silentSince: Int64?
+        /// Whether the last run may have waited for a time-out, or for a name server.
+        var isSlow = false
     }
 
     let slot: UInt32

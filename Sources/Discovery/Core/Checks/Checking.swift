@@ -7,6 +7,9 @@ extension Node {
     /// So long after a register, one failure is enough: the instance has never passed.
     private static let probation = 10 * Duration.second
 
+    /// An instance that cannot be checked stays critical for so many runs, but not for good.
+    private static let skipsMax = 5
+
     /// Handles the checks that are due, and begins the runs for which there is room.
     mutating func advanceChecks(to now: Moment) {
         while let (index, check) = checks.popDue(at: now.monotonic) {
@@ -17,17 +20,12 @@ extension Node {
             } else if checkRule != nil {
                 let item = CheckQueue.Item(
                     timer: CheckTable.timer(index, check), serial: entry.serial,
-                    target: ByteHash.join(hash(of: declared.host), UInt64(declared.port)),
+                    target: ByteHash.join(hostHash(of: declared, in: entry), UInt64(declared.port)),
                     cost: declared.kind == .https ? CheckQueue.tlsCost : 1)
-                checks.queue.append(item, isSlow: entry.progress[check].silentSince != nil)
+                checks.queue.append(item, isSlow: entry.progress[check].isSlow)
             }
         }
         while let item = checks.queue.pop(at: now.monotonic) { begin(item, at: now.monotonic) }
-    }
-
-    func hash(of host: String) -> UInt64 {
-        let bytes = Array(host.utf8)
-        return registry.hash.wide(bytes.span)
     }
 
     private mutating func begin(_ item: CheckQueue.Item, at now: Int64) {
@@ -38,7 +36,8 @@ extension Node {
         }
         let entry = checks[index]
         checks[index].progress[check].due = now
-        effects.append(.check(CheckRun(id: id, check: entry.checks[check], source: entry.source)))
+        effects.append(
+            .check(CheckRun(id: id, check: entry.checks[check], source: address(in: entry.source))))
     }
 
     mutating func checked(_ id: UInt64, _ result: CheckRun.Result, at now: Moment) {
@@ -77,6 +76,7 @@ extension Node {
         var progress = checks[index].progress[check]
         progress.silentSince =
             finding.outcome == .silent ? progress.silentSince ?? now.monotonic : nil
+        progress.isSlow = finding.outcome == .silent || finding.outcome == .skipped
         checks[index].progress[check] = progress
         let isDoubted = isDoubted(index, check, at: now.monotonic)
         let (old, new) = (progress.state ?? held, isDoubted ? .warning : finding.state)
@@ -84,7 +84,7 @@ extension Node {
         let isDecided =
             switch finding.outcome {
             case _ where new == old: true
-            case .skipped: true
+            case .skipped: new > old || -progress.streak >= max(declared.successes, Node.skipsMax)
             case .failed where isOnProbation(index, check, at: now): true
             default:
                 new > old

@@ -16,7 +16,8 @@ extension Node {
             return .refused(.invalid, problem)
         }
         for check in declared.checks where check.kind != .ttl {
-            guard old?.checks.contains(check) != true, let objection = checkRule?(check, source)
+            guard old?.checks.contains(check) != true,
+                let objection = checkRule?(check, address(in: source))
             else { continue }
             return .refused(.invalid, "the check \(check.subject) is not allowed: \(objection)")
         }
@@ -83,6 +84,7 @@ extension Node {
     {
         guard let index = checks.index(of: slot) else { return }
         if !source.isEmpty { checks[index].source = source }
+        assign(index, due: now, at: now)
         if isNewProcess, checks[index].isOwned, checks[index].state != .passing {
             checks.own(index, due: now, now: now)
         }

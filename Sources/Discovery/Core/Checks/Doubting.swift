@@ -31,16 +31,12 @@ extension Node {
         if now < doubt.until { return doubt.isOn }
         var (hosts, silent): (Set<UInt64>, Set<UInt64>) = ([], [])
         for case let entry? in checks.entries where entry.isOwned && !isSettled(entry, at: now) {
-            let key = registry.instance(at: entry.slot).key
             for (check, progress) in zip(entry.checks, entry.progress) {
                 // A check that has not run yet is evidence of nothing.
                 if progress.state == nil, progress.streak == 0, progress.silentSince == nil {
                     continue
                 }
-                let host =
-                    check.kind == .ttl
-                    ? registry.hash.wide(key.packed.span.extracting(key.hostname.range))
-                    : hash(of: check.host)
+                let host = hostHash(of: check, in: entry)
                 hosts.insert(host)
                 if progress.silentSince != nil { silent.insert(host) }
             }

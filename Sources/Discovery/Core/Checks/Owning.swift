@@ -14,10 +14,18 @@ struct Roster: Equatable {
     /// Rendezvous hashing among the nodes of the instance's zone, so a node that comes or goes
     /// moves only its own share. Other zones step in only for a zone without such nodes: if one is
     /// cut off, they could not reach its instances either.
-    func owner(of key: InstanceKey) -> Member? {
+    ///
+    /// The node that a `source` names comes first, because only it can call that address.
+    func owner(of key: InstanceKey, source: [UInt8]) -> Member? {
         let zone = Array(key.packed[key.zone.range])
         let (isServed, hash) = (zones.contains(zone), ByteHash.common.wide(key.packed.span))
-        return members.lazy.filter { !isServed || $0.zone == zone }.max {
+        let near = members.lazy.filter { !isServed || $0.zone == zone }
+        if source.count > 16,
+            let own = near.first(where: { source[16...].elementsEqual($0.address.utf8) })
+        {
+            return own
+        }
+        return near.max {
             ByteHash.join(hash, $0.id.rawValue) < ByteHash.join(hash, $1.id.rawValue)
         }
     }
@@ -59,7 +67,7 @@ extension Node {
         // Nobody has reviewed the roster while there were no checks.
         if checks.checkCount == checks[index].checks.count { _ = updateRoster() }
         let key = registry.instance(at: checks[index].slot).key
-        let isOwner = roster.owner(of: key)?.id == cluster.id
+        let isOwner = roster.owner(of: key, source: checks[index].source)?.id == cluster.id
         if isOwner == checks[index].isOwned { return }
         if isOwner { checks.own(index, due: due, now: now) } else { checks.disown(index) }
     }
@@ -67,7 +75,7 @@ extension Node {
     /// host:port of the node that makes the checks of the instance; nil if none does.
     func checker(of slot: UInt32) -> String? {
         guard checks.index(of: slot) != nil else { return nil }
-        return roster.owner(of: registry.instance(at: slot).key)?.address
+        return roster.owner(of: registry.instance(at: slot).key, source: source(of: slot))?.address
     }
 }
 

@@ -47,6 +47,7 @@ extension Node {
         else { return .same }
         if checks[index].source.isEmpty, !state.source.isEmpty {
             checks[index].source = state.source
+            assign(index, due: now.monotonic, at: now.monotonic)
             registry.changes.append(registry.instance(at: slot).key)
         }
         guard let health = state.health, !isTooFarAhead(health.since, now) else { return .same }

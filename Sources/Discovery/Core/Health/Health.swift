@@ -59,7 +59,7 @@ extension InstanceContent {
         guard hasReservedKey,
             let mark = unpacked.metadata.first(where: { $0.key.elementsEqual(Health.markKey.utf8) })
         else { return nil }
-        return mark.value.starts(with: Health.State.critical.name.utf8) ? .critical : .warning
+        return mark.value.starts(with: "critical: ".utf8) ? .critical : .warning
     }
 
     var unmarked: InstanceContent {

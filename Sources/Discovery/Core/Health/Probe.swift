@@ -12,13 +12,6 @@ package struct Channel: Sendable {
         self.source = source
     }
 
-    /// `source` as 16 bytes, the highest first.
-    var sourceBytes: [UInt8] {
-        [source.high, source.low].flatMap { half in
-            (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) }
-        }
-    }
-
     /// Tells nearly all sources apart.
     var sourceMark: UInt8 { UInt8(truncatingIfNeeded: ByteHash.join(source.high, source.low)) }
 }

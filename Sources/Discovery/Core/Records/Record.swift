@@ -28,8 +28,8 @@ package struct Record: Equatable, Sendable {
         /// the last one that takes traffic: their clients would ask for the empty list without a
         /// pause. Nodes of this project are sent the drain itself.
         package var isWaitingForGoNodes = false
-        /// For an instance with checks: the address that its register came from, as the 16 bytes of
-        /// IPv6, and the last result. Both are in no digest of an instance, and older nodes drop
+        /// For an instance with checks: where its register came from (see `Source.swift`), and the
+        /// last result. Both are in no digest of an instance, and older nodes drop
         /// them. The source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?

@@ -17,10 +17,7 @@ package struct Transaction: Sendable {
 
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: Int64, overdueAfter: Int64) {
-            let limit = record.state.map {
-                Declarations($0.content).overdueAfter(usual: overdueAfter)
-            }
-            let isInTime = record.silence < limit ?? .min
+            let isInTime = record.state != nil && record.silence < overdueAfter
             let heard = time.subtractingSaturated(record.silence)
             var record = record
             record.silence = 0

@@ -18,12 +18,19 @@ package enum NameLookup {
         }
     }
 
-    /// Calls `completion` on another thread with the IP addresses of the host. False if there is no
-    /// thread for it.
+    /// Calls `completion` on another thread with the IP addresses of the host: none if the name
+    /// server says that there is no such name. False if there is no thread for it.
     package static func addresses(
         of host: String, completion: @escaping @Sendable (Result<[String], CallFailure>) -> Void
     ) -> Bool {
-        start(host, port: 0) { completion($0.map { $0.map(\.host) }) }
+        let unknown = CallFailure.cannotResolve(
+            reason: unsafe String(cString: gai_strerror(EAI_NONAME)))
+        return start(host, port: 0) { outcome in
+            completion(
+                outcome.map { $0.map(\.host) }.flatMapError {
+                    $0 == unknown ? .success([]) : .failure($0)
+                })
+        }
     }
 
     private static func start(

@@ -35,8 +35,9 @@ final class CheckRunner {
         }
         names.resolve(run.check.host) { [self] found in
             switch found {
+            case .success([]): finish(run, .silent("is not reached: the name has no address"))
             case .success(let addresses): start(run, at: addresses)
-            case .failure(let failure): finish(run, .silent("is not reached: \(failure)"))
+            case .failure(let failure): finish(run, .skipped("\(failure)"))
             }
         }
     }

@@ -44,6 +44,9 @@ struct ProbePolicy: Sendable {
         case .ownPort: "port \(check.port) is one of the node's own"
         case .local:
             "checks.allow must have \(host), because it is a loopback or link-local address"
+        case .foreign where source.isEmpty:
+            "checks.allow must have \(host), because this node does not know where the "
+                + "register came from"
         case .foreign:
             "checks.allow must have \(host), because the register did not come from there"
         }

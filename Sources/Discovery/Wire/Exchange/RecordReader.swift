@@ -96,7 +96,9 @@ enum RecordReader {
         else { return nil }
         var state = Record.State(
             content: content, status: status, registered: registered, upSince: upSince)
-        if source.count == 16 { state.source = bytes.copy(source) }
+        if (16...16 + PackedKey.fieldBytesMax).contains(source.count) {
+            state.source = bytes.copy(source)
+        }
         state.health = health
         return state
     }
