@@ -61,6 +61,51 @@ import Testing
         #expect(lists.contains(result.lists) && result.delay < Duration.second)
     }
 
+    @Test func `a step makes a bounded number of deltas, and unused histories go`() {
+        let apps = (0..<200).map { "app\($0)" }
+        func poll(_ known: [AppView?]) -> [AppView] {
+            let id = test.send { id, batch in
+                let asked = batch.store(
+                    apps: zip(apps, known).map { (appKey($0), $1?.latest ?? 0) })
+                for index in asked {
+                    batch.askedApps[index].cursor = known[index]?.cursor ?? Cursor.none
+                }
+                return .requested(id, .query(Query(.apps(asked), wait: .init(hold: 0))))
+            }
+            if case .apps(let views, _)? = test.take(id) { return views }
+            return []
+        }
+        func register(_ releases: Range<Int>) {
+            test.send { _, batch in
+                for (number, app) in apps.enumerated() {
+                    for release in releases {
+                        let new = Registration(
+                            key: key("h", app: app), content: content(version: "\(release)"),
+                            status: .up)
+                        batch.inputs.append(
+                            .requested(
+                                RequestID(UInt64(10_000 + number * 20 + release)), .register(new)))
+                    }
+                }
+                return .ticked
+            }
+        }
+        register(0..<1)
+        let before = test.node.byteCount
+        let lists = poll(apps.map { _ in nil })
+        register(1..<17)
+        let next = poll(lists)
+        #expect(next.count == 200 && next.count { $0.delta != nil } == 125)
+        let counted = test.node.byteCount - before
+        #expect(counted > 400_000)
+        for _ in 0..<5 {
+            for app in apps { _ = test.renew("h", app: app) }
+            test.wait(30 * Duration.second)
+        }
+        let left = test.node.byteCount - before
+        #expect(left < 1_000)
+    }
+
     @Test func `the first change goes out at once, also after a deploy`() {
         fill(200, consumers: 40)
         for _ in 0..<2 {
@@ -79,6 +124,7 @@ import Testing
         let first = try #require(test.take(polls[0])?.view).latest
         #expect(test.take(test.poll([("a.b", before)])) != nil, "it belongs to the present round")
         change()
+        #expect(test.take(test.poll([("a.b", before)])) != nil, "it has missed a round")
         let back = test.poll([("a.b", first)])
         #expect(test.take(test.poll([("a.b", 0)]))?.view?.latest == test.latest())
         test.wait(800 * millisecond)

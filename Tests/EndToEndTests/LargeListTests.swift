@@ -39,6 +39,15 @@ extension SideBySideTests {
             }
         }
 
+        /// Defect: the cursors made the request too long.
+        @Test func `watch holds a poll for 200 apps`() throws {
+            let node = try NodeProcess()
+            let apps = (100..<300).map { "shop.backend.service-\($0)" }
+            for app in apps { #expect(try node.register("h", [("appid", app)]).code == 0) }
+            let watch = try ClientCommandTests.start(["watch", "--env", "dev"] + apps, node)
+            #expect(try node.holds(1) && watch.errors.text.isEmpty)
+        }
+
         @Test func `a small body is never compressed`() throws {
             let node = try NodeProcess()
             try fill(node, 2)

@@ -64,13 +64,20 @@ struct AppFollower {
         return news
     }
 
+    /// Proxies take request lines of 8 KiB, and nodes heads of 16. Escaping triples a name at most.
+    private var hasRoomForCursors: Bool {
+        apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
+    }
+
     private func fields(for node: Endpoint) -> [(String, String)] {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(
                 of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone, now: .now)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
-            fields.append(("cursor", cursor.cursor(of: app.name, at: "\(node)")))
+            if hasRoomForCursors {
+                fields.append(("cursor", cursor.cursor(of: app.name, at: "\(node)")))
+            }
         }
         return fields
     }

@@ -1,14 +1,25 @@
 /// What a poll gets of one app: a delta, or the whole list at the pace that it can be afforded.
 extension Node {
+    /// A few milliseconds of work. Further polls of the step get whole lists, which are shared.
+    static let deltaChangesPerStepMax = 2_000
+
     /// `infra.discovery` has no deltas, because it is shown differently in each env.
-    mutating func take(_ cursor: Cursor, of polled: inout PolledApp, _ waiter: Watchers.Waiter) {
+    mutating func take(
+        _ cursor: Cursor, of polled: inout PolledApp, _ waiter: Watchers.Waiter, at now: Int64
+    ) {
         polled.takesDeltas = !polled.isNodesApp
         guard polled.takesDeltas, let app = polled.app else { return }
-        registry.keepHistory(of: app)
+        keepHistory(of: app, at: now)
         let own = registry.cursor(of: app, zone: waiter.zone, statuses: waiter.statuses)
         if polled.latest > 0, cursor.list == own.list, cursor.change <= own.change {
             polled.base = cursor.change
         }
+    }
+
+    /// Aging drops the history a minute or two after the last poll with a cursor.
+    mutating func keepHistory(of app: UInt32, at now: Int64) {
+        registry.keepHistory(of: app)
+        startAging(app, at: now)
     }
 
     /// `latest`, `base`: what the client has, as in `Watchers.Subscription`.
@@ -16,10 +27,12 @@ extension Node {
         of app: UInt32, for waiter: Watchers.Waiter, latest: Int64, base: UInt64, isNodesApp: Bool,
         at now: Moment
     ) -> AppView {
-        if base > 0, registry.hasHistory(of: app, since: base) {
-            startAging(app, at: now.monotonic)
-            return registry.delta(
+        if base > 0, registry.hasHistory(of: app, since: base),
+            let delta = registry.delta(
                 app, since: base, zone: waiter.zone, statuses: waiter.statuses, at: now.monotonic)
+        {
+            startAging(app, at: now.monotonic)
+            return delta
         }
         let (zone, env) = isNodesApp ? (nil, waiter.env) : (waiter.zone, nil)
         let view = view(app, zone, waiter.statuses, env, at: now, ageMax: .max)

@@ -36,6 +36,12 @@ struct Pacing {
         return now < round.end && round.latest != latest
     }
 
+    /// Whether a client with this timestamp has a list of the present round. One that has missed
+    /// the round has waited long enough.
+    func hasServed(_ app: UInt32, _ known: Int64) -> Bool {
+        rounds[app].map { !LatestTimestamp.isEarlier(known, than: $0.latest) } ?? false
+    }
+
     /// Called for each list that replaces one that a client had.
     mutating func charge(
         _ app: UInt32, latest: Int64, byteCount: Int, isCompressed: Bool, at now: Int64

@@ -132,7 +132,7 @@ struct Application {
     /// `key`: nil for the schedule.
     mutating func note(_ key: InstanceKey?, change: UInt64) {
         lastChange = change
-        history?.append(key, change: change, countMax: instanceCount + 16)
+        history?.append(key, change: change, countMax: instanceCount / 2 + 16)
     }
 
     mutating func dropEmptyZones() { zones.removeAll { $0.count == 0 } }

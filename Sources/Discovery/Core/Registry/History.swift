@@ -11,7 +11,7 @@ package struct Cursor: Equatable, Sendable {
     package static var none: Cursor { Cursor(list: 0, change: 0) }
 }
 
-/// Which instances of an app have changed lately. Kept once a client has asked for deltas.
+/// Which instances of an app have changed lately. Kept while clients ask for deltas.
 struct History {
     /// A client that is further behind gets the whole list. This also bounds the work for a delta.
     static let countMax = 256
@@ -20,6 +20,14 @@ struct History {
     private(set) var oldest: UInt64
     /// A nil key: the schedule.
     private var entries = Queue<(change: UInt64, key: InstanceKey?)>()
+
+    /// Whether a client has asked since the views of the app were last aged.
+    var isAsked = true
+
+    /// Roughly the memory of an entry, with the key of an instance that has gone.
+    static let entryBytes = 150
+
+    var count: Int { entries.count }
 
     init(from change: UInt64) { oldest = change }
 
@@ -30,6 +38,8 @@ struct History {
             oldest = dropped.change
         }
     }
+
+    func count(after change: UInt64) -> Int { entries.all.count { $0.change > change } }
 
     /// Each key once, in the order of zone and hostname.
     func changes(after change: UInt64) -> (keys: [InstanceKey], hasSchedule: Bool) {

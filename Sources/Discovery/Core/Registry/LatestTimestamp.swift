@@ -40,6 +40,11 @@ package struct LatestTimestamp {
         (one ^ other) & hashMask != 0
     }
 
+    /// Compares the times alone, which are the same under every filter.
+    static func isEarlier(_ one: Int64, than other: Int64) -> Bool {
+        one >> hashBits < other >> hashBits
+    }
+
     /// Whether a client whose list has the timestamp `known` is answered at once with the present
     /// list. If `present` is smaller, the client may have a newer list from another node. Then it
     /// waits for the next change on this node, or for its deadline.

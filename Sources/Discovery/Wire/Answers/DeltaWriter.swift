@@ -2,13 +2,16 @@ import DiscoveryCore
 
 /// Writes the part of one application in a response to `polls`, if it is a delta.
 enum DeltaWriter {
-    static func append(_ delta: Delta, of view: AppView, to out: inout [UInt8]) {
+    static func append<Failure: Error>(
+        _ delta: Delta, of view: AppView, to out: inout [UInt8], _ spill: ViewWriter.Spill<Failure>
+    ) throws(Failure) {
         out.append(#"{"base":"\#(delta.base.text)""#)
         for (index, row) in delta.changed.enumerated() {
             out.append(index == 0 ? #","changed":["# : ",")
             out.append(addingCapacity: InstanceWriter.bound(row.instance, env: nil)) { out in
                 InstanceWriter.write(row.instance, renewed: row.renewed, env: nil, to: &out)
             }
+            if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
         }
         if !delta.changed.isEmpty { out.append("]") }
         for (index, key) in delta.removed.enumerated() {

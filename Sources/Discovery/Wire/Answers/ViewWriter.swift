@@ -15,7 +15,9 @@ package enum ViewWriter {
         to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
-        if let delta = view.delta { return DeltaWriter.append(delta, of: view, to: &out) }
+        if let delta = view.delta {
+            return try DeltaWriter.append(delta, of: view, to: &out, spill)
+        }
         let rows = RowWriter(env: hidesAddresses ? [] : view.env, pieceBytes: pieceBytes)
         switch shape {
         case .byZone: out.append(#"{"instances":"#)
