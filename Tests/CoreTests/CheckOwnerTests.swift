@@ -67,13 +67,13 @@ import Testing
             return .connected
         }
         for host in hosts {
-            rig.register(host, "tcp interval=1s", at: "d2", from: 0xFFFF_7F00_0001)
+            rig.register(host, "tcp interval=1s", at: "e1", from: 0xFFFF_7F00_0001)
         }
         rig.run(seconds: 2)
-        #expect(sources == ["d2": [16]])
-        rig.cluster.kill("d2")
+        #expect(sources == ["e1": [16]])
+        rig.cluster.kill("e1")
         rig.run(seconds: 8)
-        #expect(sources == ["d2": [16], "d1": [0], "d3": [0]])
+        #expect(sources == ["e1": [16], "d1": [0], "d2": [0], "d3": [0]])
     }
 
     @Test func `nobody takes over for a zone that is cut off`() {

@@ -104,6 +104,18 @@ import Testing
         #expect(next.isProtectedAtStart, "the other instances are still missing")
     }
 
+    @Test func `the store does not keep the silence of a long lease that was renewed since`() {
+        let node = TestNode { $0.hasStore = true }
+        node.send { _, _ in .started }
+        _ = node.register("a", metadata: [("discovery.lease", "1h")])
+        node.wait(5 * Duration.minute)
+        node.send { _, _ in .saved(isEmpty: false) }
+        #expect(node.saves.flatMap(\.rows).last?.heard != nil)
+        _ = node.renew("a")
+        node.send { _, _ in .saved(isEmpty: false) }
+        #expect(node.saves.flatMap(\.rows).map { $0.heard == nil } == [false, true])
+    }
+
     @Test func `a restart is no renewal for a TTL that has run out`() {
         let rig = CheckRig()
         rig.register("a", "ttl=80s")

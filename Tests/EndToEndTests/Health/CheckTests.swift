@@ -31,7 +31,7 @@ extension SideBySideTests {
             try group.waitUntilMet()
             let service = try CheckedService()
             #expect(
-                try group[2].register("a", at: service.url, check: "/health?x=1 \(quick)").code == 0
+                try group[1].register("a", at: service.url, check: "/health?x=1 \(quick)").code == 0
             )
             #expect(eventually { !service.requests.isEmpty })
             let head = "GET /health?x=1 HTTP/1.1\r\nHost: 127.0.0.1:\(service.port)\r\n"

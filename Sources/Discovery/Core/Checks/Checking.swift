@@ -84,7 +84,8 @@ extension Node {
         let isDecided =
             switch finding.outcome {
             case _ where new == old: true
-            case .skipped: new > old || -progress.streak >= max(declared.successes, Node.skipsMax)
+            case .skipped where new < old:
+                -progress.streak >= max(declared.successes, Node.skipsMax)
             case .failed where isOnProbation(index, check, at: now): true
             default:
                 new > old

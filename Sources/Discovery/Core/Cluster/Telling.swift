@@ -344,9 +344,10 @@ extension Node {
     mutating func renew(_ slot: UInt32, silence: Int64, from sender: Sender, at now: Moment) {
         let silence = min(max(0, silence).addingSaturated(inputAge), Duration.day)
         // Perhaps a later renewal is known.
-        guard silence < leases.silence(of: slot, at: now.monotonic) else { return }
+        let known = leases.silence(of: slot, at: now.monotonic)
+        guard silence < known else { return }
         registry.renew(slot, wall: now.wall.addingSaturated(-silence))
-        if leases.isOverdue(slot) { noteSilence(of: slot) }
+        if known >= settings.overdueAfter || leases.isOverdue(slot) { noteSilence(of: slot) }
         leases.renew(slot, at: now.monotonic - silence, isHere: sender.isClient)
         reviewVerdict(on: slot, at: now)
         tellRenewal(slot, from: sender, at: now.monotonic)
