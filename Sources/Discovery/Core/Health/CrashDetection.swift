@@ -34,10 +34,11 @@ extension Node {
             let addresses = registry.instance(at: slot).content.addresses
             let callable = addresses.indices.filter { probeRule(addresses[$0], channel.source) }
             guard let last = callable.last, last < ProbeQueue.addressesMax else {
-                ports[slot].sourceMark = channel.sourceMark
+                ports[slot].count = channel.sourceMark
                 return ports[slot].phase = .uncallable
             }
             ports[slot].callable = callable.reduce(0) { $0 | 1 << $1 }
+            ports[slot].count = 0
             ports[slot].phase = .unproven
             ports.schedule(slot, at: now + Node.firstProbeDelay, now: now)
         // After the first two attempts: at the renewals 1, 3, 7 and so on, then at every 129th.

@@ -17,7 +17,7 @@ struct PortWatches {
         case refusing
     }
 
-    /// 20 bytes, and 12 in the wheel.
+    /// 16 bytes, and 12 in the wheel.
     struct Watch {
         /// The connection of the last renewal; 0 if it is closed.
         fileprivate(set) var channel: UInt32 = 0
@@ -27,16 +27,32 @@ struct PortWatches {
         /// One bit for each of the first addresses: whether it may be called, and was open.
         var callable: UInt8 = 0
         var wasOpen: UInt8 = 0
-        var phase = Phase.unseen
-        /// While unproven, the attempts and renewals so far. In a suspicion, the probes left.
+        /// While unproven, the attempts and renewals so far. In a suspicion, the probes left. While
+        /// uncallable, the `Channel.sourceMark` for which that was decided.
         var count: UInt8 = 0
-        /// Whether the connection has carried more than one register or renewal.
-        var isChannelKept = false
-        /// While uncallable: the `Channel.sourceMark` for which that was decided.
-        var sourceMark: UInt8 = 0
+        /// Three bits of `phase`, three of `lanes`, and the two flags.
+        private var bits: UInt8 = 0
+
+        fileprivate init(lanes: UInt8 = 0) { self.lanes = lanes }
+
+        var phase: Phase {
+            get { Phase(rawValue: bits & 0x07) ?? .unseen }
+            set { bits = bits & ~0x07 | newValue.rawValue }
+        }
         /// One bit for each lane in which the slot waits, perhaps for an earlier instance.
-        fileprivate var lanes: UInt8 = 0
-        fileprivate var wantsProbe = false
+        fileprivate var lanes: UInt8 {
+            get { bits >> 3 & 0x07 }
+            set { bits = bits & ~0x38 | newValue << 3 }
+        }
+        /// Whether the connection has carried more than one register or renewal.
+        var isChannelKept: Bool {
+            get { bits & 0x40 != 0 }
+            set { bits = newValue ? bits | 0x40 : bits & ~0x40 }
+        }
+        fileprivate var wantsProbe: Bool {
+            get { bits & 0x80 != 0 }
+            set { bits = newValue ? bits | 0x80 : bits & ~0x80 }
+        }
     }
 
     fileprivate static let none = UInt32.max
@@ -64,7 +80,7 @@ struct PortWatches {
     func isSettled(_ slot: UInt32, on channel: Channel) -> Bool {
         guard Int(slot) < watches.count else { return false }
         let watch = watches[Int(slot)]
-        return (watch.phase == .uncallable && watch.sourceMark == channel.sourceMark)
+        return (watch.phase == .uncallable && watch.count == channel.sourceMark)
             || (watch.phase == .proven && watch.channel == channel.id && watch.isChannelKept)
     }
 

@@ -26,9 +26,12 @@ package struct ProbeRequest: Sendable {
         target: String, headers: [(name: String, value: String)],
         tls: (authorities: TrustedAuthorities, host: String)?
     ) {
-        precondition(!target.utf8.contains(0x20), "not a target: \(target)")
-        bytes =
-            headLines("GET \(target) HTTP/1.1", headers + [("Connection", "close")]) + "\r\n".utf8
+        var text = "GET \(target) HTTP/1.1\r\n"
+        for header in headers { text += "\(header.name): \(header.value)\r\n" }
+        bytes = Array((text + "Connection: close\r\n\r\n").utf8)
+        let controls = bytes.count { $0 < 0x20 || $0 == 0x7F }
+        precondition(
+            controls == 2 * (headers.count + 3) && !target.utf8.contains(0x20), "a broken request")
         self.tls = tls
     }
 }
