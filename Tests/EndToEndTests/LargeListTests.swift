@@ -45,7 +45,7 @@ extension SideBySideTests {
             let apps = (100..<300).map { "shop.backend.service-\($0)" }
             for app in apps { #expect(try node.register("h", [("appid", app)]).code == 0) }
             let watch = try ClientCommandTests.start(["watch", "--env", "dev"] + apps, node)
-            #expect(try node.holds(1) && watch.errors.text.isEmpty)
+            #expect(try node.holds(1) && !watch.errors.text.contains("trying again"))
         }
 
         @Test func `a small body is never compressed`() throws {

@@ -15,7 +15,7 @@ struct Roster: Equatable {
     /// moves only its own share. Other zones step in only for a zone without such nodes: if one is
     /// cut off, they could not reach its instances either.
     ///
-    /// The node that a `source` names comes first in any zone, because only it can call that address.
+    /// The node that a `source` names comes first in any zone: only it can call that address.
     func owner(of key: InstanceKey, source: [UInt8]) -> Member? {
         let zone = Array(key.packed[key.zone.range])
         let (isServed, hash) = (zones.contains(zone), ByteHash.common.wide(key.packed.span))
