@@ -72,7 +72,7 @@ extension World {
         let channel = providers[index].process.connection?.id ?? UInt32(id.rawValue)
         providers[index].process.connection = .init(
             id: channel, host: host.index, incarnation: host.incarnation)
-        operation.attach(Channel(id: channel, source: (0, UInt64(index))))
+        operation.attach(Channel(id: channel, source: (1, UInt64(index))))
         batch.inputs.append(.requested(id, operation))
         if providers[index].hangsUp || providers[index].state != .alive { hangUp(index) }
     }
