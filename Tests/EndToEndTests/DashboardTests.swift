@@ -43,7 +43,7 @@ extension SideBySideTests {
             let browser = try Browser()
             try browser.open(address(node, ""))
             provider.kill()
-            #expect(try eventually { try browser.text.contains("1 instance crashed") })
+            #expect(try eventually { try browser.text.contains("1 critical instance") })
             try browser.open(address(node, "apps/demo.app?open=sh001+h1"))
             let evidence = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
             #expect(try eventually { try browser.text.contains(evidence) })
