@@ -46,7 +46,7 @@ struct CheckTable {
     private var wheel: TimerWheel
     private var lastSerial: UInt64 = 0
     var queue: CheckQueue
-    /// Of all states other than passing. Nodes that agree on them have the same.
+    /// The digest of all states other than passing. Nodes that agree on them have the same.
     private(set) var digest: UInt64 = 0
     private(set) var warningCount = 0
     private(set) var criticalCount = 0

@@ -6,7 +6,7 @@ struct Roster: Equatable {
         let address: String
     }
 
-    /// Those that are reachable, and this node while it serves.
+    /// The reachable nodes that can make checks, and this node while it serves.
     var members: [Member] = []
     /// The zones with a node that could make checks, reachable or not.
     var zones: Set<[UInt8]> = []

@@ -7,7 +7,7 @@ package struct Cursor: Equatable, Sendable {
 
     package init(list: UInt64, change: UInt64) { (self.list, self.change) = (list, change) }
 
-    /// Of a client that has no list yet.
+    /// The cursor of a client that has no list yet.
     package static var none: Cursor { Cursor(list: 0, change: 0) }
 }
 
@@ -58,7 +58,7 @@ package struct Delta: Sendable {
     package let base: Cursor
     /// The instances that are new or have changed, in the order of zone and hostname.
     package var changed: [RegistryView.Row] = []
-    /// Those that are not in the list. The base need not have had them.
+    /// The changed instances that are not in the list. The base need not have had them.
     package var removed: [InstanceKey] = []
     /// Whether `AppView.schedule` replaces that of the base.
     package var hasSchedule: Bool

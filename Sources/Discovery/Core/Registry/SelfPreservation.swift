@@ -4,7 +4,7 @@ package enum Exemption: Sendable {
     case crashed
     /// A newer instance has its address, or its place in the app.
     case replaced
-    /// It needs no renewals.
+    /// The instance needs no renewals.
     case permanent
 }
 

@@ -4,7 +4,7 @@ internal import Synchronization
 extension SharedBody {
     struct Deflated {
         let piece: Piece
-        /// Of the bytes before compression.
+        /// The CRC-32 of the bytes before compression.
         let checksum: UInt32
     }
 
