@@ -26,20 +26,11 @@ import Testing
         }
     }
 
-    @Test func `crashed providers are found, and no running one`() {
+    @Test(arguments: [FaultKind.kills, .checks])
+    func `crashed and failing providers are found, and no healthy one`(kind: FaultKind) {
         for seed in 1...40 as ClosedRange<UInt64> {
             var options = Options(seed: seed)
-            options.add(.kills)
-            options.limit(providers: 10, watchers: 3, seconds: 60)
-            let result = Runner.run(options)
-            if result.failure != nil { Issue.record("\(Runner.report(result))") }
-        }
-    }
-
-    @Test func `every node shows what the checks find`() {
-        for seed in 1...30 as ClosedRange<UInt64> {
-            var options = Options(seed: seed)
-            options.add(.checks)
+            options.add(kind)
             options.limit(providers: 10, watchers: 3, seconds: 60)
             let result = Runner.run(options)
             if result.failure != nil { Issue.record("\(Runner.report(result))") }

@@ -109,7 +109,7 @@ private final class WiredNode {
         var random = seed.generator
         var nodes = [WiredNode(id: 1), WiredNode(id: 2)]
         var consumers = ["", "", "zone=z0", "zone=z1"].map { Consumer(filter: $0) }
-        var (deltas, lists) = (0, 0)
+        var (deltas, lists, comparedDeltas) = (0, 0, 0)
         for round in 0..<1_500 {
             let (index, number) = (Int(random.next() % 4), random.next() % 20 == 0 ? 1 : 0)
             if random.next() % 200 == 0 {
@@ -152,10 +152,12 @@ private final class WiredNode {
                 {
                     #expect(content(list) == content(fetched), "\(seed), round \(round)")
                     consumers[index].list = list
+                    if sent["base"] != .null { comparedDeltas += 1 }
                 }
             }
         }
         #expect(deltas > 200 && lists > 20 && consumers.allSatisfy { $0.list != .null })
+        #expect(comparedDeltas * 2 > deltas, "most deltas are compared with a fetch")
     }
 
     private func poll(_ node: WiredNode, after list: JSONTree, _ more: String = "") throws

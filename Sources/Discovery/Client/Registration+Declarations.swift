@@ -6,7 +6,7 @@ extension Registration {
         var all = metadata
         if let lease { all[Declarations.leaseKey] = lease.declared }
         for (index, check) in checks.enumerated() {
-            all[Declarations.checkKey + (index == 0 ? "" : ".\(index + 1)")] = check.declaration
+            all[Declarations.checkKey(at: index)] = check.declaration
         }
         return all
     }

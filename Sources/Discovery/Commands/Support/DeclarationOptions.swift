@@ -25,7 +25,7 @@ struct DeclarationOptions: ParsableArguments {
         var pairs = metadata
         if let lease { pairs.append(Pair(key: Declarations.leaseKey, value: lease)) }
         for (index, value) in check.enumerated() {
-            let key = Declarations.checkKey + (index == 0 ? "" : ".\(index + 1)")
+            let key = Declarations.checkKey(at: index)
             pairs.append(Pair(key: key, value: value))
         }
         // An empty value, as of a variable that is not set, would declare nothing.

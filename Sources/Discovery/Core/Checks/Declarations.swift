@@ -16,6 +16,11 @@ package struct Declarations: Equatable, Sendable {
     package static let permanent = "permanent"
     static let checksMax = 8
 
+    /// The key under which the commands and the library declare their check at this position.
+    package static func checkKey(at index: Int) -> String {
+        index == 0 ? checkKey : "\(checkKey).\(index + 1)"
+    }
+
     package private(set) var lifetime = Lifetime.nodeLease
     package private(set) var checks: [Check] = []
     /// How long a permanent instance may be critical before it is cancelled, nanoseconds.

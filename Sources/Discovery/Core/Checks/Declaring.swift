@@ -67,16 +67,16 @@ extension Node {
             checks.remove(slot)
             showHealth(of: slot, at: now)
         }
-        startChecks(of: slot, declared, at: now)
+        addChecks(of: slot, declared)
     }
 
-    mutating func startChecks(of slot: UInt32, _ declared: Declarations, at now: Moment) {
+    /// `noteSource` follows, and picks the owner.
+    mutating func addChecks(of slot: UInt32, _ declared: Declarations) {
         if declared.checks.isEmpty { return }
         let index =
             checks.index(of: slot)
             ?? checks.insert(CheckedInstance(slot: slot, checks: declared.checks))
         checks[index].removeAfter = declared.removeAfter
-        assign(index, due: now.monotonic, at: now.monotonic)
     }
 
     /// Called when a new version is stored. `isNewProcess`: it comes from a register.
