@@ -100,7 +100,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(try old.register("leased").code == 0)
         #expect(try eventually { try old.mark().hasSuffix("refuses connections") })
         #expect(try eventually(within: 30) { try old.hostnames() == ["db"] })
-        #expect(try old.upHosts == [] && old.metric("discovery_evictions_total") == 1)
+        #expect(try old.upHosts == [] && old.metric("discovery_evicted_total") == 1)
         let database = try ForwarderProcess(to: [group.seats[0].address], listen: port.address)
         #expect(try eventually { try old.upHosts == ["db"] && old.mark() == "" })
         withExtendedLifetime(database) {}
