@@ -177,6 +177,24 @@ extension SideBySideTests {
             withExtendedLifetime(database) {}
         }
 
+        /// The end of a save is a step outside of the loops. A stop of the node makes that step
+        /// and a check due at the same moment.
+        @Test func `checks go on when they are due in a step outside of the loops`() throws {
+            let folder = try TemporaryFolder()
+            let node = try NodeProcess("[store]\nfolder = \"\(folder.path)\"\n")
+            let ports = try (0..<40).map { _ in try ReservedPort() }
+            for (index, port) in ports.enumerated() {
+                let reply = try node.register(
+                    "h\(index)", at: "tcp://\(port.address)", check: "tcp \(quick)")
+                #expect(try reply.code == 0)
+                try node.pause()
+                // The length of the stop: one tick of the checks' timers.
+                usleep(55_000)
+                node.child.send(SIGCONT)
+            }
+            #expect(try eventually { try node.upHosts == [] })
+        }
+
         @Test(arguments: [
             (["--check", "ftp://x"], "must begin like"), (["--check", ""], "need a value"),
             (["--lease", "10"], "from 5s to 1h"), (["--permanent", "--lease", "10s"], "either"),

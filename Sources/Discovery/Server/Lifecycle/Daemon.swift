@@ -151,10 +151,8 @@ struct Daemon {
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
         turn.post(to: context.loops)
-        context.loops[LoopDriver.callingLoop].tell {
-            [calls = turn.calls, probes = turn.probes] driver in
-            driver.start(calls)
-            driver.start(probes)
+        context.loops[LoopDriver.callingLoop].tell { [errands = turn.errands] driver in
+            driver.start(errands)
             driver.runNode()
         }
     }

@@ -79,9 +79,7 @@ final class LoopDriver: LoopDelegate {
         loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline))
         turn.post(to: context.loops)
         deliver(turn.own)
-        if !turn.calls.isEmpty { start(turn.calls) }
-        if !turn.probes.isEmpty { start(turn.probes) }
-        if !turn.checks.isEmpty { start(turn.checks) }
+        if !turn.errands.isEmpty { start(turn.errands) }
     }
 
     // MARK: For other threads, through `LoopHandle.tell`
@@ -90,30 +88,27 @@ final class LoopDriver: LoopDelegate {
         for delivery in deliveries { gateway.deliver(delivery.outcome, to: delivery.ticket) }
     }
 
-    /// Makes the calls, or hands them to the loop that does.
-    func start(_ calls: [PeerCall]) {
-        guard let caller else { return context.loops[Self.callingLoop].tell { $0.start(calls) } }
-        for call in calls { caller.start(call) }
-        // Some calls are answered without a request. The next turn takes these answers.
-        if caller.hasReplies { loop.handle.wake() }
-    }
-
-    /// Makes the probes, or hands them to the loop that does.
-    func start(_ probes: [Probe]) {
-        guard let prober else { return context.loops[Self.callingLoop].tell { $0.start(probes) } }
-        for probe in probes { prober.start(probe) }
-        if prober.hasResults { loop.handle.wake() }
+    /// Starts the errands, or hands them to the loop that does.
+    func start(_ errands: Turn.Errands) {
+        guard let caller, let prober else {
+            return context.loops[Self.callingLoop].tell { $0.start(errands) }
+        }
+        for call in errands.calls { caller.start(call) }
+        for probe in errands.probes { prober.start(probe) }
+        // The action that makes `checker` may still be waiting behind this turn.
+        if let checker {
+            for run in errands.checks { checker.start(run) }
+        } else if !errands.checks.isEmpty {
+            loop.handle.tell { $0.start(Turn.Errands(checks: errands.checks)) }
+        }
+        // Some errands end without a request. The next turn takes their results.
+        if caller.hasReplies || prober.hasResults || checker?.hasResults == true {
+            loop.handle.wake()
+        }
     }
 
     /// For `callingLoop`, before the node has any check.
     func allowChecks(_ policy: ProbePolicy) { checker = CheckRunner(loop: loop, policy: policy) }
-
-    /// Makes the checks, or hands them to the loop that does.
-    func start(_ runs: [CheckRun]) {
-        guard let checker else { return context.loops[Self.callingLoop].tell { $0.start(runs) } }
-        for run in runs { checker.start(run) }
-        if checker.hasResults { loop.handle.wake() }
-    }
 
     /// Runs the node in this turn, to learn when it is due next.
     func runNode() { deadline = .min }

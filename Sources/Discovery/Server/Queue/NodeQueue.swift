@@ -62,9 +62,9 @@ actor NodeQueue {
         for effect in effects {
             switch effect {
             case .answer(let id, let outcome): turn.add(outcome, for: id)
-            case .call(let call): turn.calls.append(call)
-            case .probe(let probe): turn.probes.append(probe)
-            case .check(let run): turn.checks.append(run)
+            case .call(let call): turn.errands.calls.append(call)
+            case .probe(let probe): turn.errands.probes.append(probe)
+            case .check(let run): turn.errands.checks.append(run)
             case .joined: onJoined()
             case .save(let transaction): onSave(transaction)
             case .note(let note): log.tell(note)

@@ -9,6 +9,22 @@ struct Turn: ~Copyable, Sendable {
         let outcome: Outcome
     }
 
+    /// What the node wants done on the network. One value, so that whoever runs a turn passes all
+    /// of it on: the node waits for the result of each for good.
+    struct Errands: Sendable {
+        var calls: [PeerCall] = []
+        var probes: [Probe] = []
+        var checks: [CheckRun] = []
+
+        var isEmpty: Bool { calls.isEmpty && probes.isEmpty && checks.isEmpty }
+
+        mutating func removeAll() {
+            if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
+            if !checks.isEmpty { checks.removeAll(keepingCapacity: true) }
+            if !probes.isEmpty { probes.removeAll(keepingCapacity: true) }
+        }
+    }
+
     /// The loop that the turn belongs to. -1: none, so every outcome is for another loop.
     let loop: Int
     var batch = Batch()
@@ -16,10 +32,7 @@ struct Turn: ~Copyable, Sendable {
     var own: [Delivery] = []
     /// For requests of other loops, by loop: polls that were held there.
     var foreign: [[Delivery]]
-    /// Requests to other nodes.
-    var calls: [PeerCall] = []
-    var probes: [Probe] = []
-    var checks: [CheckRun] = []
+    var errands = Errands()
 
     init(loop: Int, loopCount: Int) {
         self.loop = loop
@@ -43,8 +56,6 @@ struct Turn: ~Copyable, Sendable {
     mutating func removeAll() {
         batch.removeAll()
         own.removeAll(keepingCapacity: true)
-        if !calls.isEmpty { calls.removeAll(keepingCapacity: true) }
-        if !checks.isEmpty { checks.removeAll(keepingCapacity: true) }
-        if !probes.isEmpty { probes.removeAll(keepingCapacity: true) }
+        if !errands.isEmpty { errands.removeAll() }
     }
 }
