@@ -60,6 +60,10 @@ struct MetricsPage: Sendable {
 
     private func writeNode(_ report: NodeReport, _ text: inout PrometheusText) {
         writeInstances(report.instances, &text)
+        text.counter(
+            "discovery_queue_busy_seconds_total",
+            help: "Time on the serial queue, which all event loops share.",
+            nanoseconds: queue.busyTime)
         text.gauge(
             "discovery_apps_known", help: "Applications with instances or held polls.",
             report.applications)

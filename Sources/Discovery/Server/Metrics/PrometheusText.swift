@@ -29,6 +29,11 @@ struct PrometheusText {
         add(name, .counter, help, labels, "\(name)\(Self.braces(labels)) \(value)\n")
     }
 
+    /// Adds a time that only ever grows. By convention its name ends in `_seconds_total`.
+    mutating func counter(_ name: String, help: String, nanoseconds: UInt64) {
+        add(name, .counter, help, "", "\(name) \(Self.seconds(nanoseconds))\n")
+    }
+
     /// Adds a value that goes up and down.
     mutating func gauge(_ name: String, help: String, labels: Labels = [:], _ value: Int) {
         let labels = Self.text(labels)

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import Dispatch
 
 /// Owns the `Node`, which is used on one serial queue and nowhere else.
@@ -26,6 +27,8 @@ actor NodeQueue {
     private var chargedBytes = 0
     /// The earliest time at which the cached views may be dropped again, monotonic.
     private var nextDrop = Int64.min
+    /// The time that all turns have taken.
+    private var busyNanoseconds: UInt64 = 0
     private static let dropPause = 100 * Duration.millisecond
 
     init(
@@ -52,12 +55,18 @@ actor NodeQueue {
         executor.queue.sync { assumeIsolated { $0.node.report(at: now) } }
     }
 
+    nonisolated var busyTime: UInt64 {
+        executor.queue.sync { assumeIsolated { $0.busyNanoseconds } }
+    }
+
     /// Lends the node to an admin page. What is done with it may take a fraction of a millisecond.
     nonisolated func look<Value: Sendable>(_ read: @Sendable (inout Node) -> Value) -> Value {
         executor.queue.sync { assumeIsolated { read(&$0.node) } }
     }
 
     private func apply(_ turn: inout Turn, at now: Moment) -> Int64? {
+        let start = Clocks.monotonic
+        defer { busyNanoseconds &+= Clocks.monotonic &- start }
         node.step(turn.batch, at: now, effects: &effects)
         for effect in effects {
             switch effect {
