@@ -32,7 +32,7 @@ WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade fuzz-files
+    package-check clean test-only test-upgrade fuzz-files soak
 
 # List the targets.
 help:
@@ -120,6 +120,11 @@ format:
 bench: build
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load all
+
+# Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.
+soak: build
+	$(SWIFT) build -c release --package-path bench
+	bench/.build/release/bench-load soak
 
 # Check in a few seconds that the server and the load generator work together.
 bench-smoke: build

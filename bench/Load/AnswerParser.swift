@@ -8,7 +8,8 @@ struct Answer {
 
 /// Reads one HTTP/1.1 answer after the other of one connection: status line, Content-Length, the
 /// JSON `code` at its fixed place; the rest of the body is skipped. One request is under way at a
-/// time, so one read never holds two answers.
+/// time, so one read never holds two answers. A body in chunks must be JSON, in which the last
+/// chunk's bytes cannot occur.
 struct AnswerParser {
     /// `{"code":` and its number fit in here; the number is read once so much of the body is there.
     private static let codeBytes = 24
@@ -19,10 +20,13 @@ struct AnswerParser {
     /// The beginning of an answer whose head did not come whole. Almost always empty.
     private var carry: [UInt8] = []
     private var bodyLeft = 0
+    /// The last bytes of a body in chunks; nil unless one is being read.
+    private var chunkedTail: UInt64?
     private var answer = Answer()
 
     /// Takes what was read and returns the answer if that completes it.
     mutating func feed(_ bytes: Span<UInt8>) throws(BenchError) -> Answer? {
+        if chunkedTail != nil { return skipChunks(bytes) ? answer : nil }
         if bodyLeft > 0 {
             guard bytes.count <= bodyLeft else {
                 throw BenchError("bytes after the end of an answer")
@@ -31,7 +35,7 @@ struct AnswerParser {
             return bodyLeft == 0 ? answer : nil
         }
         if carry.isEmpty {
-            guard try !begin(bytes) else { return bodyLeft == 0 ? answer : nil }
+            guard try !begin(bytes) else { return isComplete ? answer : nil }
             for position in 0..<bytes.count { carry.append(bytes[position]) }
             return nil
         }
@@ -39,16 +43,35 @@ struct AnswerParser {
         let whole = carry
         guard try begin(whole.span) else { return nil }
         carry = []
-        return bodyLeft == 0 ? answer : nil
+        return isComplete ? answer : nil
+    }
+
+    private var isComplete: Bool { bodyLeft == 0 && chunkedTail == nil }
+
+    /// Returns whether the last chunk has come.
+    private mutating func skipChunks(_ bytes: Span<UInt8>) -> Bool {
+        var tail = chunkedTail ?? 0
+        for position in max(0, bytes.count - 7)..<bytes.count {
+            tail = tail << 8 | UInt64(bytes[position])
+        }
+        answer.bodyBytes += bytes.count
+        // CR LF 0 CR LF CR LF
+        chunkedTail = tail << 8 == 0x0D0A_300D_0A0D_0A00 ? nil : tail
+        return chunkedTail == nil
     }
 
     /// Reads the head and the code. False when more bytes are needed for that.
     private mutating func begin(_ bytes: Span<UInt8>) throws(BenchError) -> Bool {
-        guard let (headEnd, length) = try Self.head(bytes) else {
+        guard let (headEnd, length) = Self.head(bytes) else {
             guard bytes.count <= Self.headBytesMax else {
                 throw BenchError("an answer's head has no end")
             }
             return false
+        }
+        guard let length else {
+            answer = Answer(status: Self.number(bytes, at: 9) ?? 0)
+            _ = skipChunks(bytes.extracting(headEnd...))
+            return true
         }
         let bodyHere = bytes.count - headEnd
         guard bodyHere >= min(length, Self.codeBytes) else { return false }
@@ -60,15 +83,12 @@ struct AnswerParser {
         return true
     }
 
-    /// Where the head ends and the length it announces; nil while it is incomplete.
-    private static func head(_ bytes: Span<UInt8>) throws(BenchError) -> (end: Int, length: Int)? {
+    /// Where the head ends and the length it announces, if any; nil while it is incomplete.
+    private static func head(_ bytes: Span<UInt8>) -> (end: Int, length: Int?)? {
         var length: Int?
         var lineStart = 0
         for position in 0..<bytes.count where bytes[position] == UInt8(ascii: "\n") {
-            if position - lineStart <= 1 {
-                guard let length else { throw BenchError("an answer without Content-Length") }
-                return (position + 1, length)
-            }
+            if position - lineStart <= 1 { return (position + 1, length) }
             // `Content-Length: ` is 16 bytes; of the names that begin so only it has an L there.
             if position - lineStart > 16, bytes[lineStart] | 0x20 == UInt8(ascii: "c"),
                 bytes[lineStart + 7] == UInt8(ascii: "-"),

@@ -40,7 +40,7 @@ struct BenchLoad {
             try bench.spin()
             return 0
         case "all":
-            return report(Scenario.allCases, bench)
+            return report(Scenario.allCases.filter { $0 != .soak }, bench)
         default:
             guard let scenario = Scenario(rawValue: options.command) else {
                 throw BenchError("unknown command \(options.command)\n\(Options.usage)")
@@ -74,7 +74,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness, tls, crash, checks, deploy
+    case fairness, tls, crash, checks, deploy, floods, queue, consul, soak
 }
 
 extension Bench {
@@ -93,6 +93,10 @@ extension Bench {
         case .crash: return try crash()
         case .checks: return try checks()
         case .deploy: return try deploy()
+        case .floods: return try floods()
+        case .queue: return try queue()
+        case .consul: return try consul()
+        case .soak: return try soak()
         case .store: return try store()
         case .rights: return try rights()
         case .tls: return try tls()

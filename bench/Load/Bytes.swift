@@ -1,5 +1,15 @@
+import BenchSupport
+
 /// Small searches in bytes: the tool reads heads, JSON and metrics without a parser of either.
 extension [UInt8] {
+    /// A node compresses a list to no less than a 24th.
+    func gunzipped() throws -> [UInt8] {
+        var list = [UInt8](repeating: 0, count: 25 * count)
+        let length = unsafe bench_gunzip(self, count, &list, list.count)
+        guard length > 0 else { throw BenchError("a list is not gzip") }
+        return Array(list[..<length])
+    }
+
     /// Where `needle` begins, at `start` or later.
     func firstPosition(of needle: String, from start: Int = 0) -> Int? {
         let wanted = Array(needle.utf8)

@@ -35,12 +35,16 @@ final class Control {
                 close(descriptor)
             }
         }
+        try connect()
+        try send(request, index)
+        return try receive()
+    }
+
+    func connect() throws {
         descriptor = bench_connect(port, 0, Self.timeoutMilliseconds, 1)
         guard descriptor >= 0 else {
             throw BenchError("cannot connect to port \(port): errno \(-descriptor)")
         }
-        try send(request, index)
-        return try receive()
     }
 
     /// The answer to `request`, which must be 200 with this code.
@@ -64,9 +68,23 @@ final class Control {
     /// Lets child processes inherit the connection of the last `exchange`.
     func share() { _ = fcntl(descriptor, F_SETFD, 0) }
 
+    /// Appends what has arrived, and waits if nothing has.
+    func read(into bytes: inout [UInt8]) throws {
+        let chunk = unsafe [UInt8](unsafeUninitializedCapacity: 65_536) { buffer, count in
+            count = max(0, unsafe Glibc.read(descriptor, buffer.baseAddress, buffer.count))
+        }
+        guard !chunk.isEmpty else { throw BenchError("port \(port) answered nothing") }
+        bytes += chunk
+    }
+
+    /// Whether an answer has begun to arrive within the time.
+    func isReadable(withinMilliseconds milliseconds: Int32 = 0) -> Bool {
+        var entry = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        return unsafe poll(&entry, 1, milliseconds) == 1
+    }
+
     func receive() throws -> Reply {
         var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 65_536)
         while true {
             if let headEnd = bytes.firstPosition(of: "\r\n\r\n").map({ $0 + 4 }),
                 let length = Self.contentLength(Array(bytes[..<headEnd])),
@@ -77,11 +95,7 @@ final class Control {
                     body: Array(bytes[headEnd..<(headEnd + length)]))
             }
             guard bytes.count < Self.answerBytesMax else { throw BenchError("answer too large") }
-            let count = unsafe read(descriptor, &chunk, chunk.count)
-            guard count > 0 else {
-                throw BenchError("port \(port) answered nothing: errno \(count < 0 ? errno : 0)")
-            }
-            bytes.append(contentsOf: chunk[..<count])
+            try read(into: &bytes)
         }
     }
 

@@ -1,11 +1,24 @@
-import BenchSupport
 import Glibc
+
+/// What a consumer sends with its next poll.
+struct Position {
+    var latest = 0
+    var cursor = "0"
+}
+
+extension Position {
+    /// Timestamp and cursor stand at the end of a response about one app.
+    init(in body: [UInt8]) throws {
+        let end = Array(body.suffix(160))
+        latest = try Bench.timestamp(of: end)
+        guard let start = end.firstPosition(of: #""cursor":""#) else { return }
+        cursor = String(decoding: end[(start + 10)...].prefix { $0 != 0x22 }, as: UTF8.self)
+    }
+}
 
 /// Consumers of one app, each of which polls again as soon as it has a response.
 private final class Consumers {
     enum Kind { case plain, gzip, deltas }
-
-    private typealias Position = (latest: Int, cursor: String)
 
     private let kind: Kind
     private let app: String
@@ -21,7 +34,7 @@ private final class Consumers {
         connections = (0..<count).map { _ in Control(port: node.port) }
         latest = Array(repeating: 0, count: count)
         for (index, connection) in connections.enumerated() {
-            try take(connection.exchange(request((0, "0"))), at: index)
+            try take(connection.exchange(request(Position())), at: index)
             entries.append(pollfd(fd: connection.descriptor, events: Int16(POLLIN), revents: 0))
         }
         bytes = 0
@@ -46,97 +59,140 @@ private final class Consumers {
         let key = Array(reply.body.suffix(8))
         let position =
             try kind == .gzip
-            ? known[key] ?? Self.position(in: Self.gunzip(reply.body))
-            : Self.position(in: reply.body)
+            ? known[key] ?? Position(in: reply.body.gunzipped())
+            : Position(in: reply.body)
         (known[key], latest[index]) = (position, position.latest)
         try connections[index].send(request(position))
     }
 
-    private static func gunzip(_ body: [UInt8]) throws -> [UInt8] {
-        var list = [UInt8](repeating: 0, count: 25 * body.count)
-        let count = unsafe bench_gunzip(body, body.count, &list, list.count)
-        guard count > 0 else { throw BenchError("a list is not gzip") }
-        return Array(list[..<count])
-    }
-
-    /// Timestamp and cursor stand at the end of a response about one app.
-    private static func position(in body: [UInt8]) throws -> Position {
-        let end = String(decoding: body.suffix(160), as: UTF8.self)
-        guard
-            let latest = end.matches(of: /"latest_timestamp":([0-9]+)/).last.flatMap({ Int($0.1) })
-        else {
-            throw BenchError("a response has no timestamp: \(end)")
-        }
-        return (latest, end.firstMatch(of: /"cursor":"([^"]+)"/).map { String($0.1) } ?? "0")
-    }
-
     static func latest(of app: String, _ control: Control) throws -> Int {
-        try position(
+        try Position(
             in: control.succeed(SDK.get("/discovery/fetch?appid=\(app)&env=dev&status=1")).body
         ).latest
     }
 }
 
-/// A deploy: 100 instances of one app change within 5 s.
-extension Bench {
-    private struct Deploy {
-        let megabytes: Double
-        let bytesPerChange: Double
-        let cpu: Double
-        let lag: Double
+/// What it has cost a server that instances of one app changed, one every 50 ms.
+struct Deploy {
+    struct Plan {
+        let instances: Int
+        let changes: Int
+        let consumers: Int
+
+        /// `receive` lets the consumers read for a moment; `bytes`: how much they have read.
+        func run(
+            at server: Server, change: (Int) throws -> Void, receive: () throws -> Void,
+            isDone: () throws -> Bool, bytes: () -> Int
+        ) throws -> Deploy {
+            let (cpu, start) = (server.cpuNanoseconds(), now())
+            for index in 0..<changes {
+                while now() < start + Int64(index) * 50_000_000 { try receive() }
+                try change(index)
+            }
+            let end = now()
+            while try !isDone() {
+                guard now() - end < 10_000_000_000 else {
+                    throw BenchError("a consumer stays behind")
+                }
+                try receive()
+            }
+            return Deploy(
+                megabytes: Double(bytes()) / 1e6,
+                bytesPerChange: Double(bytes() / changes / consumers),
+                cpu: Double(server.cpuNanoseconds() - cpu), lag: Double(now() - end))
+        }
     }
+
+    let megabytes: Double
+    let bytesPerChange: Double
+    let cpu: Double
+    let lag: Double
+
+    static func middle(of runs: [Deploy]) -> Deploy {
+        Deploy(
+            megabytes: median(runs.map(\.megabytes)),
+            bytesPerChange: median(runs.map(\.bytesPerChange)), cpu: median(runs.map(\.cpu)),
+            lag: median(runs.map(\.lag)))
+    }
+
+    var text: String {
+        "\(decimal(megabytes, places: 1)) MB, \(Int(bytesPerChange)) bytes per change and "
+            + "consumer, \(duration(cpu)) of CPU, up to date after \(duration(lag))"
+    }
+}
+
+extension Bench {
+    private static let deployed = Fleet(app: "deploy", host: "host")
 
     func deploy() throws -> [Row] {
         let size = options.smoke ? 100 : 1_000
         let kinds: [(Consumers.Kind, Int, String)] = [
             (.plain, size, "neither gzip nor deltas"), (.gzip, size, "gzip"),
-            (.deltas, size, "deltas"),
-            (.deltas, 10 * size, "deltas"),
+            (.deltas, size, "deltas"), (.deltas, 10 * size, "deltas"),
         ]
-        return try kinds.map { kind, count, name in
-            let runs = try (0..<(options.smoke ? 1 : 3)).map { _ in
-                try deploy(kind, instances: count)
-            }
-            let (megabytes, each) = (
-                median(runs.map(\.megabytes)), median(runs.map(\.bytesPerChange))
-            )
-            let (cpu, lag) = (median(runs.map(\.cpu)), median(runs.map(\.lag)))
+        let results = try kinds.map { kind, count, _ in
+            Deploy.middle(of: try runs.map { _ in try deploy(kind, plan(count)) })
+        }
+        let rows = zip(kinds, results).map { kind, deploy in
             let (reach, isReached) =
-                switch kind {
-                case .plain: ("up to date within 1 s", lag <= 1e9)
+                switch kind.0 {
+                case .plain: ("up to date within 1 s", deploy.lag <= 1e9)
                 case .gzip:
-                    ("<= 500 MB, 1 s of CPU, 0.5 s", megabytes <= 500 && cpu <= 1e9 && lag <= 5e8)
-                case .deltas: ("<= 800 bytes each", each <= 800)
+                    (
+                        "<= 500 MB, 1 s of CPU, 0.5 s",
+                        deploy.megabytes <= 500 && deploy.cpu <= 1e9 && deploy.lag <= 5e8
+                    )
+                case .deltas: ("<= 800 bytes each", deploy.bytesPerChange <= 800)
                 }
             return Row(
-                what: "deploy of an app of \(count), consumers with \(name)", reach: reach,
-                measured: "\(decimal(megabytes, places: 1)) MB, \(Int(each)) bytes per change and "
-                    + "consumer, \(duration(cpu)) of CPU, up to date after \(duration(lag))",
-                verdict: isReached ? .reached : .missed)
+                what: "deploy of an app of \(kind.1), consumers with \(kind.2)", reach: reach,
+                measured: deploy.text, verdict: isReached ? .reached : .missed)
         }
+        return rows + [try compareWithEtcd(results[2], plan(size))]
     }
 
-    private func deploy(_ kind: Consumers.Kind, instances: Int) throws -> Deploy {
-        let (node, fleet) = (try launcher.node(), Fleet(app: "deploy", host: "host"))
-        let (changes, count) = options.smoke ? (5, 10) : (100, 300)
-        try fill(node, fleet, count: instances)
-        let consumers = try Consumers(kind, count: count, of: fleet.appName(0), at: node)
-        let (writer, cpu, start) = (Control(port: node.port), node.cpuNanoseconds(), now())
-        for change in 0..<changes {
-            while now() < start + Int64(change) * 50_000_000 { try consumers.receive() }
-            _ = try writer.succeed(fleet.register(version: "2.0.0"), change)
-        }
-        let end = now()
-        let latest = try Consumers.latest(of: fleet.appName(0), writer)
-        while consumers.latest.contains(where: { $0 != latest }) {
-            guard now() - end < 10_000_000_000 else { throw BenchError("a consumer stays behind") }
+    private var runs: Range<Int> { 0..<(options.smoke ? 1 : 3) }
+
+    private func plan(_ instances: Int) -> Deploy.Plan {
+        Deploy.Plan(
+            instances: instances, changes: options.smoke ? 5 : 100,
+            consumers: options.smoke ? 10 : 300)
+    }
+
+    private func compareWithEtcd(_ deltas: Deploy, _ plan: Deploy.Plan) throws -> Row {
+        var row = Row(
+            what: "the same deploy at etcd", reach: "deltas take <= 0.5 of its CPU",
+            measured: "etcd is not in PATH", verdict: .notMeasured)
+        let value = """
+            {"addrs":["http://10.0.0.1:8000","grpc://10.0.0.1:9000"],"zone":"sh001",\
+            "version":"2.0.0","metadata":{"color":"blue","weight":"10"}}
+            """
+        let results = try runs.compactMap { _ in try deployAtEtcd(plan, value: Array(value.utf8)) }
+        guard let title = results.first?.title else { return row }
+        let etcd = Deploy.middle(of: results.map(\.1))
+        row.measured = "\(title): \(etcd.text)"
+        row.ratio = decimal(deltas.cpu / etcd.cpu)
+        row.verdict = deltas.cpu <= etcd.cpu / 2 ? .reached : .missed
+        return row
+    }
+
+    private func deploy(_ kind: Consumers.Kind, _ plan: Deploy.Plan) throws -> Deploy {
+        let (node, app) = (try launcher.node(), Self.deployed.appName(0))
+        try fill(node, Self.deployed, count: plan.instances)
+        let consumers = try Consumers(kind, count: plan.consumers, of: app, at: node)
+        let writer = Control(port: node.port)
+        var final: Int?
+        let deploy = try plan.run(at: node) {
+            _ = try writer.succeed(Self.deployed.register(version: "2.0.0"), $0)
+        } receive: {
             try consumers.receive()
+        } isDone: {
+            final = try final ?? Consumers.latest(of: app, writer)
+            return consumers.latest.allSatisfy { $0 == final }
+        } bytes: {
+            consumers.bytes
         }
-        let result = Deploy(
-            megabytes: Double(consumers.bytes) / 1e6,
-            bytesPerChange: Double(consumers.bytes / changes / count),
-            cpu: Double(node.cpuNanoseconds() - cpu), lag: Double(now() - end))
         try node.stop()
-        return result
+        return deploy
     }
 }

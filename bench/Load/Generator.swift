@@ -53,7 +53,8 @@ struct Generator {
     let servers: [Server]
     let connections: Connections
     let numbers: Numbers
-    var expectedCode = 0
+    /// Nil for a server of another protocol.
+    var expectedCode: Int? = 0
 
     /// Connections are shared out evenly among the servers.
     init(_ servers: Server..., connections count: Int, _ numbers: Numbers) throws {
@@ -163,13 +164,13 @@ private struct Run {
     private var latency = Outcome().latency
     private var bodyBytesMin = Int.max
     private var bodyBytesMax = 0
-    private let expectedCode: Int
+    private let expectedCode: Int?
     private let servers: [Server]
     private let serverAtStart: Int64
     private let cpuAtStart = bench_cpu_nanoseconds(getpid())
     private var lastAnswerAt = now()
 
-    init(_ servers: [Server], _ connections: Int, _ expectedCode: Int) {
+    init(_ servers: [Server], _ connections: Int, _ expectedCode: Int?) {
         self.servers = servers
         serverAtStart = Self.cpu(servers)
         sentAt = [Int64](repeating: 0, count: connections)
@@ -181,7 +182,7 @@ private struct Run {
             let code = answer.code.map(String.init) ?? "none"
             throw BenchError(
                 "answer \(answers + 1): HTTP \(answer.status), code \(code);"
-                    + " expected 200, code \(expectedCode)")
+                    + " expected 200, code \(expectedCode.map(String.init) ?? "none")")
         }
         answers += 1
         latency.record(UInt64(max(0, time - sentAt[connection])))

@@ -59,13 +59,7 @@ struct Machine {
 
     /// Asks git through the shell, as the run may take place outside of any work tree.
     private static var commit: String {
-        let command = "git describe --always --dirty --abbrev=12 2>/dev/null"
-        guard let pipe = unsafe popen(command, "r") else { return "unknown" }
-        var line = [UInt8](repeating: 0, count: 80)
-        let count = unsafe fread(&line, 1, line.count, pipe)
-        unsafe pclose(pipe)
-        let text = String(decoding: line[..<count].prefix { $0 > 0x20 }, as: UTF8.self)
-        return text.isEmpty ? "unknown" : text
+        firstLine(printedBy: "git describe --always --dirty --abbrev=12") ?? "unknown"
     }
 
     private static var date: String {

@@ -29,8 +29,10 @@ struct Options {
     var registers = 2_500
     /// How long `park` watches a node do nothing.
     var idleSeconds = 5.0
+    /// The length of `soak`.
+    var minutes = 30
     /// Time limit of the whole run.
-    var limitSeconds = 900
+    var limitSeconds = 2_400
     /// Only the answers count, not the speed.
     var smoke = false
 
@@ -51,7 +53,11 @@ struct Options {
           cluster    three nodes: how fast a change shows, what replication costs, a start
           crash      how fast consumers know of killed providers, one and thousands
           checks     what HTTP checks and crash detection cost a node
-          deploy     bytes and CPU while a large app changes: plain, gzip and deltas
+          deploy     bytes and CPU while a large app changes: plain, gzip, deltas, and etcd
+          consul     heartbeats and reads against Consul, if it is in PATH
+          floods     the worst renewal beside thousands of costly requests
+          queue      the share of the serial queue in a renewal and a wake-up
+          soak       three nodes in production for half an hour; not part of all
           store      what it costs to keep the registry on disk
           rights     what it costs to enforce rights
           tls        memory of polls over TLS; renewals while all their clients reconnect
@@ -68,11 +74,12 @@ struct Options {
           --rounds N          rounds, each node then baseline (15)
           --seconds S         seconds per side and round (0.5)
           --connections N     (64)   --instances N  of renew (1000)
-          --waiters N         of wake, crash and checks (10000)
+          --waiters N         of wake, crash, checks and soak (10000)
           --parked N          of park and tls (15000)
-          --scale N           instances of scale (100000)   --full  a million of them
+          --scale N           instances of scale and soak (100000)   --full  a million of them
+          --minutes N         of soak (30)
           --port N            of drive, which loops starts by itself
-          --limit S           ends the run, whatever it does (900)
+          --limit S           ends the run, whatever it does (2400)
         """
 
     /// Reads the arguments after the program's name.
@@ -112,6 +119,7 @@ struct Options {
         case "--waiters": waiters = try Self.number(flag, value, 1...19_000)
         case "--parked": parked = try Self.number(flag, value, 1...19_000)
         case "--scale": scale = try Self.number(flag, value, 1_000...2_000_000)
+        case "--minutes": minutes = try Self.number(flag, value, 1...110)
         case "--port": port = UInt16(try Self.number(flag, value, 1...65_535))
         case "--limit": limitSeconds = try Self.number(flag, value, 1...7_200)
         default: throw BenchError("unknown flag \(flag)\n\(Self.usage)")

@@ -31,6 +31,8 @@ final class Server {
         /// The port of a server that does not say it.
         var port: UInt16?
         var adminMarker: String?
+        /// False: the caller finds out when the server listens on `port`.
+        var waits = true
         /// Library to preload and the file it counts in.
         var preload: (library: String, counter: String)?
     }
@@ -42,7 +44,7 @@ final class Server {
         log = try TemporaryFile()
         process = try Self.spawn(launch, output: log.descriptor)
         for _ in 0..<Self.startMillisecondsMax {
-            if let port = launch.port, Connections.isOpen(port) {
+            if let port = launch.port, !launch.waits || Connections.isOpen(port) {
                 self.port = port
                 return
             }
@@ -62,11 +64,8 @@ final class Server {
     }
 
     deinit {
-        defer { for folder in folders { unsafe rmdir(folder) } }
-        guard running else { return }
-        kill(process, SIGKILL)
-        var status: Int32 = 0
-        _ = unsafe bench_reap(process, 5_000, &status)
+        if running { crash() }
+        for folder in folders { unsafe rmdir(folder) }
     }
 
     static func spawn(_ launch: Launch, output: Int32) throws -> pid_t {
@@ -101,6 +100,13 @@ final class Server {
 
     func stop() throws {
         try Self.stop([self])
+    }
+
+    /// Ends the server at once.
+    func crash() {
+        kill(process, SIGKILL)
+        var status: Int32 = 0
+        running = unsafe bench_reap(process, 5_000, &status) == 0
     }
 
     private func waitForEnd() throws {
@@ -138,10 +144,11 @@ struct Launcher {
     let cores = Cores()
 
     /// A node of the one zone; without `seeds` it has nobody to join. `shared`: one of a cluster's,
-    /// which have a core each if there are so many, else all of them the same.
+    /// which have a core each if there are so many, else all of them the same. `port`: where it
+    /// is to listen; then the caller waits for that.
     func node(
         loops: Int = 1, counter: TemporaryFile? = nil, host: String = "bench",
-        seeds: [UInt16] = [], shared: Bool = false, settings: String = ""
+        seeds: [UInt16] = [], shared: Bool = false, settings: String = "", port: UInt16? = nil
     ) throws -> Server {
         let configuration = try TemporaryFile(
             Array(
@@ -164,11 +171,13 @@ struct Launcher {
                 name: "the node",
                 arguments: [
                     options.server, "serve", "--config", configuration.path,
-                    "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--loops", "\(loops)",
+                    "--listen", "127.0.0.1:\(port ?? 0)", "--admin", "127.0.0.1:0",
+                    "--loops", "\(loops)",
                     "--zone", "sh001", "--env", "dev", "--host", host,
                 ] + seeds.flatMap { ["--node", "127.0.0.1:\($0)"] },
                 files: [configuration], cores: cores.forServer(coreCount),
-                portMarker: "listening on 127.0.0.1:", adminMarker: "admin on 127.0.0.1:",
+                portMarker: "listening on 127.0.0.1:", port: port,
+                adminMarker: "admin on 127.0.0.1:", waits: port == nil,
                 preload: counter.map { (options.callCount, $0.path) }))
     }
 

@@ -5,7 +5,7 @@ extension Bench {
     private static let perApp = 20
 
     func store() throws -> [Row] {
-        let folder = try StoreFolder()
+        let folder = try TemporaryFolder()
         let settings = "[store]\nfolder = \"\(folder.path)\""
         let stored = try launcher.node(settings: settings)
         let plain = try launcher.node()
@@ -65,7 +65,7 @@ extension Bench {
 
     /// From the start of a process until it answers for the first and the last app of its store.
     private func startFromStore() throws -> Row {
-        let folder = try StoreFolder()
+        let folder = try TemporaryFolder()
         let settings = "[store]\nfolder = \"\(folder.path)\""
         let fleet = Fleet(app: "kept", host: "host", perApp: Self.perApp)
         let count = min(options.scale, 100_000)
@@ -82,23 +82,5 @@ extension Bench {
         return Row(
             what: "start with \(count) instances in the store", reach: "serving within 1 s",
             measured: "\(decimal(seconds)) s", verdict: seconds <= 1 ? .reached : .missed)
-    }
-}
-
-/// A folder for the store of a node. It is removed with what a node leaves there.
-private final class StoreFolder {
-    let path: String
-
-    init() throws {
-        // The name of a temporary file is unique, so the name of the folder is too.
-        path = try TemporaryFile().path + ".store"
-        guard unsafe mkdir(path, 0o700) == 0 else { throw BenchError("cannot make \(path)") }
-    }
-
-    deinit {
-        for name in ["registry.db", "registry.db-wal", "registry.db-shm", "lock"] {
-            unsafe unlink("\(path)/\(name)")
-        }
-        unsafe rmdir(path)
     }
 }

@@ -87,6 +87,16 @@ func field(_ key: String, of path: String) -> String? {
     return nil
 }
 
+/// The first line that a shell command prints; nil if it prints nothing.
+func firstLine(printedBy command: String) -> String? {
+    guard let pipe = unsafe popen(command + " 2>/dev/null", "r") else { return nil }
+    var line = [UInt8](repeating: 0, count: 80)
+    let count = unsafe fread(&line, 1, line.count, pipe)
+    unsafe pclose(pipe)
+    let text = String(decoding: line[..<count].prefix { $0 >= 0x20 }, as: UTF8.self)
+    return text.isEmpty ? nil : text
+}
+
 /// Resident memory of a process in bytes.
 func residentBytes(of process: pid_t) throws -> Int {
     guard let text = field("VmRSS", of: "/proc/\(process)/status"),

@@ -111,10 +111,16 @@ enum Gauge {
     static func sum(
         of name: String, with label: String = "", _ control: Control
     ) throws -> Int {
+        Int(try value(of: name, with: label, control))
+    }
+
+    static func value(
+        of name: String, with label: String = "", _ control: Control
+    ) throws -> Double {
         let reply = try control.exchange(
             RequestTemplate("GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"))
         guard reply.status == 200 else { throw BenchError("/metrics answered \(reply.status)") }
-        var sum: Int?
+        var sum: Double?
         for line in reply.body.split(separator: UInt8(ascii: "\n")) {
             guard line.starts(with: Array(name.utf8)) else { continue }
             let next = line.dropFirst(name.utf8.count).first
@@ -123,7 +129,7 @@ enum Gauge {
                 let value = line.split(separator: UInt8(ascii: " ")).last,
                 let number = Double(String(decoding: value, as: UTF8.self))
             else { continue }
-            sum = (sum ?? 0) + Int(number)
+            sum = (sum ?? 0) + number
         }
         guard let sum else { throw BenchError("/metrics has no \(name)") }
         return sum

@@ -1,0 +1,173 @@
+import FoundationEssentials
+import Glibc
+
+/// A server of another registry, alone in its cluster, on the core of a node and on loopback only.
+struct Rival {
+    let server: Server
+    /// The program's name and version, as it gives them.
+    let title: String
+    private let folder: TemporaryFolder
+
+    /// Nil if `consul` is not in PATH. Not `-dev`, which indents its JSON.
+    static func consul(_ launcher: Launcher) throws -> Rival? {
+        try Rival("consul", version: "version", launcher) { port, folder in
+            [
+                "agent", "-server", "-bootstrap", "-data-dir", folder, "-bind", "127.0.0.1",
+                "-http-port", "\(port)", "-dns-port", "-1", "-serf-wan-port", "-1",
+                "-serf-lan-port", "\(try Connections.freePort())",
+                "-server-port", "\(try Connections.freePort())",
+                "-log-level", "err", "-hcl", "disable_update_check = true",
+            ]
+        }
+    }
+
+    /// Nil if `etcd` is not in PATH.
+    static func etcd(_ launcher: Launcher) throws -> Rival? {
+        try Rival("etcd", version: "--version", launcher) { port, folder in
+            let clients = "http://127.0.0.1:\(port)"
+            let peers = "http://127.0.0.1:\(try Connections.freePort())"
+            return [
+                "--data-dir", folder, "--listen-client-urls", clients,
+                "--advertise-client-urls", clients, "--listen-peer-urls", peers,
+                "--initial-advertise-peer-urls", peers, "--initial-cluster", "default=\(peers)",
+            ]
+        }
+    }
+
+    private init?(
+        _ name: String, version: String, _ launcher: Launcher,
+        arguments: (_ port: UInt16, _ folder: String) throws -> [String]
+    ) throws {
+        let folders = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":")
+        guard !launcher.options.smoke,
+            let program = folders.map({ "\($0)/\(name)" })
+                .first(where: FileManager.default.isExecutableFile)
+        else { return nil }
+        title = firstLine(printedBy: "\(name) \(version)") ?? name
+        folder = try TemporaryFolder()
+        let port = try Connections.freePort()
+        launcher.cores.pinGenerator(besides: 1)
+        server = try Server(
+            Server.Launch(
+                name: name, arguments: [program] + arguments(port, folder.path),
+                cores: launcher.cores.forServer(1), port: port))
+    }
+
+    static func request(_ method: String, _ path: String, _ body: String = "") -> RequestTemplate {
+        RequestTemplate(
+            "\(method) \(path) HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                + "Content-Length: \(RequestTemplate(body).byteCount)\r\n\r\n\(body)")
+    }
+
+    func generator(connections: Int, _ numbers: Numbers) throws -> Generator {
+        var generator = try Generator(server, connections: connections, numbers)
+        generator.expectedCode = nil
+        return generator
+    }
+}
+
+/// Heartbeats and reads, each side in its own protocol.
+extension Bench {
+    private static let perApp = 20
+
+    func consul() throws -> [Row] {
+        var rows = [("heartbeats", 42.0), ("reads of 20 instances", 41)].map { what, goal in
+            let row = Row(
+                what: "\(what), against Consul", reach: ">= \(Int(goal)) times its rate",
+                measured: "consul is not in PATH", verdict: .notMeasured)
+            return (row: row, goal: goal)
+        }
+        guard let consul = try Rival.consul(launcher) else { return rows.map(\.row) }
+        let fleet = Fleet(app: "rival", host: "host", perApp: Self.perApp)
+        let node = try launcher.node()
+        let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
+        let read = Rival.request("GET", "/v1/health/service/app-{N/\(Self.perApp)}?passing")
+        try fill(consul, numbers, until: read)
+        let requests = [
+            (fleet.renew, Rival.request("PUT", "/v1/agent/check/pass/service:host-{N}")),
+            (fleet.fetch, read),
+        ]
+        for (index, (own, foreign)) in requests.enumerated() {
+            try fill(node, fleet, count: options.instances)
+            let ours = try Generator(node, connections: options.connections, numbers)
+            let theirs = try consul.generator(connections: options.connections, numbers)
+            var comparison = Comparison()
+            for _ in 0..<options.rounds {
+                try comparison.add(
+                    node: try ours.closedLoop(own, until: .seconds(options.seconds)),
+                    baseline: try theirs.closedLoop(foreign, until: .seconds(options.seconds)))
+            }
+            rows[index].row.measured = comparison.measured("node", consul.title)
+            rows[index].row.ratio = comparison.ratioText
+            rows[index].row.verdict = comparison.ratio >= rows[index].goal ? .reached : .missed
+        }
+        consul.server.crash()
+        try node.stop()
+        return rows.map(\.row)
+    }
+
+    /// Registers the instances, and waits until the catalog has them and Consul is at rest.
+    private func fill(_ consul: Rival, _ numbers: Numbers, until read: RequestTemplate) throws {
+        let control = Control(port: consul.server.port)
+        try Waiters.wait("Consul to elect itself") {
+            try control.exchange(Rival.request("GET", "/v1/status/leader")).body.count > 3
+        }
+        let service = """
+            {"ID":"host-{N}","Name":"app-{N/\(Self.perApp)}","Address":"10.0.0.1","Port":8000,\
+            "Meta":{"color":"blue","weight":"10"},"Check":{"TTL":"1h","Status":"passing"}}
+            """
+        _ = try consul.generator(connections: 1, numbers).closedLoop(
+            Rival.request("PUT", "/v1/agent/service/register", service),
+            until: .requests(numbers.count))
+        let reader = try consul.generator(connections: 1, numbers)
+        try Waiters.wait("Consul to list every instance") {
+            let sizes = try reader.closedLoop(read, until: .requests(numbers.count / 5)).bodyBytes
+            // An instance has over 500 bytes, so none is missing if the lists differ by less.
+            return sizes.lowerBound > 500 * Self.perApp && sizes.count < 500
+        }
+    }
+}
+
+/// The deploy at etcd: a key for each instance, and consumers that watch the app's prefix.
+extension Bench {
+    /// Nil if etcd is not installed. `value`: what each key holds.
+    func deployAtEtcd(_ plan: Deploy.Plan, value: [UInt8]) throws -> (title: String, Deploy)? {
+        guard let etcd = try Rival.etcd(launcher) else { return nil }
+        defer { etcd.server.crash() }
+        let writer = Control(port: etcd.server.port)
+        func encoded(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
+        func put(_ index: Int) throws {
+            let body = """
+                {"key":"\(encoded("app/host-\(index)"))",\
+                "value":"\(Data(value).base64EncodedString())"}
+                """
+            let status = try writer.exchange(Rival.request("POST", "/v3/kv/put", body)).status
+            guard status == 200 else { throw BenchError("etcd answered \(status) to a put") }
+        }
+        for index in 0..<plan.instances { try put(index) }
+        let range = #"{"key":"\#(encoded("app/"))","range_end":"\#(encoded("app0"))"}"#
+        let watch = Rival.request("POST", "/v3/watch", #"{"create_request":\#(range)}"#)
+        let watchers = try (0..<plan.consumers).map { _ in
+            let (watcher, created) = (Control(port: etcd.server.port), #""created":true"#)
+            try watcher.connect()
+            try watcher.send(watch)
+            var bytes: [UInt8] = []
+            while bytes.firstPosition(of: created) == nil { try watcher.read(into: &bytes) }
+            return watcher
+        }
+        var streams = watchers.map { _ in [UInt8]() }
+        var entries = watchers.map { pollfd(fd: $0.descriptor, events: Int16(POLLIN), revents: 0) }
+        let last = #""key":"\#(encoded("app/host-\(plan.changes - 1)"))""#
+        let deploy = try plan.run(at: etcd.server, change: put) {
+            _ = unsafe poll(&entries, nfds_t(entries.count), 1)
+            for index in entries.indices where entries[index].revents != 0 {
+                try watchers[index].read(into: &streams[index])
+            }
+        } isDone: {
+            streams.allSatisfy { Array($0.suffix(2_000)).firstPosition(of: last) != nil }
+        } bytes: {
+            streams.reduce(0) { $0 + $1.count }
+        }
+        return (etcd.title, deploy)
+    }
+}

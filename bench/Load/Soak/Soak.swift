@@ -1,0 +1,214 @@
+import BenchSupport
+import Glibc
+
+/// Ordinary production for a long time: renewals, consumers, deploys, and nodes that are killed.
+final class Soak {
+    private static let renewalInterval: Int64 = 30_000_000_000
+    private static let deployInterval: Int64 = 50_000_000
+    /// A list may be so old: a second of pacing, and three nodes that share a core.
+    private static let grace: Int64 = 5_000_000_000
+    /// Each deploy has a lane. The first lane has the large apps.
+    private static let laneCount = 5
+
+    private let cluster: SoakCluster
+    private var apps: [SoakApp]
+    private let largeCount: Int
+    private var consumers: [SoakConsumer] = []
+    private let epoll = bench_epoll()
+    /// The renewals of one interval: an app, and a position in its hosts.
+    private let places: [(app: Int, offset: Int)]
+    private var unsettled: ArraySlice<(due: Int64, app: Int, hosts: Range<Int>)> = []
+    /// The last compressed list of each app, which most of its consumers get too.
+    private var decoded: [Int: (body: [UInt8], reader: SoakConsumer)] = [:]
+    private let start: Int64
+    private var lastAudit: Int64 = 0
+    private(set) var renewals = 0
+    private(set) var replacements = 0
+    private(set) var lists = 0
+
+    /// A tenth of the instances is in ten large apps, which have three tenths of the consumers.
+    init(_ cluster: SoakCluster, instances: Int, consumers count: Int) throws {
+        self.cluster = cluster
+        largeCount = 10
+        let sizes =
+            Array(repeating: instances / 100, count: largeCount)
+            + Array(repeating: 20, count: instances / 10 * 9 / 20)
+        apps = sizes.enumerated().map(SoakApp.init)
+        places = apps.enumerated().flatMap { app in app.element.hosts.map { (app.offset, $0) } }
+        for first in stride(from: 0, to: places.count, by: 200) {
+            let batch = places[first..<min(first + 200, places.count)]
+            try cluster.write(
+                batch.map { [apps] in apps[$0.app].request("register", host: $0.offset) })
+        }
+        start = now()
+        for index in 0..<count {
+            let isLarge = index < count * 3 / 10
+            let app =
+                isLarge ? index / 6 % largeCount : largeCount + index % (apps.count - largeCount)
+            consumers.append(SoakConsumer(app: app, usesDeltas: index % 2 == 0, home: index))
+            try connect(index)
+            if index % 100 == 0 { try receive() }
+        }
+    }
+
+    deinit { close(epoll) }
+
+    func run(seconds: Double) throws {
+        let end = now() + Int64(seconds * nanosecondsPerSecond)
+        while now() < end {
+            let passed = now() - start
+            try renew(
+                upTo: Int(Double(passed) / Double(Self.renewalInterval) * Double(places.count)))
+            if Int64(replacements) * Self.deployInterval < passed { try replaceHost() }
+            try receive()
+            while let change = unsettled.first, change.due < now() {
+                apps[change.app].settled = unsettled.removeFirst().hosts
+            }
+            if passed - lastAudit > 500_000_000 {
+                lastAudit = passed
+                cluster.lookForStarted()
+                try audit()
+            }
+        }
+    }
+
+    /// A host keeps its place among the renewals while the hosts around it are replaced.
+    private func renew(upTo due: Int) throws {
+        for _ in 0..<min(50, max(0, due - renewals)) {
+            let index = renewals * Numbers.scattered % places.count
+            let (app, offset) = (apps[places[index].app], places[index].offset)
+            let size = app.hosts.count
+            let host = app.hosts.lowerBound + (offset + size - app.hosts.lowerBound % size) % size
+            try cluster.write(app.request("renew", host: host), as: index)
+            renewals += 1
+        }
+    }
+
+    private func replaceHost() throws {
+        let (lane, step) = (replacements % Self.laneCount, replacements / Self.laneCount)
+        let app =
+            lane == 0
+            ? step / apps[0].hosts.count % largeCount
+            : largeCount + (step / 20 * Self.laneCount + lane) % (apps.count - largeCount)
+        let old = apps[app].hosts
+        try cluster.write(apps[app].request("register", host: old.upperBound), as: step)
+        try cluster.write(apps[app].request("cancel", host: old.lowerBound), as: step + 1)
+        apps[app].hosts = old.lowerBound + 1..<old.upperBound + 1
+        unsettled.append((now() + Self.grace, app, apps[app].hosts))
+        replacements += 1
+    }
+
+    /// Finds consumers that have missed a change, which no response would show.
+    private func audit() throws {
+        guard now() - start > Self.grace else { return }
+        let part = Int(lastAudit / 500_000_000) % 10
+        for index in stride(from: part, to: consumers.count, by: 10) {
+            let consumer = consumers[index]
+            try apps[consumer.app].verify(consumer.list, "is kept from node \(consumer.node + 1)")
+        }
+    }
+
+    // MARK: Consumers
+
+    private func receive() throws {
+        var ready = [Int32](repeating: 0, count: 256)
+        let count = unsafe bench_wait(epoll, &ready, Int32(ready.count), 1)
+        for index in ready.prefix(Int(max(0, count))).map(Int.init) {
+            guard let control = consumers[index].control, cluster.isUp[consumers[index].node] else {
+                try connect(index)
+                continue
+            }
+            try take(control.receive(), at: index)
+            if consumers[index].node == cluster.node(for: consumers[index].home) {
+                try control.send(consumers[index].poll(apps[consumers[index].app].name))
+            } else {
+                try connect(index)
+            }
+        }
+    }
+
+    private func take(_ reply: Reply, at index: Int) throws {
+        let (app, body) = (consumers[index].app, reply.body)
+        if !body.starts(with: [0x1F, 0x8B]) {
+            try consumers[index].take(body)
+        } else if !consumers[index].usesDeltas, let known = decoded[app], known.body == body {
+            (consumers[index].list, consumers[index].position) = (
+                known.reader.list, known.reader.position
+            )
+        } else {
+            try consumers[index].take(body.gunzipped())
+            var reader = consumers[index]
+            reader.control = nil
+            if !reader.usesDeltas { decoded[app] = (body, reader) }
+        }
+        lists += 1
+        try apps[app].verify(consumers[index].list, "came from node \(consumers[index].node + 1)")
+    }
+
+    /// Like the Go SDK, a consumer forgets its timestamp when it moves. It keeps its cursor, which
+    /// the other node must not take for one of its own.
+    private func connect(_ index: Int) throws {
+        let node = cluster.node(for: consumers[index].home)
+        let control = Control(port: cluster.nodes[node].port)
+        (consumers[index].node, consumers[index].control) = (node, control)
+        consumers[index].position.latest = 0
+        try control.connect()
+        try control.send(consumers[index].poll(apps[consumers[index].app].name))
+        guard bench_watch(epoll, control.descriptor, Int32(index)) == 0 else {
+            throw BenchError("cannot watch a consumer")
+        }
+    }
+}
+
+extension Bench {
+    /// More growth than this between the second and the last third of the run is a leak.
+    private static let growthMax = 1.05
+
+    /// Nine periods. In each, one node is killed and is down for a tenth of the period.
+    func soak() throws -> [Row] {
+        let cluster = try SoakCluster(launcher)
+        let soak = try Soak(cluster, instances: options.scale, consumers: options.waiters)
+        Console.progress("  all instances and consumers are in")
+        let (period, periods) = options.smoke ? (1, 3) : (Double(options.minutes) * 60 / 9, 9)
+        let (start, cpu) = (now(), cluster.nodes[0].cpuNanoseconds())
+        var samples: [SoakCluster.Sample] = []
+        for round in 0..<periods {
+            let victim = 1 + round % 2
+            try soak.run(seconds: period / 10)
+            cluster.kill(victim)
+            try soak.run(seconds: period / 10)
+            try cluster.start(victim)
+            try soak.run(seconds: period * 0.8)
+            while !cluster.isUp[victim],
+                now() - start < Int64(Double(round + 1) * period + 30) * 1_000_000_000
+            {
+                try soak.run(seconds: 0.1)
+            }
+            guard cluster.isUp[victim] else { throw BenchError("a node did not come back") }
+            samples.append(try cluster.sample())
+            Console.progress("  period \(round + 1) of \(periods): \(samples[round])")
+        }
+        let share = 100 * Double(cluster.nodes[0].cpuNanoseconds() - cpu) / Double(now() - start)
+        try Server.stop(cluster.nodes)
+        let work = Row(
+            what: "soak, \(options.scale) instances, \(options.waiters) consumers",
+            reach: "no wrong list",
+            measured: "\(soak.lists) responses, \(soak.replacements) hosts replaced, "
+                + "\(soak.renewals) renewals, \(periods) kills; the first node used "
+                + "\(decimal(share, places: 1)) % of a core", verdict: .reached)
+        return [
+            work, growth(of: "memory, MB", samples.map { Double($0.memory) / 1e6 }),
+            growth(of: "descriptors", samples.map { Double($0.descriptors) }),
+            growth(of: "store, MB", samples.map { Double($0.store) / 1e6 }),
+        ]
+    }
+
+    private func growth(of what: String, _ values: [Double]) -> Row {
+        let third = values.count / 3
+        let ratio = median(values.suffix(third)) / median(Array(values[third..<2 * third]))
+        return Row(
+            what: what, reach: "last third <= \(Self.growthMax) of the second",
+            measured: values.map { decimal($0, places: 0) }.joined(separator: ", "),
+            ratio: decimal(ratio), verdict: ratio <= Self.growthMax ? .reached : .missed)
+    }
+}
