@@ -44,8 +44,8 @@ extension SideBySideTests {
             #expect(try eventually { try node.metric("discovery_scheduler_problems") == 1 })
             #expect(try node.get(Self.fetch).text.contains(shown(5)))
             let complaint =
-                "scheduler: \(folder.path(of: "demo.json")): the file is not valid JSON: {; "
-                + "what was read before stays in effect"
+                "scheduler: \(folder.path(of: "demo.json")): the file is not valid JSON: line 1, "
+                + "column 2: the text ends too early; what was read before stays in effect"
             #expect(eventually { node.child.errors.text.contains(complaint) })
 
             try folder.remove("demo.json")

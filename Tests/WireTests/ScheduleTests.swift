@@ -87,7 +87,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "the file is not valid JSON: nothing"), ("{", "the file is not valid JSON: {"),
+        ("", "the file is not valid JSON: line 1, column 1"),
+        ("{", "the file is not valid JSON: line 1, column 2"),
         ("[]", "the file is a list; it must be an object with app_id, env and clients"),
         ("{}", "app_id is missing; it must be a name of at most 255 bytes"),
         (#"{"app_id": "a"}"#, "env is missing; it must be a name of at most 255 bytes"),

@@ -47,6 +47,8 @@ package enum TextFile {
             content += chunk[..<count]
             guard content.count <= bytesMax else { throw .tooLong(bytesMax: bytesMax) }
         }
+        // Editors on Windows begin a file with a byte order mark.
+        if content.starts(with: [0xEF, 0xBB, 0xBF]) { content.removeFirst(3) }
         guard let text = String(validating: content, as: UTF8.self) else { throw .notUTF8 }
         return text
     }

@@ -1,5 +1,12 @@
 /// The rules for env, appid, zone and hostname, wherever they come from.
 package enum KeyField {
+    package static let unpaddedRule = "a name without white space before or behind it"
+
+    /// Nodes take such a name, but typed by a person it is a slip that nothing will match.
+    package static func isPadded(_ name: String) -> Bool {
+        name.first?.isWhitespace == true || name.last?.isWhitespace == true
+    }
+
     package static func isSound(_ field: Span<UInt8>) -> Bool {
         if field.isEmpty { return false }
         // Without a branch per byte, so that the loop is vectorized.

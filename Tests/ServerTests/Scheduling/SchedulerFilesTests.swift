@@ -93,7 +93,11 @@ import Testing
         try desk.write("one.json", "{")
         let found = desk.look()
         #expect(found.changes == [])
-        #expect(wrong(found.news) == ["one.json: the file is not valid JSON: { (kept)"])
+        #expect(
+            wrong(found.news) == [
+                "one.json: the file is not valid JSON: line 1, column 2: "
+                    + "the text ends too early (kept)"
+            ])
         #expect(desk.look() == ([], []))
         #expect(desk.inEffect == ["one.json"] && desk.files.problemCount == 1)
         try desk.write("one.json", schedule("a", weight: 2))

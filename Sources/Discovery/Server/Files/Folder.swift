@@ -5,11 +5,9 @@ import Glibc
 struct Folder: Sendable {
     let path: String
 
-    /// The sorted names in the folder that end in `suffix`, without hidden ones. Throws if there
-    /// are more than `countMax`.
-    func names(
-        endingIn suffix: String, countMax: Int
-    ) throws(TextFileError) -> [String] {
+    /// The sorted names in the folder, without hidden ones. Throws if there are more than
+    /// `countMax`.
+    func names(countMax: Int) throws(TextFileError) -> [String] {
         guard let stream = unsafe opendir(path) else { throw .lastOfSystem }
         defer { _ = unsafe closedir(stream) }
         var names: [String] = []
@@ -23,7 +21,7 @@ struct Folder: Sendable {
             let name = unsafe withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
                 unsafe String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
             }
-            guard name.hasSuffix(suffix), !name.hasPrefix(".") else { continue }
+            if name.hasPrefix(".") { continue }
             if names.count == countMax {
                 throw .system("the folder has more than \(countMax) files")
             }

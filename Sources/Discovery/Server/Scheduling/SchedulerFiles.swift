@@ -11,6 +11,8 @@ struct SchedulerFiles {
     enum News: Equatable {
         case taken(path: String, app: AppKey, rules: Int)
         case dropped(path: String, app: AppKey)
+        /// The name looks meant as a schedule's, but does not end in `.json`.
+        case ignored(path: String)
         /// `keeps`: whether the last valid content stays in effect.
         case wrong(path: String, problem: String, keeps: Bool)
     }
@@ -50,6 +52,7 @@ struct SchedulerFiles {
     /// By file name.
     private var files: [String: File] = [:]
     private var folderProblem: String?
+    private var ignored: Set<String> = []
     /// For each application, the name of the file in effect and its schedule.
     private(set) var inEffect: [AppKey: (name: String, schedule: ZoneSchedule?)] = [:]
 
@@ -78,7 +81,7 @@ struct SchedulerFiles {
         var news: [News] = []
         let found: [String]
         do throws(TextFileError) {
-            found = try folder.names(endingIn: ".json", countMax: SchedulerFiles.namesMax)
+            found = schedules(among: try folder.names(countMax: SchedulerFiles.namesMax), &news)
         } catch {
             // The folder may be readable again soon, so all schedules stay in effect.
             setFolderProblem("cannot be read: \(error)", &news)
@@ -104,6 +107,15 @@ struct SchedulerFiles {
                     keeps: inEffect.values.contains { $0.name == name }))
         }
         return (changes, news)
+    }
+
+    /// Each file with a nearly right name is reported once.
+    private mutating func schedules(among names: [String], _ news: inout [News]) -> [String] {
+        let slips = [".json.txt", ".jsonc", ".json5", ".jsn", ".jason", ".json ", ".yaml", ".yml"]
+        let near = names.filter { slips.contains(where: $0.lowercased().hasSuffix) }
+        news += near.filter { !ignored.contains($0) }.map { .ignored(path: folder.path(of: $0)) }
+        ignored = Set(near)
+        return names.filter { $0.lowercased().hasSuffix(".json") }
     }
 
     /// At most `filesMax` of the names. Known files stay, so that a new one never displaces them.

@@ -47,6 +47,8 @@ struct SchedulerFolder: WatchedSource {
                 metadata: fields(app, path).merging(["zones": "\(rules)"]) { $1 })
         case .dropped(let path, let app):
             logger.notice("a schedule is no longer in effect", metadata: fields(app, path))
+        case .ignored(let path):
+            logger.warning("scheduler: \(path): not read, because its name does not end in .json")
         case .wrong(let path, let problem, let keeps):
             let kept = keeps ? "; what was read before stays in effect" : ""
             logger.error("scheduler: \(path): \(problem)\(kept)")

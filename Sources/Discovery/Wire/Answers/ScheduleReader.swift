@@ -16,6 +16,7 @@ package enum ScheduleReader {
         _ text: Span<UInt8>, shape: SchedulerShape
     ) throws(Rejection) -> Scheduled {
         var parser = JSONParser("the file")
+        parser.namesPosition = true
         let tree = try parser.tree(text)
         try parser.end(text)
         guard case .object(let members) = tree else {
@@ -104,6 +105,9 @@ package enum ScheduleReader {
             let bytes = Array(text.utf8)
             guard KeyField.isSound(bytes.span), bytes.count <= PackedKey.fieldBytesMax else {
                 throw wrong(key, JSONTree.quoted(text), allowed: nameRule)
+            }
+            if KeyField.isPadded(text) {
+                throw wrong(key, JSONTree.quoted(text), allowed: KeyField.unpaddedRule)
             }
             return bytes
         }

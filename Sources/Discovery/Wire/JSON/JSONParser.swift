@@ -20,6 +20,9 @@ package struct JSONParser {
     /// Whether `tree` has read an object with two members of the same name.
     private(set) var hasDuplicateNames = false
 
+    /// Whether errors name line and column, as suits a file, instead of quoting the text's start.
+    var namesPosition = false
+
     /// Valid input needs at most five levels.
     private static let depthMax = 16
 
@@ -303,6 +306,9 @@ package struct JSONParser {
     }
 
     func malformed(_ text: Span<UInt8>) -> Rejection {
-        Rejection("\(subject) is not valid JSON: \(Message.quote(text))")
+        guard namesPosition else {
+            return Rejection("\(subject) is not valid JSON: \(Message.quote(text))")
+        }
+        return Rejection("\(subject) is not valid JSON: \(JSONMistake.text(at: index, in: text))")
     }
 }
