@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A host and a port, as written in a configuration: `10.0.0.1:7171`, `[::1]:7171`, `name:7171`.
@@ -7,6 +8,8 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     package var port: UInt16
     /// Whether a command calls it over TLS.
     package var isSecure = false
+    /// What a command puts before each path, for a node behind a proxy. Ends in no slash.
+    package var path = ""
 
     /// The longest DNS name.
     static let hostBytesMax = 253
@@ -37,11 +40,32 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
         self.port = port
     }
 
-    /// Reads `host:port`, or `https://host:port` for a call over TLS.
+    /// Reads `[SCHEME://]host:port[/path]`, with `https` for a call over TLS. With a scheme the
+    /// port may be left out.
     package init?(url text: String) {
-        let prefix = "https://"
-        self.init(text.hasPrefix(prefix) ? String(text.dropFirst(prefix.count)) : text)
-        isSecure = text.hasPrefix(prefix)
+        let schemes = [("http://", 80), ("https://", 443)]
+        let scheme = schemes.first { text.lowercased().hasPrefix($0.0) }
+        let rest = text.dropFirst(scheme?.0.count ?? 0)
+        let authority = rest.prefix { $0 != "/" }
+        var path = rest[authority.endIndex...]
+        while path.last == "/" { path.removeLast() }
+        guard path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && !"?#".utf8.contains($0) }),
+            let place = Endpoint(String(authority))
+                ?? scheme.flatMap({ Endpoint("\(authority):\($0.1)") })
+        else { return nil }
+        self = place
+        (isSecure, self.path) = (scheme?.1 == 443, String(path))
+    }
+
+    /// Host and port of an instance's address. Nil unless it has a scheme and can be called.
+    package init?(address: String) {
+        guard let parts = URLParts(Array(address.utf8)), !parts.scheme.isEmpty, !parts.hasUser
+        else {
+            return nil
+        }
+        let host = String(decoding: parts.host, as: UTF8.self)
+        self.init("\(host.contains(":") ? "[\(host)]" : host):\(parts.port)")
+        if isWildcard { return nil }
     }
 
     /// Whether this is "every address", which can be listened on but not called.
@@ -53,7 +77,7 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     /// The form that `init(url:)` reads. Numeric IPv6 addresses get their brackets back.
     package var description: String {
         let name = host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host
-        return "\(isSecure ? "https://" : "")\(name):\(port)"
+        return "\(isSecure ? "https://" : "")\(name):\(port)\(path)"
     }
 
     private static func isDigit(_ byte: UInt8) -> Bool {

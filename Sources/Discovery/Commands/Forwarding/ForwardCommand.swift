@@ -39,7 +39,7 @@ struct ForwardCommand: ClientCommand {
         let addresses = try nodes.addresses
         let upstream = Upstream(
             nodes: addresses, authorities: try RegistryConnection.authorities(for: addresses),
-            token: Environment["DISCOVERY_TOKEN"] ?? "")
+            token: try Environment.token())
         if upstream.nodes.contains(place) {
             throw .broken("--listen and --server have the same address; name a node in --server")
         }

@@ -20,7 +20,7 @@ struct Upstream: Sendable {
 final class Forwarder: LoopDelegate {
     private struct Forwarded {
         let ticket: Ticket
-        var call: OutgoingCall
+        let call: OutgoingCall
         var pending: PendingCall?
         /// nil: the node will answer that there is no such path.
         let route: Route?
@@ -112,8 +112,9 @@ final class Forwarder: LoopDelegate {
         request.node = failover.order[0]
         request.attempts += 1
         request.began = Clocks.monotonic
-        request.call.address = presentAddress
-        request.pending = loop.call(request.call) { [self, ticket = request.ticket] outcome in
+        var call = request.call
+        (call.address, call.target) = (presentAddress, request.node.path + call.target)
+        request.pending = loop.call(call) { [self, ticket = request.ticket] outcome in
             guard let request = forwarded.removeValue(forKey: ticket) else { return }
             switch outcome {
             case .success(let reply): answered(request, reply)

@@ -10,8 +10,8 @@ struct NodeOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Address of a registry node, or several separated by commas. The first one that \
-            answers is used. For TLS write https://host:port; discovery help forward names the \
-            variables for it. Default: the environment variable \
+            answers is used. Behind a proxy a path may follow. For TLS write https://host:port; \
+            discovery help forward names the variables for it. Default: the environment variable \
             DISCOVERY_NODES, else 127.0.0.1:7171.
             """, valueName: "host:port"))
     var server: String?
@@ -43,9 +43,12 @@ struct NodeOptions: ParsableArguments {
         let allowed = "an address like \"10.0.0.1:7171\" or \"https://10.0.0.1:7443\""
         var nodes: [Endpoint] = []
         for item in text.split(separator: ",") {
-            let item = String(item.filter { $0 != " " })
+            let item = String(item.filter { !$0.isWhitespace })
             guard let node = Endpoint(url: item), !node.isWildcard, node.port > 0 else {
-                throw .broken(Message.wrong(option, "\"\(item)\"", mustBe: allowed))
+                // What comes before an @ is a token.
+                let found = item.contains("@") ? "an address with a user" : "\"\(item)\""
+                let advice = item.contains("@") ? "; put the token into DISCOVERY_TOKEN" : ""
+                throw .broken(Message.wrong(option, found, mustBe: allowed + advice))
             }
             nodes.append(node)
         }
@@ -178,6 +181,22 @@ struct InstanceOptions: ParsableArguments {
 
     @OptionGroup var zone: ZoneOptions
 
+    /// Throws a usage error for a name that nobody would find. Other commands take such names, so
+    /// that an instance that has one can be cancelled.
+    func checkNewName() throws {
+        let names = [
+            ("the appid", app.appID), ("the hostname", host.hostname), ("--env", env.env),
+            ("--zone", zone.zone),
+        ]
+        for case (let what, let name?) in names
+        where KeyField.isPadded(name) || !KeyField.isSound(name.utf8.span) {
+            throw ValidationError(
+                Message.wrong(
+                    what, "\"\(Message.shown(name))\"",
+                    mustBe: "\(KeyField.unpaddedRule), and without control characters."))
+        }
+    }
+
     /// The instance as parameters of a request. The registry is asked for what is not set, each
     /// node for at most `seconds`.
     func fields(
@@ -223,6 +242,13 @@ enum Environment {
         let text = unsafe String(cString: value).drop { $0.isWhitespace }
         let end = text.lastIndex { !$0.isWhitespace }
         return end.map { String(text[...$0]) }
+    }
+
+    /// `DISCOVERY_TOKEN`; empty if it is not set. The error does not show it.
+    static func token() throws(CommandFailure) -> String {
+        let token = self["DISCOVERY_TOKEN"] ?? ""
+        if token.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) { return token }
+        throw .broken("DISCOVERY_TOKEN has a control character, or several lines")
     }
 }
 

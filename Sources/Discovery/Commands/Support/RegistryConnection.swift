@@ -18,6 +18,8 @@ final class RegistryConnection: Sendable {
     }
 
     let nodes: [Endpoint]
+    /// Empty: none.
+    private let token: String
     private let failover: Mutex<Failover<Endpoint>>
     private let group: LoopGroup
     /// nil if no node is called over TLS.
@@ -27,7 +29,7 @@ final class RegistryConnection: Sendable {
 
     /// `nodes`: the nodes that `get` and `post` ask. `page` needs none.
     init(_ nodes: [Endpoint]) throws(CommandFailure) {
-        self.nodes = nodes
+        (self.nodes, token) = (nodes, try Environment.token())
         failover = Mutex(Failover(nodes))
         authorities = try RegistryConnection.authorities(for: nodes)
         do throws(LoopError) {
@@ -96,7 +98,7 @@ final class RegistryConnection: Sendable {
         for node in failover.withLock({ $0.order }) {
             let form = FormText.join(fields(node))
             var call = OutgoingCall(
-                method, route.path, at: CallAddress(node, authorities),
+                method, node.path + route.path, at: CallAddress(node, authorities),
                 timeoutMilliseconds: seconds * 1000, replyBytesMax: RegistryConnection.replyBytesMax
             )
             switch method {
@@ -105,9 +107,7 @@ final class RegistryConnection: Sendable {
                 call.body = Array(form.utf8)
             default: if !form.isEmpty { call.target += "?\(form)" }
             }
-            if let token = Environment["DISCOVERY_TOKEN"] {
-                call.headers.append(("Discovery-Token", token))
-            }
+            if !token.isEmpty { call.headers.append(("Discovery-Token", token)) }
             if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }
             do throws(CommandFailure) {
                 let answer = try read(carryOut(call), of: node)
@@ -139,7 +139,7 @@ final class RegistryConnection: Sendable {
         _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
     ) throws(CommandFailure) -> [UInt8] {
         let call = OutgoingCall(
-            method, path, at: CallAddress(address, nil),
+            method, address.path + path, at: CallAddress(address, nil),
             timeoutMilliseconds: seconds * 1000, replyBytesMax: bytesMax)
         switch carryOut(call) {
         case .failure(let failure): throw .unreachable("\(address): \(failure)")

@@ -208,13 +208,31 @@ struct ImportCommand: ClientCommand {
             } catch {
                 throw .broken("\(file): line \(index + 1): \(error.message)")
             }
-            guard instances.last?.instance["addrs"].items.isEmpty == false else {
+            if let problem = instances.last.flatMap({ Self.problem(of: $0.instance) }) {
                 throw .broken(
-                    "\(file): line \(index + 1): not an instance with addrs; "
-                        + "give the output of discovery export")
+                    "\(file): line \(index + 1): \(problem); give the output of discovery export")
             }
         }
         return instances
+    }
+
+    /// Why every node would refuse the instance, whatever its limits are.
+    private static func problem(of instance: JSONTree) -> String? {
+        let addresses = instance["addrs"].items.map { Array($0.text.utf8) }
+        if addresses.isEmpty || addresses.contains([]) { return "not an instance with addrs" }
+        for name in ["env", "appid", "zone", "hostname"] {
+            let text = instance[name].text
+            if !KeyField.isSound(text.utf8.span) { return "\(name) is missing, or is no name" }
+        }
+        if ![1, 2].contains(instance["status"].integer) { return "status is neither 1 nor 2" }
+        switch instance["metadata"] {
+        case .null, .object: break
+        default: return "metadata is no object"
+        }
+        let metadata = instance["metadata"].members.map {
+            InstanceContent.Entry(key: Array($0.name.utf8), value: Array($0.value.text.utf8))
+        }
+        return Declarations(metadata: metadata, addresses: addresses).problem
     }
 
     private static func fields(_ instance: JSONTree) -> [(String, String)] {

@@ -15,7 +15,20 @@ struct Pair: ExpressibleByArgument {
             return nil
         }
         key = String(argument[..<sign])
+        if KeyField.isPadded(key) { return nil }
         value = String(argument[argument.index(after: sign)...])
+    }
+
+    /// Throws a usage error for a weight that clients would replace by their default. An empty one
+    /// stands for none.
+    static func checkWeight(in pairs: [Pair]) throws {
+        for pair in pairs where pair.key == "weight" && !pair.value.isEmpty {
+            guard Balancing.validWeight(pair.value.utf8.span) == nil else { continue }
+            throw ValidationError(
+                "Clients treat weight=\(Message.quote(pair.value)) as the default weight, 10: "
+                    + "give a whole number above 0. To stop traffic to an instance, use discovery "
+                    + "drain.")
+        }
     }
 
     /// The pairs as JSON, which is how the registry takes metadata.
@@ -93,6 +106,8 @@ struct RegisterCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func validate() throws {
+        try Pair.checkWeight(in: meta)
+        try instance.checkNewName()
         if permanent, declarations.lease != nil {
             throw ValidationError("Give either --permanent or --lease.")
         }
@@ -158,11 +173,7 @@ struct SetCommand: ClientCommand {
 
     func validate() throws {
         if status == nil, meta.isEmpty { throw ValidationError("Give --status or --meta.") }
-        if meta.contains(where: { $0.key == "weight" && $0.value == "0" }) {
-            throw ValidationError(
-                "Clients treat weight=0 as the default weight, 10. To stop traffic to an "
-                    + "instance, use discovery drain.")
-        }
+        try Pair.checkWeight(in: meta)
     }
 
     func carryOut() throws(CommandFailure) {

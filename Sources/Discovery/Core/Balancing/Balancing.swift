@@ -77,18 +77,21 @@ package enum Balancing {
     }
 
     /// An instance's own weight, read from the text in its metadata.
-    package static func weight(_ text: Span<UInt8>) -> Int64 {
+    package static func weight(_ text: Span<UInt8>) -> Int64 { validWeight(text) ?? weightUsual }
+
+    /// Nil unless the text is a whole number above 0.
+    package static func validWeight(_ text: Span<UInt8>) -> Int64? {
         var weight: Int64 = 0
         let isSigned = text.count > 1 && text[0] == UInt8(ascii: "+")
         for index in (isSigned ? 1 : 0)..<text.count {
             let digit = Int64(text[index]) - 48
-            guard digit >= 0, digit <= 9 else { return weightUsual }
+            guard digit >= 0, digit <= 9 else { return nil }
             let (tens, isOver) = weight.multipliedReportingOverflow(by: 10)
             let (sum, isSumOver) = tens.addingReportingOverflow(digit)
-            if isOver || isSumOver { return weightUsual }
+            if isOver || isSumOver { return nil }
             weight = sum
         }
-        return weight > 0 ? weight : weightUsual
+        return weight > 0 ? weight : nil
     }
 
     // MARK: Exactly

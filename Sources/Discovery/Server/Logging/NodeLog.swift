@@ -12,6 +12,12 @@ struct NodeLog: Sendable {
         case .added(let instance): debug("instance registered", instance.key)
         case .replaced(let instance): debug("instance changed", instance.key)
         case .removed(let key): debug("instance cancelled", key)
+        case .invalidWeight(let key, let weight):
+            var fields = fields(of: key)
+            fields["weight"] = "\(String(decoding: weight.prefix(64), as: UTF8.self))"
+            logger.warning(
+                "a weight is no whole number above 0, so clients use \(Balancing.weightUsual)",
+                metadata: fields)
         case .survivedCancel(let instance):
             logger.info(
                 """
