@@ -36,6 +36,27 @@ extension SideBySideTests {
             #expect(child.waitForEnd(within: 10) == .exited(0))
         }
 
+        @Test func `systemd is asked for the time of a bootstrap, and gets signs as it wants`()
+            throws
+        {
+            let (folder, seed) = (try TemporaryFolder(), try ReservedPort())
+            let manager = try DatagramSocket(path: folder.path(of: "notify"))
+            try folder.write("toml", "nodes = [\"\(seed.address)\"]\n[cluster]\njoin_seconds = 300")
+            let child = try ChildProcess(
+                ChildProcess.discovery(),
+                [
+                    "serve", "--listen", "127.0.0.1:0", "--admin", "", "--config",
+                    folder.path(of: "toml"),
+                ]
+                    + Self.identity,
+                environment: ["NOTIFY_SOCKET": folder.path(of: "notify"), "WATCHDOG_USEC": "60000"])
+            #expect(manager.receive() == "EXTEND_TIMEOUT_USEC=330000000")
+            #expect(manager.receive().hasPrefix("READY=1"))
+            let time = seconds { for _ in 0..<20 { #expect(manager.receive() == "WATCHDOG=1") } }
+            #expect(time < 15, "one a second would take 20 s")
+            withExtendedLifetime(child) {}
+        }
+
         private func withFile(_ text: String, _ action: (String) throws -> Void) throws {
             let folder = try TemporaryFolder()
             try folder.write("discovery.toml", text)

@@ -2,7 +2,7 @@ import Glibc
 
 /// The properties of the machine that defaults depend on. A value, so that tests can make one up.
 package struct Machine: Sendable, Equatable {
-    /// Cores this process may run on.
+    /// Cores this process may run on, or fewer if its quota pays for fewer.
     package var cores: Int
     /// Files the process may have open once `raiseOpenFilesLimit` has been called.
     package var filesMax: Int
@@ -23,7 +23,7 @@ package struct Machine: Sendable, Equatable {
         let known = unsafe getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0
         let files = known ? min(limit.rlim_max, rlim_t(filesMaxCap)) : 1024
         return Machine(
-            cores: max(Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))), 1), filesMax: Int(files),
+            cores: currentCores(), filesMax: Int(files),
             hostName: currentHostName(), addresses: currentAddresses(),
             memoryMegabytes: currentMemoryBytes() >> 20)
     }
@@ -45,29 +45,19 @@ package struct Machine: Sendable, Equatable {
 
     private static func currentMemoryBytes() -> Int {
         let pages = max(0, sysconf(Int32(_SC_PHYS_PAGES)))
-        let machine = pages * max(0, sysconf(Int32(_SC_PAGESIZE)))
-        return min(machine, memoryLimit(cgroups: "/sys/fs/cgroup", process: "/proc/self/cgroup"))
+        return min(pages * max(0, sysconf(Int32(_SC_PAGESIZE))), ControlGroups().memoryBytes)
     }
 
-    /// The lowest limit of a container, or of a unit of systemd, that the process runs in.
-    static func memoryLimit(cgroups root: String, process: String) -> Int {
-        // Version 1 of cgroups shows a container its own limit here.
-        var limit = number(in: root + "/memory/memory.limit_in_bytes") ?? .max
-        // Version 2 has one line, like `0::/system.slice/discovery.service`. Every group on the
-        // way has a limit, or "max".
-        let lines = text(of: process).split(separator: "\n")
-        guard let line = lines.first(where: { $0.hasPrefix("0::/") }) else { return limit }
-        var path = root
-        for name in line.dropFirst(4).split(separator: "/") {
-            limit = min(limit, number(in: path + "/memory.max") ?? .max)
-            path += "/\(name)"
-        }
-        limit = min(limit, number(in: path + "/memory.max") ?? .max)
-        return limit
+    private static func currentCores() -> Int {
+        let allowed = allowedCores(status: text(of: "/proc/self/status")) ?? .max
+        return max(1, min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), allowed, ControlGroups().cores))
     }
 
-    private static func number(in path: String) -> Int? {
-        Int(text(of: path).filter { $0 != "\n" })
+    /// The size of the process's CPU affinity, which is in its status as `Cpus_allowed: 00,0f`.
+    static func allowedCores(status: String) -> Int? {
+        let key = "Cpus_allowed:"
+        let line = status.split(separator: "\n").first { $0.hasPrefix(key) }
+        return line?.dropFirst(key.count).reduce(0) { $0 + ($1.hexDigitValue ?? 0).nonzeroBitCount }
     }
 
     /// The text of a small file of the system; empty if it cannot be read.

@@ -25,6 +25,8 @@ struct Daemon {
 
     private var configuration: Configuration { loaded.configuration }
 
+    /// How long the node may take from the end of its bootstrap until it listens.
+    private static let opening = 30 * Duration.second
     /// How long the node goes on serving after the signal. Clients that were answered -503 ask once
     /// more before they go to another node.
     private static let farewell = Duration.second
@@ -49,6 +51,10 @@ struct Daemon {
         services.scheduler?.start { tellNode(.scheduled($0), context) }
         services.store.start { tellNode($0, context) }
         services.audit.note("started", ["version": Version.number])
+        if !configuration.node.cluster.configured.isEmpty {
+            let bootstrap = configuration.node.cluster.joinTimeout + Daemon.opening
+            manager.askForTime(seconds: bootstrap / Duration.second)
+        }
         tellNode(.started, context)
 
         let signal = wait(for: signals, reloader)
@@ -172,11 +178,11 @@ struct Daemon {
         return failures.load(ordering: .relaxed) == 0
     }
 
-    /// Shows systemd every second that all loops and the node's queue still work. If one of them
+    /// Shows systemd regularly that all loops and the node's queue still work. If one of them
     /// hangs, this hangs too, and systemd restarts the node.
     private func showLife(_ context: LoopDriver.Context) {
-        if !manager.wantsSignsOfLife { return }
-        repeatEvery(milliseconds: 1_000, "watchdog") { [self] in
+        guard let interval = manager.watchdogMilliseconds else { return }
+        repeatEvery(milliseconds: interval, "watchdog") { [self] in
             // All listeners are open already. This only waits until each loop has answered.
             _ = openListeners(context)
             context.queue.look { _ in }

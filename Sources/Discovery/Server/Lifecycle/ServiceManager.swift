@@ -6,14 +6,22 @@ internal import Glibc
 /// Callable from any thread.
 struct ServiceManager: Sendable {
     private let socketPath: [UInt8]
-    /// Whether systemd restarts a node that gives no sign of life (`WatchdogSec`).
-    let wantsSignsOfLife: Bool
+    /// How often systemd is to get a sign of life; nil if it has no watchdog (`WatchdogSec`).
+    let watchdogMilliseconds: Int?
 
     init() {
-        socketPath =
-            unsafe getenv("NOTIFY_SOCKET").map { unsafe Array(String(cString: $0).utf8) } ?? []
-        wantsSignsOfLife = unsafe getenv("WATCHDOG_USEC") != nil
+        func variable(_ name: String) -> String? {
+            unsafe getenv(name).map { unsafe String(cString: $0) }
+        }
+        socketPath = Array((variable("NOTIFY_SOCKET") ?? "").utf8)
+        // Two of three signs may be late.
+        watchdogMilliseconds = variable("WATCHDOG_USEC").flatMap { Int($0) }.map {
+            min(1_000, max(10, $0 / 3_000))
+        }
     }
+
+    /// Asks for time to start, beyond `TimeoutStartSec`. It never shortens that.
+    func askForTime(seconds: Int64) { send("EXTEND_TIMEOUT_USEC=\(seconds * 1_000_000)") }
 
     /// The node serves requests.
     func tellReady() { send("READY=1\nSTATUS=serving") }
