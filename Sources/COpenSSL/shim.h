@@ -33,4 +33,46 @@ static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
     return SSL_set_tlsext_host_name(session, host) && SSL_set1_host(session, host);
 }
 
+// A CRL that is missing or out of date must not lock everybody out. What it lists still counts.
+static inline int discovery_ssl_forgive_crl(int ok, X509_STORE_CTX *store) {
+    int error = X509_STORE_CTX_get_error(store);
+    if (ok || (error != X509_V_ERR_UNABLE_TO_GET_CRL && error != X509_V_ERR_CRL_HAS_EXPIRED &&
+               error != X509_V_ERR_CRL_NOT_YET_VALID)) {
+        return ok;
+    }
+    X509_STORE_CTX_set_error(store, X509_V_OK);
+    return 1;
+}
+
+// Trusts every certificate in the store, an intermediate too, and applies the CRLs there.
+static inline void discovery_ssl_verify(SSL_CTX *context, int mode) {
+    X509_VERIFY_PARAM_set_flags(
+        SSL_CTX_get0_param(context),
+        X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    SSL_CTX_set_verify(context, mode, discovery_ssl_forgive_crl);
+}
+
+// Index 0 is the context's own certificate, and its issuers follow. NULL behind the last.
+static inline X509 *discovery_ssl_chain(SSL_CTX *context, int index) {
+    STACK_OF(X509) *issuers = NULL;
+    if (index == 0) return SSL_CTX_get0_certificate(context);
+    SSL_CTX_get0_chain_certs(context, &issuers);
+    return index <= sk_X509_num(issuers) ? sk_X509_value(issuers, index - 1) : NULL;
+}
+
+static inline int discovery_ssl_no_passphrase(char *text, int size, int mode, void *asked) {
+    if (asked) *(int *)asked = 1;
+    return -1;
+}
+
+// Returns 1 for success, and -1 for a key with a passphrase, which OpenSSL would prompt for.
+static inline int discovery_ssl_use_key(SSL_CTX *context, const char *path) {
+    int asked = 0;
+    SSL_CTX_set_default_passwd_cb(context, discovery_ssl_no_passphrase);
+    SSL_CTX_set_default_passwd_cb_userdata(context, &asked);
+    int status = SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM);
+    SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
+    return asked ? -1 : status == 1;
+}
+
 #endif

@@ -56,8 +56,8 @@ final class RegistryConnection: Sendable {
         } catch {
             throw .broken("DISCOVERY_CA, DISCOVERY_CERT or DISCOVERY_KEY: \(error)")
         }
-        if authorities.hasOwnExpired {
-            throw .broken("DISCOVERY_CERT: the certificate has expired; renew it")
+        if let problem = authorities.ownValidity?.problem {
+            throw .broken("DISCOVERY_CERT: \(problem)")
         }
         return authorities
     }

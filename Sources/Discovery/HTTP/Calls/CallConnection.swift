@@ -172,6 +172,7 @@ internal import Glibc
 
     private func ended(_ call: PendingCall, isOrderly: Bool) {
         if isOrderly, reply.ended() { return finish(.success(reply), keepsOpen: false) }
+        if let reason = tls?.refusal { return fail(.unreachable(reason: reason)) }
         guard call.mayRetry, replyCount == 0 else { return fail(.closed) }
         release()
         (state, call.mayRetry) = (.resolving, false)

@@ -103,7 +103,9 @@ internal import Glibc
     func read() {
         switch receive() {
         case .nothing: break
-        case .end: close(byClient: true)
+        case .end:
+            if let reason = tls?.refusalOfClient { LoopLog.write(.refusal(of: source), reason) }
+            close(byClient: true)
         case .bytes(let count):
             let inbox = unsafe loop.inbox
             switch state {

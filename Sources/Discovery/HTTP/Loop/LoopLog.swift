@@ -13,6 +13,8 @@ package enum LoopLog {
         /// A limit is reached. Comes once for each request or connection, so the sink has to
         /// throttle it. The address is nil if no client is the cause.
         case limit(by: SourceAddress?)
+        /// A client has failed the handshake of TLS. To be throttled too.
+        case refusal(of: SourceAddress)
         /// libevent cannot go on. The process aborts after this message.
         case fatal
     }

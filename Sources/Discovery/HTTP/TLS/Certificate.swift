@@ -1,12 +1,32 @@
 internal import COpenSSL
 internal import Glibc
 
+/// When all certificates of a chain are valid, in seconds since 1970.
+package struct Validity: Sendable {
+    private var start = Int.min
+    package private(set) var end = Int.max
+    private var endsWithIssuer = false
+
+    fileprivate mutating func include(start: Int, end: Int, isIssuer: Bool) {
+        self.start = max(self.start, start)
+        if end < self.end { (self.end, endsWithIssuer) = (end, isIssuer) }
+    }
+
+    /// Why the other side would refuse the chain now; nil if it is valid.
+    package var problem: String? {
+        if end < time(nil) {
+            return endsWithIssuer
+                ? "an issuer in the certificate's chain has expired; replace or remove it"
+                : "the certificate has expired; renew it"
+        }
+        return start > time(nil) ? "the certificate is not valid yet; check the clocks" : nil
+    }
+}
+
 /// A certificate with its key: what a listener shows to clients over TLS.
 package final class Certificate: Sendable {
     let context: TLSContext
-    /// When the certificate ends, seconds since 1970.
-    package let expires: Int
-    package var hasExpired: Bool { expires < time(nil) }
+    package let validity: Validity
 
     /// Which certificates clients need.
     package enum ClientCheck: Sendable {
@@ -20,7 +40,7 @@ package final class Certificate: Sendable {
     /// Reads PEM files: the certificate with those of its issuers behind it, and its key.
     package init(chain: String, key: String, clients: ClientCheck = .none) throws(TLSProblem) {
         context = try unsafe TLSContext(TLS_server_method())
-        expires = try context.load(chain: chain, key: key)
+        validity = try context.load(chain: chain, key: key)
         let (authority, mode): (String, Int32)
         switch clients {
         case .none: return
@@ -40,18 +60,16 @@ package final class Certificate: Sendable {
 /// Whose certificates this process trusts when it calls others over TLS.
 package final class TrustedAuthorities: Sendable {
     let context: TLSContext
-    /// Whether the certificate that is shown to servers had expired when it was read.
-    package let hasOwnExpired: Bool
+    /// The validity of the certificate that is shown to servers; nil without one.
+    package let ownValidity: Validity?
 
     /// Reads a PEM file with the certificates of the authorities; nil is for those that the system
     /// trusts. `own` is shown to servers that ask for a certificate.
     package init(file: String?, own: (chain: String, key: String)? = nil) throws(TLSProblem) {
         context = try unsafe TLSContext(TLS_client_method())
         try context.trust(file, mode: SSL_VERIFY_PEER)
-        hasOwnExpired =
-            if let own { try context.load(chain: own.chain, key: own.key) < time(nil) } else {
-                false
-            }
+        ownValidity =
+            if let own { try context.load(chain: own.chain, key: own.key) } else { nil }
     }
 
     /// Takes any certificate. Only for health checks that ask for this.
@@ -61,7 +79,7 @@ package final class TrustedAuthorities: Sendable {
 
     private init() throws(TLSProblem) {
         context = try unsafe TLSContext(TLS_client_method())
-        hasOwnExpired = false
+        ownValidity = nil
     }
 }
 
@@ -89,17 +107,35 @@ extension TrustedAuthorities: Hashable {
 
     deinit { unsafe SSL_CTX_free(pointer) }
 
-    /// Returns when the certificate ends.
-    fileprivate func load(chain: String, key: String) throws(TLSProblem) -> Int {
+    fileprivate func load(chain: String, key: String) throws(TLSProblem) -> Validity {
+        guard unsafe SSL_CTX_use_certificate_chain_file(pointer, chain) == 1 else {
+            throw TLSProblem(with: chain)
+        }
+        var (validity, index) = (Validity(), Int32(0))
+        while let certificate = unsafe discovery_ssl_chain(pointer, index) {
+            guard let start = unsafe Self.seconds(X509_get0_notBefore(certificate)),
+                let end = unsafe Self.seconds(X509_get0_notAfter(certificate))
+            else { throw TLSProblem(with: chain) }
+            validity.include(start: start, end: end, isIssuer: index > 0)
+            index += 1
+        }
+        let status = unsafe discovery_ssl_use_key(pointer, key)
+        if status < 0 {
+            throw TLSProblem(
+                description: "\(key): the key has a passphrase; remove it with openssl pkey")
+        }
+        guard status == 1, unsafe SSL_CTX_check_private_key(pointer) == 1 else {
+            throw TLSProblem(with: key)
+        }
+        return validity
+    }
+
+    private static func seconds(_ moment: UnsafePointer<ASN1_TIME>?) -> Int? {
         var (days, seconds): (Int32, Int32) = (0, 0)
-        guard unsafe SSL_CTX_use_certificate_chain_file(pointer, chain) == 1,
-            let first = unsafe SSL_CTX_get0_certificate(pointer),
-            unsafe ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter(first)) == 1
-        else { throw TLSProblem(with: chain) }
-        guard unsafe SSL_CTX_use_PrivateKey_file(pointer, key, SSL_FILETYPE_PEM) == 1,
-            unsafe SSL_CTX_check_private_key(pointer) == 1
-        else { throw TLSProblem(with: key) }
-        return time(nil) + Int(days) * 86_400 + Int(seconds)
+        // Read first, so that a certificate that begins in this second is valid.
+        let now = time(nil)
+        guard unsafe ASN1_TIME_diff(&days, &seconds, nil, moment) == 1 else { return nil }
+        return now + Int(days) * 86_400 + Int(seconds)
     }
 
     /// Checks the other side against the authorities in the file; nil: those of the system.
@@ -108,14 +144,16 @@ extension TrustedAuthorities: Hashable {
             unsafe file.map { unsafe SSL_CTX_load_verify_file(pointer, $0) }
             ?? SSL_CTX_set_default_verify_paths(pointer)
         if status != 1 { throw TLSProblem(with: file ?? "the certificates of the system") }
-        unsafe SSL_CTX_set_verify(pointer, mode, nil)
+        unsafe discovery_ssl_verify(pointer, mode)
     }
 }
 
 /// Why a certificate, or the file of an authority, cannot be used.
 package struct TLSProblem: Error, Equatable, CustomStringConvertible {
     package let description: String
+}
 
+extension TLSProblem {
     /// The last error of OpenSSL, about this file.
     fileprivate init(with path: String) {
         var text = [CChar](repeating: 0, count: 256)

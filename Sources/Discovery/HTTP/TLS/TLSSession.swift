@@ -7,6 +7,8 @@ internal import Glibc
     static let recordBytesMax = 16 * 1024
 
     private let session: OpaquePointer
+    /// The reason of the error that has ended the session, as an `SSL_R_` number.
+    private var reason: Int32 = 0
 
     /// The server's side. The first reads shake hands. nil if memory has run out.
     init?(_ certificate: Certificate, on descriptor: Int32) {
@@ -39,28 +41,54 @@ internal import Glibc
 
     /// Why the handshake has failed.
     var failure: String {
-        let code = unsafe SSL_get_verify_result(session)
-        if code == X509_V_OK {
-            return "the other side does not speak TLS, or rejected the handshake"
-        }
-        let reason = unsafe X509_verify_cert_error_string(code).map { unsafe String(cString: $0) }
-        return "its certificate is not accepted: \(reason ?? "error \(code)")"
+        refusal ?? "the other side does not speak TLS, or rejected the handshake"
     }
 
-    /// Whether the first bytes announce a greeting of more than 16 KB. OpenSSL would set memory
-    /// aside for it. Real greetings have 1 or 2 KB, and their first bytes arrive together.
-    private func isGreetingTooLarge() -> Bool {
+    /// Why one side has refused the other for its certificate; nil if neither has. With TLS 1.3 a
+    /// client learns of that only when it reads its first response.
+    var refusal: String? {
+        let code = unsafe SSL_get_verify_result(session)
+        if code != X509_V_OK {
+            let text = unsafe X509_verify_cert_error_string(code).map { unsafe String(cString: $0) }
+            return "its certificate is not accepted: \(text ?? "error \(code)")"
+        }
+        let refused = "it refuses the client certificate"
+        return switch reason {
+        case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE: "it shows no certificate"
+        case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: "it requires a client certificate"
+        case SSL_R_TLSV1_ALERT_UNKNOWN_CA: "\(refused): it does not trust the issuer"
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED: "\(refused), which is revoked"
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED: "\(refused), which has expired"
+        case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
+            SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
+            "\(refused); its log may say why"
+        default: nil
+        }
+    }
+
+    /// For the server's side. Alerts of a client are left out: they are about the server.
+    var refusalOfClient: String? { reason < SSL_AD_REASON_OFFSET ? refusal : nil }
+
+    /// Nil if the greeting may be read. One that announces more than 16 KB is not, because OpenSSL
+    /// would set memory aside for it. Real greetings have 1 or 2 KB.
+    private func screenGreeting() -> Socket.Received? {
         // A record's head of 5 bytes, then the kind of message and its length.
         var start = [UInt8](repeating: 0, count: 9)
-        let count = unsafe recv(SSL_get_fd(session), &start, start.count, Int32(MSG_PEEK))
-        return count != start.count || start[6] != 0 || start[7] >= 0x40
+        let descriptor = unsafe SSL_get_fd(session)
+        let count = unsafe recv(descriptor, &start, start.count, Int32(MSG_PEEK))
+        guard count > 0, start[0] == SSL3_RT_HANDSHAKE else { return .end(isOrderly: false) }
+        // Bytes that stay unread would wake the loop in every turn.
+        let isPartial = count < start.count
+        setOption(descriptor, SOL_SOCKET, SO_RCVLOWAT, isPartial ? Int32(start.count) : 1)
+        if isPartial { return .nothing }
+        return start[6] != 0 || start[7] >= 0x40 ? .end(isOrderly: false) : nil
     }
 
     /// Reads at most one record. OpenSSL keeps nothing back if there is room for a whole one, so
     /// the socket stays readable as long as there is more.
     func read(into buffer: UnsafeMutableBufferPointer<UInt8>) -> Socket.Received {
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
-        if isNew, isGreetingTooLarge() { return .end(isOrderly: false) }
+        if isNew, let outcome = screenGreeting() { return outcome }
         ERR_clear_error()
         let count = unsafe SSL_read(session, buffer.baseAddress, Int32(clamping: buffer.count))
         return outcome(count)
@@ -82,6 +110,7 @@ internal import Glibc
     /// client changes its keys, and then neither reads nor sends.
     private func outcome(_ count: Int32) -> Socket.Received {
         if count > 0 { return .bytes(Int(count)) }
+        reason = ERR_GET_REASON(ERR_peek_last_error())
         return switch unsafe SSL_get_error(session, count) {
         case SSL_ERROR_WANT_READ: .nothing
         case SSL_ERROR_ZERO_RETURN: .end(isOrderly: true)

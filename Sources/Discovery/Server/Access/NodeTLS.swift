@@ -31,8 +31,9 @@ struct NodeTLS: Sendable {
         calls = (authorities, port)
     }
 
-    /// Returns nil if the node has no address for TLS. An expired certificate is a problem, except
-    /// at the start: the node has no better one then, and its other port must not stay closed.
+    /// Returns nil if the node has no address for TLS. A certificate that is not valid now is a
+    /// problem, except at the start: the node has no better one then, and its other port must not
+    /// stay closed.
     static func read(_ settings: TLSSettings, atStart: Bool = false) throws(ConfigurationProblems)
         -> FileReading<NodeTLS>?
     {
@@ -40,21 +41,19 @@ struct NodeTLS: Sendable {
         let paths = [
             settings.certificate, settings.key, settings.clientAuthorities, settings.authorities,
         ]
-        let mayBeExpired = Atomic(atStart)
+        let mayBeInvalid = Atomic(atStart)
         return try FileReading<NodeTLS>(paths) { () throws(ConfigurationProblems) in
             let reason: String
             do throws(TLSProblem) {
                 let tls = try NodeTLS(settings)
-                if mayBeExpired.exchange(false, ordering: .relaxed) || !tls.certificate.hasExpired {
-                    return tls
-                }
-                reason = "\(settings.certificate): \(expired)"
+                guard !mayBeInvalid.exchange(false, ordering: .relaxed),
+                    let problem = tls.certificate.validity.problem
+                else { return tls }
+                reason = "\(settings.certificate): \(problem)"
             } catch {
                 reason = error.description
             }
             throw ConfigurationProblems(all: [.unreadable(path: "[tls]", reason: reason)])
         }
     }
-
-    static let expired = "the certificate has expired; renew it"
 }

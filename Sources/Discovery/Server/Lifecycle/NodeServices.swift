@@ -27,7 +27,9 @@ struct NodeServices: Sendable {
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
-            if $0.value.certificate.hasExpired { logger.error("[tls]: \(NodeTLS.expired)") }
+            if let problem = $0.value.certificate.validity.problem {
+                logger.error("[tls]: \(problem)")
+            }
             return FileWatcher(FileSet($0, logger: logger, audit: audit))
         }
         // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
@@ -66,8 +68,8 @@ struct NodeServices: Sendable {
         level.set(configuration.log.level)
 
         var warnings: [String] = []
-        if certificates?.value.certificate.hasExpired == true {
-            warnings.append("[tls]: \(NodeTLS.expired)")
+        if let problem = certificates?.value.certificate.validity.problem {
+            warnings.append("[tls]: \(problem)")
         }
         if let scheduler, scheduler.status.problems > 0 {
             warnings.append("[scheduler]: a file cannot be used; the log says why")

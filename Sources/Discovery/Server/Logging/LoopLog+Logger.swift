@@ -5,7 +5,8 @@ internal import Logging
 internal import Synchronization
 
 extension LoopLog {
-    /// Sends the messages of all loops to the logger. Each limit gets one line a minute.
+    /// Sends the messages of all loops to the logger. Each limit, and each reason for a
+    /// refusal, gets one line a minute.
     static func redirect(to logger: Logger) {
         let limits = Mutex(LogThrottle<String>())
         redirect { severity, message in
@@ -15,6 +16,10 @@ extension LoopLog {
             case .warning: logger.warning("\(message)")
             case .error: logger.error("\(message)")
             case .fatal: logger.critical("\(message)")
+            case .refusal(let source):
+                let now = Clocks.now.monotonic
+                guard limits.withLock({ $0.admits(message, at: now) }) else { return }
+                logger.warning("a TLS client at \(source) is refused: \(message)")
             case .limit(let source):
                 let now = Clocks.now.monotonic
                 guard limits.withLock({ $0.admits(message, at: now) }) else { return }

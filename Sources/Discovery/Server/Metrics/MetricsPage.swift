@@ -259,7 +259,7 @@ struct MetricsPage: Sendable {
         text.gauge(
             "discovery_certificate_expires_seconds",
             help: "When the certificate for TLS ends, in seconds since 1970.",
-            tls.status.value.certificate.expires)
+            tls.status.value.certificate.validity.end)
         text.gauge(
             "discovery_certificate_problem",
             help: "1 while the files of the certificate cannot be read or used.",

@@ -1,0 +1,180 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// A root, and certificates that it or its descendants have signed. Each has the files NAME and
+/// NAME.key.
+private struct Authority {
+    let folder: TemporaryFolder
+
+    init() throws {
+        folder = try TemporaryFolder()
+        try folder.write("index", "")
+        try folder.write("serial", "01")
+        try folder.write(
+            "ca.cnf",
+            """
+            [ca]
+            default_ca = own
+            [own]
+            database = index
+            serial = serial
+            new_certs_dir = .
+            default_md = sha256
+            policy = any
+            copy_extensions = copy
+            [any]
+            commonName = supplied
+            """)
+        try openssl("req -x509 \(Self.request("root")) -out root")
+    }
+
+    private static func request(_ name: String) -> String {
+        "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "
+            + "-subj /CN=\(name) -keyout \(name).key"
+    }
+
+    subscript(name: String) -> String { folder.path(of: name) }
+
+    func openssl(_ words: String) throws {
+        let child = try ChildProcess("/bin/sh", ["-c", "cd \(folder.path) && openssl \(words)"])
+        try #require(child.waitForEnd(within: 20) == .exited(0), "\(child.errors.text)")
+    }
+
+    func sign(as issuer: String, _ words: String) throws {
+        try openssl("ca -config ca.cnf -batch -cert \(issuer) -keyfile \(issuer).key \(words)")
+    }
+
+    /// `hours`: when it is valid, from now.
+    func issue(
+        _ name: String, by issuer: String, isIssuer: Bool = false, hours: (Int, Int) = (-1, 48)
+    ) throws {
+        let purpose = isIssuer ? "basicConstraints=CA:true" : "subjectAltName=IP:127.0.0.1"
+        try openssl("req -new \(Self.request(name)) -addext \(purpose) -out request")
+        let dates = [hours.0, hours.1].map { "$(date -u -d '\($0) hours' +%y%m%d%H%M%SZ)" }
+        try sign(
+            as: issuer,
+            "-in request -notext -startdate \(dates[0]) -enddate \(dates[1]) -out \(name)")
+    }
+
+    func join(_ names: [String], as name: String) throws {
+        try folder.write(name, names.map(folder.text).joined())
+    }
+
+    /// Makes the chain the one that a node with `settings` shows.
+    func install(_ chain: String...) throws {
+        try join([chain[0] + ".key"], as: "key")
+        try join(chain, as: "chain")
+    }
+
+    var settings: String {
+        "[tls]\nlisten = \"127.0.0.1:0\"\ncertificate = \"\(self["chain"])\"\n"
+            + "key = \"\(self["key"])\"\n"
+    }
+
+    /// What `discovery nodes` prints as errors; empty if it succeeds.
+    func errors(of node: NodeProcess, trusting ca: String, showing own: String? = nil) throws
+        -> String
+    {
+        var environment = ["DISCOVERY_CA": self[ca]]
+        environment["DISCOVERY_CERT"] = own.map { self[$0] }
+        environment["DISCOVERY_KEY"] = own.map { self[$0 + ".key"] }
+        let server = "https://127.0.0.1:\(node.securePort ?? 0)"
+        return try FinishedCommand(["nodes", "--server", server], environment).errors
+    }
+}
+
+extension SideBySideTests {
+    /// Certificates as real authorities issue them.
+    @Suite(.serialized) struct ChainTests {
+        private let files: Authority
+
+        init() throws {
+            files = try Authority()
+            try files.issue("middle", by: "root", isIssuer: true, hours: (-1, 10))
+            try files.issue("node", by: "middle")
+            try files.install("node", "middle")
+        }
+
+        @Test(arguments: ["not valid yet", "issuer in the certificate's chain", "passphrase"])
+        func `an unusable certificate replaces no working one`(cause: String) throws {
+            let node = try NodeProcess(files.settings)
+            switch cause {
+            case "not valid yet":
+                try files.issue("early", by: "middle", hours: (1, 48))
+                try files.install("early", "middle")
+            case "passphrase":
+                try files.openssl("pkey -in node.key -aes256 -passout pass:abcd -out key")
+            default:
+                try files.issue("old", by: "root", isIssuer: true, hours: (-48, -1))
+                try files.issue("orphan", by: "old")
+                try files.install("orphan", "old")
+            }
+            #expect(eventually { node.child.errors.text.contains(cause) })
+            #expect(try files.errors(of: node, trusting: "root") == "")
+            #expect(try node.metric("discovery_certificate_problem") == 1)
+        }
+
+        @Test func `the metric has the first end in the chain`() throws {
+            let end = try NodeProcess(files.settings).metric(
+                "discovery_certificate_expires_seconds")
+            #expect(abs(end - time(nil) - 10 * 3_600) < 600)
+        }
+
+        @Test func `an intermediate may be the authority, and both sides explain a refusal`() throws
+        {
+            for name in ["good", "revoked"] { try files.issue(name, by: "middle") }
+            try files.issue("cousin", by: "root")
+            try files.sign(as: "middle", "-revoke revoked")
+            try files.sign(as: "middle", "-gencrl -crlsec 1 -out crl")
+            try files.join(["middle", "crl"], as: "clients")
+            let node = try NodeProcess(
+                files.settings + "client_ca = \"\(files["clients"])\"\nclients = \"require\"")
+            let refusals = [
+                ("revoked", "which is revoked", "certificate revoked"),
+                ("cousin", "does not trust the issuer", "unable to get local issuer"),
+                (nil, "requires a client certificate", "shows no certificate"),
+            ]
+            for (own, said, logged) in refusals {
+                let errors = try files.errors(of: node, trusting: "middle", showing: own)
+                #expect(errors.contains(said), "\(errors)")
+                #expect(eventually { node.child.errors.text.contains(logged) })
+            }
+            #expect(try files.errors(of: node, trusting: "middle", showing: "good") == "")
+        }
+
+        @Test func `a CRL that is out of date still revokes, and locks nobody else out`() throws {
+            for name in ["good", "revoked"] { try files.issue(name, by: "root") }
+            try files.sign(as: "root", "-revoke revoked")
+            try files.sign(
+                as: "root",
+                "-gencrl -crl_lastupdate 200101000000Z -crl_nextupdate 200102000000Z -out crl")
+            try files.join(["root", "crl"], as: "clients")
+            let node = try NodeProcess(files.settings + "client_ca = \"\(files["clients"])\"")
+            #expect(try files.errors(of: node, trusting: "root", showing: "good") == "")
+            #expect(
+                try files.errors(of: node, trusting: "root", showing: "revoked").contains("revoked")
+            )
+        }
+
+        @Test(arguments: [1, 5, 8]) func `a greeting may begin with a few bytes`(count: Int) throws
+        {
+            let node = try NodeProcess(files.settings)
+            let (listener, port) = try LoopbackSocket.listen()
+            defer { close(listener) }
+            let author = TestSocket()
+            try #require(author.connect(port: port) == 0)
+            author.greet()
+            let greeting = try #require(
+                TestSocket(accepted: LoopbackSocket.accept(listener)).receiveSome())
+            let client = TestSocket()
+            try #require(client.connect(port: node.securePort ?? 0) == 0)
+            client.send(Array(greeting[..<count]))
+            let turns = try node.metric("discovery_loop_turns_total")
+            #expect(!client.isReadable(within: 200))
+            #expect(try node.metric("discovery_loop_turns_total") < turns + 50, "the loop spins")
+            client.send(Array(greeting[count...]))
+            #expect(client.receiveSome()?.first == 0x16)
+        }
+    }
+}
