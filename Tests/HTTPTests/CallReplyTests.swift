@@ -97,7 +97,7 @@ private func refused(_ name: String, _ bytes: String, _ violation: Violation) ->
             "a size 0x5", "\(head)Transfer-Encoding: chunked\r\n\r\n0x5\r\n",
             .malformedChunkSize),
         refused(
-            "a chunk's extension", "\(head)Transfer-Encoding: chunked\r\n\r\n2;a=b\r\nok",
+            "text behind a size", "\(head)Transfer-Encoding: chunked\r\n\r\n2 a=b\r\nok",
             .malformedChunkSize),
         refused(
             "no size", "\(head)Transfer-Encoding: chunked\r\n\r\n\r\n",

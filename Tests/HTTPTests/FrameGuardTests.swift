@@ -153,9 +153,6 @@ struct GuardCase: CustomTestStringConvertible, Sendable {
         GuardCase("another scheme", "GET ftp://h/ HTTP/1.1\r\n\(host)\r\n", .malformedTarget),
         GuardCase("another expectation", "\(post)Expect: 200-ok\r\n\r\n", .unsupportedExpectation),
         GuardCase(
-            "a tab in front of the expectation", "\(post)Expect:\t100-continue\r\n\r\n",
-            .unsupportedExpectation),
-        GuardCase(
             "two expectations",
             "\(post)Expect: 100-continue\r\nExpect: 100-continue\r\n\r\n", .unsupportedExpectation),
         GuardCase(
@@ -169,7 +166,11 @@ struct GuardCase: CustomTestStringConvertible, Sendable {
             "chunk size of nine digits", chunks("000000005\r\nhello\r\n"),
             .malformedChunkSize),
         GuardCase("an empty chunk size", chunks("\r\n"), .malformedChunkSize),
-        GuardCase("a chunk extension", chunks("5;a=b\r\nhello\r\n0\r\n\r\n"), .malformedChunkSize),
+        GuardCase("a CR in a chunk extension", chunks("5;a\rb\r\nhello\r\n"), .malformedChunkSize),
+        GuardCase("an LF in a chunk extension", chunks("5;a=\"\nb\"\r\n"), .malformedLineEnd),
+        GuardCase(
+            "extensions over the limit", chunks("1;\(String(repeating: "a", count: 80))\r\n"),
+            .bodyTooLarge),
         GuardCase(
             "a space behind a chunk size", chunks("5 \r\nhello\r\n0\r\n\r\n"),
             .malformedChunkSize),

@@ -27,7 +27,7 @@ private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
             "a message must not have both Content-Length and Transfer-Encoding"
         ),
         (
-            "a tab before chunked", "\(post)Transfer-Encoding:\tchunked\r\n\r\n0\r\n\r\n", 400,
+            "a comma before chunked", "\(post)Transfer-Encoding: ,chunked\r\n\r\n0\r\n\r\n", 400,
             "Transfer-Encoding must be chunked and nothing else"
         ),
         (

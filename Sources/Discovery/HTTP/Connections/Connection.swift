@@ -151,6 +151,16 @@ internal import Glibc
     /// Parses a small request that has come at once, as nearly all do. Keeps any other as
     /// `partial`.
     private func readNewRequest(_ bytes: Span<UInt8>) throws(Violation) {
+        // Empty lines before a request are ignored (RFC 9112, 2.2), up to a limit.
+        let blanks = bytes.lineEndCount
+        if blanks > 0 {
+            drop(blanks)
+            if blanks < bytes.count, state != .closed {
+                try readNewRequest(bytes.extracting(blanks...))
+            }
+            return
+        }
+        drainedCount = 0
         var frames = FrameGuard(
             .request, headBytesMax: loop.limits.headBytesMax,
             bodyBytesMax: loop.limits.bodyBytesMax)
@@ -184,7 +194,7 @@ internal import Glibc
     /// `isNew`: these bytes began the head or the body, so its time limit starts.
     private func awaitMore(of request: PartialRequest, isNew: Bool) {
         if isNew { startRequestTimeout() }
-        if isInBody, request.frames.head.expectsContinue {
+        if isInBody, request.frames.head.expectsContinue, request.frames.head.isHTTP11 {
             request.frames.head.expectsContinue = false
             _ = send(Self.continuation.span)
         }

@@ -4,6 +4,7 @@ struct Chunks: Sendable {
     /// The most chunks in a request, with the empty one at the end. evhttp needs some milliseconds
     /// for that many, while all other clients of the loop wait.
     static let countMax = 4096
+    static let digitsMax = 8
 
     /// How many chunks and trailers have begun.
     private(set) var count = 0
@@ -24,23 +25,45 @@ struct Chunks: Sendable {
             _ = try FieldLine(range, of: bytes)
             return .line(.trailer)
         }
-        let size = try Self.size(range, of: bytes)
+        let (size, _) = try Self.size(range, of: bytes)
         if kind == .request, count > Self.countMax { throw .tooManyChunks }
         return size == 0 ? .line(.trailer) : .data(size)
     }
 
-    /// Reads the line before a chunk. Refuses extensions: evhttp 2.1.12 does not accept `5;name`
-    /// either (http.c, evhttp_handle_chunked_read), and no client of ours sends them.
-    private static func size(_ digits: Range<Int>, of bytes: Span<UInt8>) throws(Violation) -> Int {
-        guard (1...8).contains(digits.count) else { throw .malformedChunkSize }
-        var size = 0
-        for offset in digits {
-            switch bytes[offset] {
-            case 0x30...0x39: size = size << 4 | Int(bytes[offset] - 0x30)
-            case 0x41...0x46, 0x61...0x66: size = size << 4 | Int((bytes[offset] | 0x20) - 0x57)
-            default: throw .malformedChunkSize
+    /// Reads the line before a chunk. Returns also where its digits end: extensions may follow,
+    /// which mean nothing here.
+    static func size(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation)
+        -> (size: Int, end: Int)
+    {
+        var (size, end) = (0, line.lowerBound)
+        digits: while end < min(line.upperBound, line.lowerBound + digitsMax) {
+            switch bytes[end] {
+            case 0x30...0x39: size = size << 4 | Int(bytes[end] - 0x30)
+            case 0x41...0x46, 0x61...0x66: size = size << 4 | Int((bytes[end] | 0x20) - 0x57)
+            default: break digits
             }
+            end += 1
         }
-        return size
+        let rest = end..<line.upperBound
+        let first = rest.first { bytes[$0] != 0x20 && bytes[$0] != 0x09 }
+        guard end > line.lowerBound, rest.isEmpty || first.map({ bytes[$0] }) == UInt8(ascii: ";"),
+            rest.allSatisfy({ bytes[$0] == 0x09 || (bytes[$0] >= 0x20 && bytes[$0] != 0x7F) })
+        else { throw .malformedChunkSize }
+        return (size, end)
+    }
+
+    /// The pieces of a body that `FrameGuard` has let pass, without its extensions and trailers.
+    static func plainPieces(of message: Span<UInt8>, from start: Int) -> [Range<Int>] {
+        var (pieces, start) = ([Range<Int>](), start)
+        while let feed = message.lineFeed(in: start..<message.count) {
+            let chunk: (size: Int, end: Int)
+            do { chunk = try size(start..<feed - 1, of: message) } catch { break }
+            pieces += [start..<chunk.end, feed - 1..<feed + 1 + chunk.size]
+            // The line end behind the data, or the one that ends the message.
+            pieces.append(feed - 1..<feed + 1)
+            if chunk.size == 0 { break }
+            start = feed + 3 + chunk.size
+        }
+        return pieces
     }
 }

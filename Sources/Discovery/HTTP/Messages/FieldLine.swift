@@ -1,7 +1,7 @@
 /// A header line. The ranges are offsets in the bytes that it was read from.
 struct FieldLine {
     let name: Range<Int>
-    /// Without the spaces in front and the white space behind, as evhttp cuts it.
+    /// Without the white space around it.
     let value: Range<Int>
 
     init(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
@@ -24,7 +24,7 @@ struct FieldLine {
     @inline(__always)
     private static func trimmed(_ value: Range<Int>, of bytes: Span<UInt8>) -> Range<Int> {
         var (start, end) = (value.lowerBound, value.upperBound)
-        while start < end, bytes[start] == 0x20 { start += 1 }
+        while start < end, bytes[start] == 0x20 || bytes[start] == 0x09 { start += 1 }
         while start < end, bytes[end - 1] == 0x20 || bytes[end - 1] == 0x09 { end -= 1 }
         return start..<end
     }
@@ -59,6 +59,15 @@ struct FieldLine {
         if byte < 64 { return below64 &>> UInt64(byte) & 1 == 1 }
         if byte < 128 { return below128 &>> UInt64(byte - 64) & 1 == 1 }
         return false
+    }
+}
+
+extension Span<UInt8> {
+    /// How many CR and LF bytes are at the start.
+    @inline(__always)
+    var lineEndCount: Int {
+        for index in indices where self[index] != 0x0D && self[index] != 0x0A { return index }
+        return count
     }
 }
 

@@ -120,7 +120,10 @@ struct FrameGuard: Sendable {
         case .field: try head.readField(FieldLine(range, of: bytes), of: bytes)
         case .chunkSize, .chunkEnd, .trailer:
             part = try chunks.read(line, range, of: bytes, in: kind)
-            if case .data(let size) = part { try countBody(size) }
+            // Extensions count too, or a request could have megabytes of them.
+            if case .data(let size) = part {
+                try countBody(size + max(0, range.count - Chunks.digitsMax))
+            }
             if line != .trailer { lineByteCount = 0 }
         }
     }

@@ -23,6 +23,8 @@ internal import Glibc
 ///    HTTP/1.0. So the first line always says HTTP/1.1, and all headers are removed at the end.
 /// 4. evhttp allocates four times for each header. Therefore it is only given the one that says how
 ///    the body is framed. `Request.withHeader` finds the others in the message.
+/// 5. evhttp refuses chunk extensions, and overlooks `chunked` behind a tab. So it is given chunks
+///    in their plainest form.
 @safe final class EvhttpFeeder {
     private let base: EventBase
     private let http: OpaquePointer
@@ -140,6 +142,13 @@ internal import Glibc
         add(message.extracting(head.path))
         add(" HTTP/1.1\r\n")
         if head.framing.isEmpty { return add("\r\n") }
+        if head.isChunked {
+            add("Transfer-Encoding: chunked\r\n\r\n")
+            for piece in Chunks.plainPieces(of: message, from: head.count) {
+                add(message.extracting(piece))
+            }
+            return
+        }
         add(message.extracting(head.framing))
         // The last four bytes of the head are two line ends.
         add(message.extracting((head.count - 4)...))
