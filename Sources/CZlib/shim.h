@@ -10,4 +10,8 @@ static inline int discovery_deflate_init(z_stream *stream) {
     return deflateInit2(stream, 1, Z_DEFLATED, -MAX_WBITS, 8, Z_DEFAULT_STRATEGY);
 }
 
+static inline int discovery_gunzip_init(z_stream *stream) {
+    return inflateInit2(stream, 16 + MAX_WBITS);
+}
+
 #endif

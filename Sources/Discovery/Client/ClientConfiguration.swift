@@ -61,14 +61,14 @@ public struct ClientConfiguration: Sendable {
     /// are called over TLS. Throws `DiscoveryError.misconfigured` if one of the
     /// first three is missing.
     public init(environment: [String: String]) throws {
-        func value(_ name: String) -> String { environment[name] ?? "" }
+        func value(_ name: String) -> String { Self.trimmed(environment[name] ?? "") }
         let missing = ["DISCOVERY_NODES", "DEPLOY_ENV", "ZONE"].filter { value($0).isEmpty }
         if !missing.isEmpty {
             throw DiscoveryError.misconfigured(
                 "set the environment variables \(missing.joined(separator: ", "))")
         }
         let nodes = value("DISCOVERY_NODES").split(separator: ",").map {
-            String($0.filter { !$0.isWhitespace })
+            String($0.filter { !$0.isWhitespace }.replacing(/^http:\/\/|\/+$/, with: ""))
         }
         let prefix = "https://"
         let usesTLS = nodes.allSatisfy { $0.hasPrefix(prefix) }
@@ -79,6 +79,11 @@ public struct ClientConfiguration: Sendable {
         self.usesTLS = usesTLS
         region = value("REGION")
         token = value("DISCOVERY_TOKEN")
+    }
+
+    /// A secret from a file mostly ends in a line break.
+    static func trimmed(_ text: String) -> String {
+        String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
     }
 
     /// Whether `node` is a name or an IPv4 address with a port, or an IPv6 address in brackets with
@@ -107,6 +112,10 @@ public struct ClientConfiguration: Sendable {
                 throw DiscoveryError.misconfigured(
                     "nodes has \"\(node)\"; each node must be an address like 10.0.0.1:7171")
             }
+        }
+        // The error of AsyncHTTPClient would quote the header, and be logged.
+        guard Self.trimmed(token).utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else {
+            throw DiscoveryError.misconfigured("token has a control character, or several lines")
         }
         let longest = Duration.seconds(86_400)
         for (name, time, least) in [

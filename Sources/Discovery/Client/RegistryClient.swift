@@ -103,7 +103,8 @@ public actor RegistryClient: Service {
     /// Without an `httpClient` all clients of the program share one. If you pass your own, shut it
     /// down after the service has ended. Turn its `retryConnectionEstablishment` off, or a request
     /// to an unreachable node takes its whole timeout. If it has a read timeout, that must be
-    /// longer than `pollTimeout`. Set its `tracing.tracer` to nil, or every poll is traced.
+    /// longer than `pollTimeout`. Set its `tracing.tracer` to nil, or every poll is traced. If
+    /// it follows redirects, the token goes only to the node's own origin.
     public init(
         _ configuration: ClientConfiguration, httpClient: HTTPClient? = nil,
         logger: Logger = Logger(label: "discovery.client")
@@ -112,7 +113,8 @@ public actor RegistryClient: Service {
             configuration,
             transport: AsyncHTTPTransport(
                 client: httpClient ?? AsyncHTTPTransport.shared,
-                answerBytesMax: configuration.answerBytesMax, token: configuration.token,
+                answerBytesMax: configuration.answerBytesMax,
+                token: ClientConfiguration.trimmed(configuration.token),
                 usesTLS: configuration.usesTLS),
             random: SystemRandomNumberGenerator(), logger: logger)
     }

@@ -41,6 +41,26 @@ extension SideBySideTests {
             #expect(try node.hostnames() == ["h1", "h2"])
         }
 
+        @Test func `a large list travels compressed, and arrives plain`() throws {
+            let node = try NodeProcess()
+            for index in 0..<100 { #expect(try node.register("h\(index)").code == 0) }
+            let target = NodeProcess.fetch("demo.app")
+            #expect(
+                try node.get(target, ["Accept-Encoding: gzip"]).header("Content-Encoding") == "gzip"
+            )
+            let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
+            let reply = try HTTPClient(port: forwarder.port).exchange(HTTPRequest.get(target))
+            #expect(try reply.body == node.get(target).body)
+        }
+
+        @Test func `a response that only claims to be gzip is a failure`() throws {
+            let node = try GoNodePeer(headers: ["Content-Encoding: gzip"])
+            let forwarder = try ForwarderProcess(to: [node.address])
+            let client = try HTTPClient(port: forwarder.port)
+            #expect(try client.exchange(HTTPRequest.get("/discovery/nodes")).code == -503)
+            #expect(node.requests.first?.head.contains("Accept-Encoding: gzip") == true)
+        }
+
         /// -504 and -509 are a Go node's time-out and rate limit.
         @Test(arguments: [-503, -504, -509, -400])
         func `commands and the forwarder leave a node for the same codes`(code: Int) throws {

@@ -19,6 +19,8 @@ struct AsyncHTTPTransport: Transport {
         var configuration = HTTPClient.Configuration()
         // Polls take half a minute. Traced, their spans would only hide the others.
         configuration.tracing.tracer = nil
+        // No node redirects.
+        configuration.redirectConfiguration = .disallow
         configuration.timeout.connect = .seconds(3)
         // A node that refuses connections is gone, so the next one is asked without a retry.
         configuration.connectionPool.retryConnectionEstablishment = false
@@ -42,7 +44,13 @@ struct AsyncHTTPTransport: Transport {
                 name: "Content-Type", value: "application/x-www-form-urlencoded")
             outgoing.body = .bytes(ByteBuffer(string: request.form))
         }
-        if !token.isEmpty { outgoing.headers.add(name: "Discovery-Token", value: token) }
+        if !token.isEmpty {
+            // The program's own client may follow redirects. It then drops only `Authorization`.
+            let isOwn = client === Self.shared
+            outgoing.headers.add(
+                name: isOwn ? "Discovery-Token" : "Authorization",
+                value: isOwn ? token : "Bearer \(token)")
+        }
         if let hold = request.holdMilliseconds {
             outgoing.headers.add(name: "x1-bmspy-timeout", value: "\(hold)")
         }

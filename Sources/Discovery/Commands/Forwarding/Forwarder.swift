@@ -97,6 +97,8 @@ final class Forwarder: LoopDelegate {
             let value = request.withHeader(name) { Self.text($0) }
             if !value.isEmpty { call.headers.append((name: "\(name)", value: value)) }
         }
+        // The client is on this machine, so it gets the plain list.
+        call.headers.append((name: "Accept-Encoding", value: "gzip"))
         if !upstream.token.isEmpty {
             call.headers.removeAll { $0.name == "Discovery-Token" }
             call.headers.append((name: "Discovery-Token", value: upstream.token))
@@ -132,6 +134,9 @@ final class Forwarder: LoopDelegate {
         func header(_ name: StaticString) -> String {
             reply.header(name).map { Self.text($0.utf8.span) } ?? ""
         }
+        guard let body = reply.decodedBody(bytesMax: Self.replyBytesMax) else {
+            return failed(request, .malformed(reason: "its gzip is broken or too large"))
+        }
         let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
         if reply.status >= 500 || !Failover<Endpoint>.isFinal(code: Int(code) ?? 0) {
             failover.moveOn(from: request.node)
@@ -144,7 +149,7 @@ final class Forwarder: LoopDelegate {
             })
         loop.reply(
             request.ticket, head,
-            SharedBody(Self.replacingNodes(in: reply.body, of: request)))
+            SharedBody(Self.replacingNodes(in: body, of: request)))
     }
 
     /// Another node is asked. The client is refused when all have failed.

@@ -44,8 +44,16 @@ struct PeerGuard: Sendable {
     func knows(_ request: borrowing Request) -> Bool {
         if isOpen { return false }
         let remote = request.remoteAddress
-        return request.withHeader(Self.header) { admits(remote: remote, token: $0) }
+        if request.withHeader(Self.header, { admits(remote: remote, token: $0) }) { return true }
+        return request.withHeader("Authorization") { value in
+            guard let value, !token.isEmpty, value.count > Self.bearer.count,
+                Self.bearer.indices.allSatisfy({ value[$0] == Self.bearer[$0] })
+            else { return false }
+            return Token.isSame(token, value.extracting(Self.bearer.count...))
+        }
     }
+
+    private static let bearer = Array("Bearer ".utf8)
 
     static let operatorRejection = Rejection(
         "only operators may drain instances: ask a node at 127.0.0.1 on its own machine, ask from "

@@ -18,6 +18,8 @@ final class AuditLog: Sendable {
         case drains
     }
 
+    private let nextAddressWarning = Atomic(Int64.min)
+
     private struct Share: Hashable {
         let topic: Topic
         /// nil: all addresses that came after `sharesMax` was reached.
@@ -89,6 +91,25 @@ final class AuditLog: Sendable {
         noteRefusal(
             "a web page refused: \(request.remoteAddress) has sent a foreign Origin or Host",
             isWrite ? .refusedWrites : .refusedReads, from: request.source)
+    }
+
+    /// Warns, at most once an hour, of a client that has its token in the addresses of its nodes.
+    func noteTokenInAddress(of request: borrowing Request) {
+        let isBasic = request.withHeader("Authorization") { value in
+            guard let value, value.count > 1 else { return false }
+            // `Basic`, not `Bearer`.
+            return value[1] | 0x20 == UInt8(ascii: "a")
+        }
+        guard isBasic else { return }
+        let (now, due) = (Clocks.now.monotonic, nextAddressWarning.load(ordering: .relaxed))
+        if now < due { return }
+        nextAddressWarning.store(now + Duration.hour, ordering: .relaxed)
+        logger.warning(
+            """
+            \(request.remoteAddress) sends its token as in x:TOKEN@node. The Go SDK then logs the \
+            token and keeps calling dead nodes, so live instances may be evicted: use discovery \
+            forward instead
+            """)
     }
 
     /// Counts a line. Returns false if the line has to be left out.

@@ -128,6 +128,9 @@ final class Gateway {
             try authorizer.authorize(
                 operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
         }
+        if policy.right == .writeApps, caller?.principal != nil {
+            context.audit.noteTokenInAddress(of: request)
+        }
         if policy.isAudited, let caller { audit.begin(operation, by: caller, for: ticket) }
         if let backlog = policy.backlog {
             batch.places[RequestID(ticket.rawValue)] = try context.backlogs[backlog].enter(
