@@ -26,9 +26,12 @@ extension Configuration {
         }
     }
 
+    var clusterIdentity: ClusterIdentity { ClusterIdentity(env: identity.env, name: clusterName) }
+
     /// The table `[cluster]`, without `advertise`: a node on its own needs that too.
     mutating func readCluster(_ reader: inout SettingReader) {
         admission = NodeAdmission(reading: &reader)
+        clusterName = reader.name("cluster.name", default: "")
         reader.seconds(
             "cluster.compare_seconds", &node.cluster.comparisonInterval, in: 1...3600)
         reader.seconds("cluster.fetch_all_seconds", &goNodes.fetchAllInterval, in: 10...86_400)

@@ -19,6 +19,8 @@ struct Configuration: Sendable, Equatable {
     /// Where `/metrics`, `/livez` and `/readyz` are served. Nil serves them nowhere. Loopback by
     /// default because they tell a stranger too much.
     var admin: Endpoint? = Endpoint(host: "127.0.0.1", port: 7172)
+    /// Empty: none; see `ClusterIdentity`.
+    var clusterName = ""
     /// How many event loops share the listening port.
     var loops = 1
     /// The configured nodes of this zone. This node may be among them.

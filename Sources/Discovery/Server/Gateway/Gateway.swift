@@ -123,6 +123,12 @@ final class Gateway {
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) {
         let (ticket, isChecked) = (request.ticket, authorizer.isChecked(policy.right))
+        if policy.right == .node, let rejection = context.cluster.rejection(of: request) {
+            context.audit.noteRefusal(
+                "another node refused: \(request.remoteAddress): \(rejection.message)",
+                .refusedWrites, from: request.source)
+            throw rejection
+        }
         let caller = isChecked || policy.isAudited ? authenticate(request) : nil
         if isChecked, let caller {
             try authorizer.authorize(

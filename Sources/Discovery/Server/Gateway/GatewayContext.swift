@@ -11,6 +11,7 @@ struct GatewayContext: Sendable {
     let adminListener: Int?
     /// Decides which callers may write as a node does.
     let peers: PeerGuard
+    let cluster: ClusterIdentity
     /// Decides which clients may write and read which apps.
     let rights: Rights
     let audit: AuditLog

@@ -110,13 +110,12 @@ struct Daemon {
                 backup: BackupPage(queue: queue, store: services.store, memory: memory),
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
             adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),
+            cluster: configuration.clusterIdentity,
             rights: services.rights, audit: services.audit, memory: memory, large: large,
             counts: counts, rates: services.rates)
         return LoopDriver.Context(queue: queue, loops: loops, gateway: gateway) {
             [configuration] loop in
-            PeerCaller(
-                loop: loop, node: id, token: configuration.admission.token, tls: services.tls,
-                limits: configuration.wire.limits, settings: configuration.goNodes)
+            PeerCaller(loop: loop, node: id, tls: services.tls, configuration: configuration)
         }
     }
 

@@ -106,8 +106,8 @@ struct NodeLog: Sendable {
             fields["reason"] = "\(reason)"
             logger.error(
                 """
-                another node does not accept this node in its cluster: set the same cluster.token \
-                on both, or add this node's address to cluster.allow on the other node
+                another node does not accept this node in its cluster. If it should: give both the \
+                same env and cluster.token, or add this node's address to cluster.allow there
                 """, metadata: fields)
         case .notUnderstood(let address, let zone, let reason):
             var fields = fields(address, zone)

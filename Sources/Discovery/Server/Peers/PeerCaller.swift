@@ -28,15 +28,18 @@ final class PeerCaller {
     private static let replyBytesMax = 4 << 20
 
     init(
-        loop: EventLoop, node: NodeID, token: String, tls: FileWatcher<FileSet<NodeTLS>>?,
-        limits: WireLimits, settings: GoSettings
+        loop: EventLoop, node: NodeID, tls: FileWatcher<FileSet<NodeTLS>>?,
+        configuration: Configuration
     ) {
         self.loop = loop
         self.tls = tls
-        self.limits = limits
-        translator = Translator(settings, seed: node.rawValue)
-        headers = [(name: NodeHeader.name, value: NodeHeader.value(node))]
-        setToken(token)
+        limits = configuration.wire.limits
+        translator = Translator(configuration.goNodes, seed: node.rawValue)
+        headers = [
+            (name: NodeHeader.name, value: NodeHeader.value(node)),
+            (name: "\(ClusterIdentity.header)", value: configuration.clusterIdentity.value),
+        ]
+        setToken(configuration.admission.token)
     }
 
     /// Sends this token to other nodes from now on. Empty: none.

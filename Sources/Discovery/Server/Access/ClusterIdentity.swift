@@ -1,0 +1,40 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryWire
+
+/// Tells the nodes of one cluster from those of another that have got their addresses. A token does
+/// not: a node without one takes any caller, and answers it.
+///
+/// Nodes send it with each call, and the receiver decides. Go nodes and release 1.0 do neither.
+struct ClusterIdentity: Sendable, Equatable {
+    static let header: StaticString = "Discovery-Cluster"
+
+    /// `env=prod`, and `name=shop` if `cluster.name` is set. Both are percent-encoded.
+    private let parts: [String]
+
+    init(env: String, name: String) {
+        parts = [("env", env), ("name", name)].filter { !$0.1.isEmpty }.map { FormText.join([$0]) }
+    }
+
+    var value: String { parts.joined(separator: "&") }
+
+    /// Names decide if both nodes have one, so they can be introduced node by node. Otherwise the
+    /// envs decide.
+    func admits(_ value: String) -> Bool {
+        let theirs = value.split(separator: "&")
+        let key = parts.count > 1 && theirs.contains { $0.hasPrefix("name=") } ? 1 : 0
+        return theirs.contains { $0 == parts[key] }
+    }
+
+    /// Nil if the request is from this cluster, or does not say.
+    func rejection(of request: borrowing Request) -> Rejection? {
+        let theirs = request.withHeader(Self.header) { value -> String? in
+            guard let value else { return nil }
+            return String(decoding: value.copied, as: UTF8.self)
+        }
+        guard let theirs, !admits(theirs) else { return nil }
+        return Rejection(
+            "the nodes are of different clusters: the caller has \(Message.quote(theirs)), and the "
+                + "called node \(value)", refusal: .forbidden)
+    }
+}
