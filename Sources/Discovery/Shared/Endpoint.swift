@@ -71,6 +71,9 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     /// Whether this is "every address", which can be listened on but not called.
     package var isWildcard: Bool { host == "0.0.0.0" || host == "::" || host == "0:0:0:0:0:0:0:0" }
 
+    /// Whether the host has to be resolved.
+    package var isName: Bool { !host.utf8.contains(UInt8(ascii: ":")) && IPAddress(host) == nil }
+
     /// Whether only this machine reaches the address.
     package var isLoopback: Bool { host == "localhost" || IPAddress(host)?.isLoopback == true }
 

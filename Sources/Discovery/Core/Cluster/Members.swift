@@ -24,7 +24,8 @@ extension Node {
         }
         // Nodes that have left are removed first, to make room for new ones.
         chooseTargets(at: now.monotonic)
-        for peer in cluster.removeLeavers() {
+        // A name that is replaced by its addresses was never a node.
+        for peer in cluster.removeLeavers() where peer.lastAnswered != nil || peer.failures > 0 {
             effects.append(.note(.peerForgotten(peer.address, zone: peer.zone)))
         }
         var newcomers = members.filter { unknown[$0.address]?.version == $0.version }

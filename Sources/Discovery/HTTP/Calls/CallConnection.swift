@@ -26,6 +26,8 @@ internal import Glibc
     private var call: PendingCall?
     /// Addresses of the host that are still to be tried.
     private var candidates: ArraySlice<SocketAddress> = []
+    /// Whether the host has no certificate for its IP address, so that its alias is asked for.
+    private var usesAlias = false
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
     /// Bytes of the present reply, charged to `EventLoop.memory`.
     private var replyCount = 0 {
@@ -72,9 +74,10 @@ internal import Glibc
         guard address.host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             return fail(.cannotResolve(reason: "the host name contains blanks or control bytes"))
         }
-        if let literal = SocketAddress.literal(address.host, port: address.dialedPort) {
-            return resolved(.success([literal]))
+        let literals = ([address.host] + call.request.resolved).compactMap {
+            SocketAddress.literal($0, port: address.dialedPort)
         }
+        if !literals.isEmpty { return resolved(.success(literals)) }
         guard NameLookup.start(address, for: loop.handle) else {
             return fail(.cannotResolve(reason: "too many host names are being resolved at once"))
         }
@@ -115,7 +118,8 @@ internal import Glibc
         let code = connectError
         if code != 0 { return dialNext(for: call, after: String(errno: code)) }
         guard let authorities = address.authorities else { return send(call) }
-        tls = TLSSession(authorities, for: address.host, on: descriptor)
+        tls = TLSSession(
+            authorities, for: (usesAlias ? address.alias : nil) ?? address.host, on: descriptor)
         wake(when: .readable)
         shakeHands(for: call)
     }
@@ -124,6 +128,10 @@ internal import Glibc
         switch tls?.shakeHands() {
         case .bytes: send(call)
         case .nothing: break
+        case .end where tls?.isAddressUncertified == true && address.alias != nil && !usesAlias:
+            usesAlias = true
+            state = .resolving
+            findHost(for: call)
         case .end, nil: dialNext(for: call, after: tls?.failure ?? "out of memory")
         }
     }

@@ -7,12 +7,14 @@ package struct CallAddress: Hashable, Sendable {
     let authorities: TrustedAuthorities?
     /// Differs from `port` if the host is known by its plain port, but serves TLS at another one.
     let dialedPort: UInt16
+    /// A name that stands for this IP address and others. A certificate for it is good too.
+    let alias: String?
 
     package init(
         host: String, port: UInt16, authorities: TrustedAuthorities? = nil,
-        dialedPort: UInt16? = nil
+        dialedPort: UInt16? = nil, alias: String? = nil
     ) {
-        (self.host, self.port) = (host, port)
+        (self.host, self.port, self.alias) = (host, port, alias)
         (self.authorities, self.dialedPort) = (authorities, dialedPort ?? port)
     }
 }
@@ -27,6 +29,8 @@ package struct OutgoingCall: Sendable {
     /// Must not contain Host, Content-Length or Connection, which are up to the loop.
     package var headers: [(name: String, value: String)] = []
     package var body: [UInt8] = []
+    /// The IP addresses of the host, if the caller has looked them up.
+    package var resolved: [String] = []
     /// From `EventLoop.call` to the last byte of the reply, whatever happens in between.
     let timeoutMilliseconds: Int
     /// Bytes of the reply's body without its framing.

@@ -66,6 +66,10 @@ internal import Glibc
         }
     }
 
+    var isAddressUncertified: Bool {
+        unsafe SSL_get_verify_result(session) == X509_V_ERR_IP_ADDRESS_MISMATCH
+    }
+
     /// For the server's side. Alerts of a client are left out: they are about the server.
     var refusalOfClient: String? { reason < SSL_AD_REASON_OFFSET ? refusal : nil }
 

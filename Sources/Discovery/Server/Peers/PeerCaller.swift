@@ -13,12 +13,17 @@ final class PeerCaller {
     private let tls: FileWatcher<FileSet<NodeTLS>>?
     private let limits: WireLimits
     private var translator: Translator
+    private let names: PeerNames
+    /// The node's settings with the seeds as configured, and the seeds that the node was given.
+    private var settings: NodeSettings
+    private var seeds: Seeds
+    private let advertise: Endpoint
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
     /// may take an eighth of the memory, and every Go node that is announced is asked.
     private var fetching: Set<UInt64> = []
     private var waitingFetches: [PeerRequest] = []
     private static let fetchesMax = 4
-    /// The outcomes of the node's calls, until the next turn takes them.
+    /// The outcomes of the node's calls, and its new settings, until the next turn takes them.
     private var replies: [Input] = []
     /// Decodes the answers to `fetch/all`, which takes seconds if there are a million instances.
     private let bulk = DispatchQueue(label: "discovery.peers", qos: .utility)
@@ -35,6 +40,9 @@ final class PeerCaller {
         self.tls = tls
         limits = configuration.wire.limits
         translator = Translator(configuration.goNodes, seed: node.rawValue)
+        names = PeerNames(loop: loop)
+        (settings, advertise) = (configuration.node, configuration.advertise)
+        seeds = Seeds(settings.cluster.configured, own: advertise) { _ in [] }
         headers = [
             (name: NodeHeader.name, value: NodeHeader.value(node)),
             (name: "\(ClusterIdentity.header)", value: configuration.clusterIdentity.value),
@@ -43,9 +51,41 @@ final class PeerCaller {
     }
 
     /// Sends this token to other nodes from now on. Empty: none.
-    func setToken(_ token: String) {
+    private func setToken(_ token: String) {
         headers.removeAll { $0.name == "\(PeerGuard.header)" }
         if !token.isEmpty { headers.append((name: "\(PeerGuard.header)", value: token)) }
+    }
+
+    func reconfigure(_ configuration: Configuration) {
+        setToken(configuration.admission.token)
+        let old = exchange(&settings, with: configuration.node)
+        // If the zone has changed, the new seeds wait for a restart, as the zone does.
+        if settings.zone != old.zone {
+            (settings.zone, settings.cluster.configured) = (old.zone, old.cluster.configured)
+        }
+        updateSeeds(isForced: true)
+    }
+
+    /// Keeps the addresses of the seeds up to date. To be called about every second.
+    func refreshNames() {
+        for node in settings.cluster.configured {
+            guard let seed = Endpoint(node.address), seed.isName else { continue }
+            names.refresh(seed.host)
+        }
+        names.forgetUnused()
+    }
+
+    func resolved(_ name: String, _ addresses: PeerNames.Addresses) {
+        names.take(addresses, of: name)
+        updateSeeds(isForced: false)
+    }
+
+    private func updateSeeds(isForced: Bool) {
+        let new = Seeds(settings.cluster.configured, own: advertise, addresses: names.known)
+        guard exchange(&seeds, with: new) != new || isForced else { return }
+        var given = settings
+        given.cluster.configured = new.nodes
+        replies.append(.reconfigured(given))
     }
 
     func start(_ call: PeerCall) { carryOut(translator.start(call, at: now)) }
@@ -79,6 +119,21 @@ final class PeerCaller {
             let reason = "the address \"\(request.address)\" is not a host and a port"
             return answered(request.id, PeerAnswer(outcome: .noAnswer(reason)))
         }
+        guard address.isName else { return send(request, to: address, hosts: []) }
+        names.resolve(address.host) { [self] found in
+            if case .success(let hosts) = found, !hosts.isEmpty {
+                return send(request, to: address, hosts: hosts)
+            }
+            var failure = CallFailure.cannotResolve(reason: "it has no address")
+            if case .failure(let error) = found { failure = error }
+            names.refresh(address.host)
+            answered(request.id, PeerAnswer(outcome: .noAnswer(failure.description)))
+        }
+    }
+
+    /// `hosts`: the IP addresses of a name. The request's time-out begins here.
+    private func send(_ request: PeerRequest, to address: Endpoint, hosts: [String]) {
+        let question = PeerReplyReader.Question(request.content)
         let message = PeerRequestWriter.write(request.content)
         var headers = headers
         if let type = message.contentType { headers.append((name: "Content-Type", value: type)) }
@@ -94,15 +149,18 @@ final class PeerCaller {
             message.isPost ? .post : .get, message.target,
             at: CallAddress(
                 host: address.host, port: address.port, authorities: security?.authorities,
-                dialedPort: security?.port),
+                dialedPort: security?.port,
+                alias: security == nil ? nil : seeds.names[request.address]),
             timeoutMilliseconds: Int(clamping: request.timeout / Duration.millisecond),
             replyBytesMax: question == .fetchAll
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
-        (call.headers, call.body) = (headers, message.body)
+        (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
         loop.call(call) { [self, id = request.id] outcome in
             switch outcome {
             case .success(let reply): read(reply, to: id, question)
             case .failure(let failure):
+                // The node may have another address by now.
+                if !hosts.isEmpty { names.refresh(address.host) }
                 answered(id, PeerAnswer(outcome: .noAnswer(failure.description)))
             }
         }

@@ -28,6 +28,8 @@ final class LoopDriver: LoopDelegate {
     /// When the node has to be run again, monotonic. At first at once, because the node has not
     /// said yet when.
     private var deadline = Int64.min
+    /// When the names of other nodes are looked at next, monotonic.
+    private var nextRefresh = Int64.min
 
     init(loop: EventLoop, context: Context) {
         self.loop = loop
@@ -60,7 +62,13 @@ final class LoopDriver: LoopDelegate {
         let now = Moment(
             wall: Int64(clamping: loop.wallNanoseconds),
             monotonic: Int64(clamping: loop.monotonicNanoseconds))
-        if deadline <= now.monotonic { turn.batch.inputs.append(.ticked) }
+        if deadline <= now.monotonic {
+            turn.batch.inputs.append(.ticked)
+            if nextRefresh <= now.monotonic {
+                nextRefresh = StallWatch.nextBeat(after: now.monotonic)
+                caller?.refreshNames()
+            }
+        }
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
         if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
         if let checker, checker.hasResults { turn.batch.inputs += checker.takeResults() }
@@ -117,9 +125,7 @@ final class LoopDriver: LoopDelegate {
     func take(_ configuration: Configuration) {
         gateway.reconfigure(configuration)
         // The first loop also changes what all loops share.
-        guard let caller else { return }
-        caller.setToken(configuration.admission.token)
-        turn.batch.inputs.append(.reconfigured(configuration.node))
+        caller?.reconfigure(configuration)
     }
 }
 
