@@ -108,10 +108,10 @@ extension SideBySideTests {
                 node.get("/discovery/fetchs\(query)&zone=sh000&format=array"), code: "0",
                 all + #"{"demo.app":{"instances":[\#(c)],"zone_instances":{"sh000":[\#(c)]},"#
                     + #""latest_timestamp":T}}}"#)
-            let secure = AlsoOverTLS.isOn ? #","https://127.0.0.1:\#(node.securePort ?? 0)""# : ""
+            let secure = AlsoOverTLS.isOn ? #"/","https://127.0.0.1:\#(node.securePort ?? 0)"# : ""
             let own =
                 #"{"region":"","zone":"sh001","env":"dev","appid":"infra.discovery","#
-                + #""hostname":"node1","addrs":["http://127.0.0.1:\#(node.port)"\#(secure)],"#
+                + #""hostname":"node1","addrs":["http://127.0.0.1:\#(node.port)\#(secure)"],"#
                 + #""version":"1.1.0","#
                 + #""metadata":{},"status":1,"reg_timestamp":T,"up_timestamp":T,"#
                 + #""renew_timestamp":T,"dirty_timestamp":T,"latest_timestamp":T}"#

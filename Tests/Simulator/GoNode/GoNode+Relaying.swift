@@ -15,7 +15,9 @@ extension GoNode {
         var zones: [(name: [UInt8], addresses: [String])] = []
         for key in sortedKeys where key.packed[key.appid.range].elementsEqual(GoNode.nodesAppID) {
             guard let address = instances[key]?.content.unpacked.addrs.first else { continue }
-            let text = String(String(decoding: address, as: UTF8.self).dropFirst(7))
+            // Go's url.Parse ends the host at a slash, not at the comma of joined addresses.
+            let host = address.dropFirst("http://".count).prefix { $0 != UInt8(ascii: "/") }
+            let text = String(decoding: host, as: UTF8.self)
             if text == self.address { continue }
             let name = Array(key.packed[key.zone.range])
             if name == Array(zone.utf8) {

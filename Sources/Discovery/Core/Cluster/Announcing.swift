@@ -24,11 +24,13 @@ extension Node {
     }
 
     private mutating func putSelf(version: Int64, at now: Moment) {
+        // Go nodes join the addresses with commas. Without the slash they would then read
+        // `a:1,https:` as the host.
+        let addresses =
+            secureAddress.map { ["http://\(address)/", "https://\($0)"] } ?? ["http://\(address)"]
         let content = InstanceContent(
             region: Array(settings.region.utf8), version: Array(settings.version.utf8),
-            addrs: ["http://\(address)"].map { Array($0.utf8) }
-                + (secureAddress.map { [Array("https://\($0)".utf8)] } ?? []),
-            metadata: [])
+            addrs: addresses.map { Array($0.utf8) }, metadata: [])
         guard let content else {
             preconditionFailure("the region and the address are checked at the start")
         }
