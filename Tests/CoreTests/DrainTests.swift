@@ -248,6 +248,59 @@ struct DrainTests {
             go.records.filter { !$0.key.isDrain }.map { $0.state?.statusForGoNodes } == [.up])
     }
 
+    /// What a Go node gives back of h1 after its drain for an hour, and when that began.
+    private func heldByGoNode() throws -> (record: Record, begin: Int64) {
+        let cluster = TestCluster()
+        let go = cluster.record("g1", isGo: true)
+        let node = cluster.start("d1", seeds: ["d1", "g1"])
+        cluster.wait(Duration.second)
+        for host in ["h1", "h2"] { _ = node.registering(host) }
+        let begin = node.now.wall
+        _ = node.draining("h1")
+        cluster.settle()
+        var record = try #require(go.records.last { $0.key == key("h1") })
+        let told = try #require(record.state)
+        record.kind = .instance(
+            Record.State(
+                content: told.contentForGoNodes, status: told.statusForGoNodes,
+                registered: told.registered, upSince: told.upSince))
+        return (record, begin)
+    }
+
+    @Test(arguments: [false, true])
+    func `a node without a store gets a drain back from a Go node`(isEndedEarly: Bool) throws {
+        let (held, begin) = try heldByGoNode()
+        let node = TestNode()
+        node.now.wall = begin + Duration.hour - 10 * Duration.second
+        _ = node.register("h2")
+        node.hear([held])
+        #expect(node.up == ["h2"] && node.held("h1")?.ownStatus == .up)
+        if isEndedEarly {
+            #expect(node.undrain("h1") != nil)
+        } else {
+            node.now.monotonic += 11 * Duration.second
+            node.tick()
+        }
+        #expect(node.up == ["h1", "h2"] && node.held("h1")?.shown == node.held("h2")?.shown)
+    }
+
+    @Test func `a drain that has ended meanwhile is taken from the Go node`() throws {
+        let (held, begin) = try heldByGoNode()
+        let node = TestNode()
+        node.now.wall = begin + 2 * Duration.hour
+        node.hear([held])
+        #expect(node.up == ["h1"] && node.held("h1")?.version == held.version + 1)
+    }
+
+    @Test func `a status that is set at a Go node during a drain is the client's`() throws {
+        var (held, begin) = try heldByGoNode()
+        (held.version, begin) = (held.version + Duration.second, begin + Duration.second)
+        let node = TestNode()
+        node.now.wall = begin
+        node.hear([held])
+        #expect(node.held("h1")?.ownStatus == .waiting && node.undrain("h1") == nil)
+    }
+
     @Test func `a node that was stopped does not end a drain early`() {
         let node = TestNode()
         for host in ["h1", "h2"] { _ = node.register(host) }

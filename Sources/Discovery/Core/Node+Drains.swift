@@ -158,11 +158,12 @@ extension Node {
     }
 
     /// Lets consumers see the instance as its drain says.
-    private mutating func showDrain(of key: InstanceKey, at now: Moment) {
+    mutating func showDrain(of key: InstanceKey, at now: Moment) {
         let isDrained = registry.drains.isOn(key)
-        guard let slot = registry.find(key.packed.span),
-            registry.instance(at: slot).isDrained != isDrained
-        else { return }
+        guard let slot = registry.find(key.packed.span) else { return }
+        let old = registry.instance(at: slot)
+        // A drain that replaces another one has another mark.
+        if old.isDrained == isDrained, registry.drains.marking(old).shown == old.shown { return }
         overrule(slot, isDrained: isDrained, at: now)
         publish(registry.slots[Int(slot)].app, version: now.wall, at: now)
     }
@@ -186,7 +187,7 @@ extension Node {
 
     /// Gives the instance its next version, so that Go nodes take over the status that they are
     /// told. Every node does this by itself, and all get the same version.
-    private mutating func overrule(_ slot: UInt32, isDrained: Bool, at now: Moment) {
+    mutating func overrule(_ slot: UInt32, isDrained: Bool, at now: Moment) {
         let old = registry.instance(at: slot)
         let next = old.changed(version: old.version.addingSaturated(1), isDrained: isDrained)
         registry.replace(slot, with: next, renewed: nil)

@@ -48,7 +48,7 @@ extension GoNode {
         switch write.action {
         case .register(let state):
             register(
-                id, write.key, state.content, state.statusForGoNodes,
+                id, write.key, state.contentForGoNodes, state.statusForGoNodes,
                 version: write.version > 0 ? write.version : now.wall,
                 replicates: !write.isSameZone, isOnlyOwnZone: true, at: now)
         case .renew:

@@ -39,8 +39,11 @@ struct ExportCommand: ClientCommand {
                 let value: JSONTree =
                     switch member.name {
                     case "status": status ?? member.value
-                    case "metadata" where isMarked:
-                        .object(member.value.members.filter { $0.name != Health.markKey })
+                    case "metadata" where !member.value.members.isEmpty:
+                        .object(
+                            member.value.members.filter {
+                                ![Health.markKey, DrainMark.key].contains($0.name)
+                            })
                     default: member.value
                     }
                 return JSONTree.Member(name: member.name, value: value)

@@ -44,6 +44,7 @@ extension Node {
                 as: reply.node, own: cluster.id, at: now.monotonic)
             follow(transition, of: peer, "", at: now)
             if hasHealthWork { noteOlderPeers() }
+            if cluster.peers[peer].isGoNode { beginMarkingDrains(at: now) }
             conclude(call, to: peer, reply.outcome, at: now)
         }
     }

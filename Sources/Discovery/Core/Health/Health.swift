@@ -61,18 +61,13 @@ extension InstanceContent {
         else { return nil }
         return mark.value.starts(with: "critical: ".utf8) ? .critical : .warning
     }
-
-    var unmarked: InstanceContent {
-        let others = unpacked.metadata.filter { !$0.key.elementsEqual(Health.markKey.utf8) }
-        return merging(others, keepsOld: false) ?? self
-    }
 }
 
 extension Record.State {
     /// Restores what the client has said. Returns the state that the mark named, if there was one.
     mutating func removeMark() -> Health.State? {
         guard let marked = content.markedState else { return nil }
-        content = content.unmarked
+        content = content.removing(Health.markKey)
         if marked == .critical { status = .up }
         return marked
     }

@@ -18,7 +18,7 @@ extension Node {
     }
 
     /// Versions this close differ only by `retell`: clients' writes are microseconds apart.
-    private static let retellingsMax: UInt64 = 1_000
+    static let retellingsMax: UInt64 = 1_000
 
     @inline(__always)
     var hasHealthWork: Bool { !checks.isEmpty || !verdicts.isEmpty || !permanents.isEmpty }

@@ -23,6 +23,9 @@ extension Node {
         if let selfSlot, record.key == selfKey {
             return mergeSelf(record, selfSlot, at: now)
         }
+        if let state = record.state, let mark = state.content.drainMark {
+            return merge(record, state, drained: mark, at: now)
+        }
         let slot = registry.find(record.key.packed.span)
         if let state = record.state, settings.isHealthAware,
             state.content.hasReservedKey

@@ -24,10 +24,10 @@ package struct Record: Equatable, Sendable {
         /// Wall nanoseconds, as in `Instance`.
         package var registered: Int64
         package var upSince: Int64
-        /// Whether Go nodes are told that this drained instance is waiting. They are not told of
-        /// the last one that takes traffic: their clients would ask for the empty list without a
-        /// pause. Nodes of this project are sent the drain itself.
-        package var isWaitingForGoNodes = false
+        /// What Go nodes are told of a drained instance, with status 2. They are not told so of the
+        /// last one that takes traffic: their clients would ask for the empty list without a pause.
+        /// Nodes of this project are sent the drain itself.
+        package var drainedContent: InstanceContent?
         /// For an instance with checks: where its register came from (see `Source.swift`), and the
         /// last result. Both are in no digest of an instance, and older nodes drop
         /// them. The source is no metadata, so that no client can name one.
@@ -35,7 +35,8 @@ package struct Record: Equatable, Sendable {
         package var health: Health?
 
         /// The status that a Go node is told.
-        package var statusForGoNodes: InstanceStatus { isWaitingForGoNodes ? .waiting : status }
+        package var statusForGoNodes: InstanceStatus { drainedContent == nil ? status : .waiting }
+        package var contentForGoNodes: InstanceContent { drainedContent ?? content }
 
         package init(
             content: InstanceContent, status: InstanceStatus, registered: Int64, upSince: Int64
@@ -98,7 +99,10 @@ extension Record {
             content: instance.isToldAsCritical ? instance.shown : instance.content,
             status: instance.isToldAsCritical ? .waiting : instance.ownStatus,
             registered: instance.registered, upSince: instance.upSince)
-        state.isWaitingForGoNodes = isWaitingForGoNodes
+        if isWaitingForGoNodes {
+            state.drainedContent =
+                instance.isCritical ? state.content : instance.shown.removing(Health.markKey)
+        }
         if let checked { (state.source, state.health) = (checked.source, checked.health) }
         self.init(
             key: instance.key, version: instance.version, kind: .instance(state), origin: origin,

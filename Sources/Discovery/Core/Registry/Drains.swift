@@ -24,6 +24,8 @@ struct Drains {
     private(set) var sum: UInt64 = 0
     /// The keys of the drains that have changed, for the store.
     var changes = ChangedKeys()
+    /// Whether drained instances get a `DrainMark`: from when a Go node is first heard of.
+    var isMarking = false
 
     /// Sorted, so that each run of a simulation has the same order.
     var keys: [InstanceKey] { keys { _ in true } }
@@ -50,6 +52,17 @@ struct Drains {
     /// Whether the instance is kept out of traffic.
     func isOn(_ instance: InstanceKey) -> Bool {
         !held.isEmpty && held[instance.drain]?.isOn == true
+    }
+
+    /// The instance with the mark of its drain, if it is drained.
+    @inline(__always)
+    func marking(_ instance: Instance) -> Instance {
+        guard instance.isDrained, isMarking, let known = held[instance.key.drain] else {
+            return instance
+        }
+        return instance.marked(
+            DrainMark(
+                version: instance.version, begin: known.record.version, length: known.drain.length))
     }
 
     func holds(_ key: InstanceKey) -> Bool { held[key] != nil }

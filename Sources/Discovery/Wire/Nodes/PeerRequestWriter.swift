@@ -53,7 +53,7 @@ package enum PeerRequestWriter {
     }
 
     private static func form(_ write: GoWrite, _ state: Record.State) -> [UInt8] {
-        let content = state.content.unpacked
+        let content = state.contentForGoNodes.unpacked
         let key = write.key
         var form = FormWriter()
         for address in content.addrs { form.append("addrs", address.span) }
