@@ -19,7 +19,7 @@ extension SideBySideTests {
         ) throws -> Registered {
             let words =
                 ["demo.app", "h", "--env", "dev"] + zone + [
-                    "--addr", "http://\(address)", "--", "true",
+                    "--addr", "http://\(address)", "--shared-port", "--", "true",
                 ]
             return try Registered(
                 try RunCommand.parse(words),
@@ -103,7 +103,7 @@ extension SideBySideTests {
             first.stopAnswering()
             #expect(registered.setWaiting(within: registered.answerSeconds))
             registered.cancel(within: registered.answerSeconds)
-            #expect(second.writes().map(\.route) == ["set", "cancel"])
+            #expect(second.writes().map(\.route) == ["renew", "set", "renew", "cancel"])
         }
     }
 

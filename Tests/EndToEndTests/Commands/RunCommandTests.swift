@@ -70,7 +70,7 @@ extension SideBySideTests {
             #expect(try eventually { try node.hostnames() == ["me"] })
             let reply = try node.get(NodeProcess.fetch("demo.app")).text
             #expect(reply.contains(#""addrs":["http://\#(program.port.address)"]"#))
-            #expect(reply.contains(#""metadata":{"a":"b"}"#))
+            #expect(reply.contains(#""metadata":{"a":"b","discovery.run":"#))
             program.child.send(SIGTERM)
             #expect(try eventually { try statuses(node) == [2] })
             // The program serves while consumers leave it.
@@ -139,6 +139,7 @@ extension SideBySideTests {
                 [
                     "run", "--appid", "demo.app", "--hostname", "me", "--addr",
                     "http://\(node.address)", "--grace", "50ms", "--server", node.address,
+                    "--shared-port",
                 ] + ClientCommandTests.place + [
                     "--", "/bin/bash", "-c",
                     "trap 'touch \(flag); exit 3' TERM; echo up; "
@@ -150,7 +151,9 @@ extension SideBySideTests {
             #expect(child.waitForEnd(within: 20) == .exited(3))
             #expect(
                 seen.withLock { $0 }
-                    == ["fetch false", "register false", "set false", "cancel false"])
+                    == ["fetch", "register", "renew", "set", "renew", "cancel"].map {
+                        "\($0) false"
+                    })
         }
 
         /// The system tells only the leader of the session, which is not the program.

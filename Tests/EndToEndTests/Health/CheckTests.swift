@@ -255,7 +255,7 @@ extension SideBySideTests {
             let service = try CheckedService()
             let run = try Command.start(
                 ["run", "demo.app", "a", "--addr", "http://\(port.address)", "--grace", "0ms"]
-                    + ["--check", "\(service.url) \(quick)"] + Command.place + [
+                    + ["--check", "\(service.url) \(quick)", "--shared-port"] + Command.place + [
                         "--", "sleep", "600",
                     ], node)
             defer { run.send(SIGTERM) }

@@ -17,6 +17,9 @@ final class Registered: Sendable {
     private let content: [(String, String)]
     /// The address where the program has to listen before it is registered.
     private let place: Endpoint
+    private let owner: Post.Owner
+    /// The listeners on that port from before the program's start.
+    private let strangers: Listeners
     private let isWatching: Bool
     private let caller: RegistryConnection
     private let renewMilliseconds: Int
@@ -35,8 +38,10 @@ final class Registered: Sendable {
 
     private static let probeMilliseconds = 100
     private static let retryMilliseconds = 1000
-    /// A message is printed if the port is still closed after this time.
-    private static let patienceMilliseconds = 10_000
+    /// How often a displaced program looks whether its name is free.
+    private static let displacedMilliseconds = 3_000
+    /// A message is printed if the port is still closed after so many probes.
+    private static let patienceProbes = 100
 
     /// By default the renewals are as frequent as those of all clients. The lease is three times as
     /// long.
@@ -53,10 +58,12 @@ final class Registered: Sendable {
             key = []
         }
         let (metadata, declared) = try run.declarations.declare(run.meta, addresses: run.addr)
+        owner = Post.Owner(addresses: run.addr)
+        let id = Pair(key: Post.Owner.key, value: owner.id)
         content =
-            [("version", run.version), ("metadata", Pair.json(metadata))]
+            [("version", run.version), ("metadata", Pair.json(metadata + [id]))]
             + run.addr.map { ("addrs", $0) }
-        guard let place = run.addr.first.flatMap(Registered.place) else {
+        guard let place = run.addr.first.flatMap(Endpoint.init(address:)) else {
             throw .broken(
                 Message.wrong(
                     "--addr", "\"\(run.addr.first ?? "")\"",
@@ -66,17 +73,11 @@ final class Registered: Sendable {
             throw .broken("a program of discovery run cannot be permanent: nothing would remove it")
         }
         (self.place, isWatching) = (place, run.watch)
+        strangers = run.sharedPort ? Listeners() : Listeners(port: place.port).withoutInherited
         self.caller = caller
         self.renewMilliseconds = min(
             renewMilliseconds, Int((declared.renewalInterval ?? .max) / Duration.millisecond))
         self.callSeconds = callSeconds
-    }
-
-    /// Host and port of an address with its scheme.
-    private static func place(of address: String) -> Endpoint? {
-        guard let scheme = address.firstRange(of: "://") else { return nil }
-        let rest = address[scheme.upperBound...].prefix { $0 != "/" && $0 != "?" }
-        return Endpoint(String(rest)).flatMap { $0.port > 0 && !$0.isWildcard ? $0 : nil }
     }
 
     // MARK: For the thread that takes the signals
@@ -114,7 +115,7 @@ final class Registered: Sendable {
     // MARK: The registration's own thread
 
     private func keep() {
-        var post = Post(caller: caller, key: key, callSeconds: callSeconds)
+        var post = Post(caller: caller, key: key, callSeconds: callSeconds, owner: owner)
         var due = DispatchTime.now()
         var renewalDue = due
         var probes = 0
@@ -122,11 +123,11 @@ final class Registered: Sendable {
             _ = wished.wait(timeout: due)
             switch wish.withLock({ $0 }) {
             case .gone:
-                if post.mayBeRegistered { _ = post.send(.cancel) }
+                _ = post.change(.cancel)
                 hasGone.signal()
                 return
             case .waiting:
-                let isTaken = post.mayBeRegistered && post.send(.set, [("status", "2")]) == 0
+                let isTaken = post.change(.set, [("status", "2")])
                 isWaiting.store(isTaken, ordering: .releasing)
                 hasTriedWaiting.signal()
                 // From here on the instance is neither renewed nor registered again.
@@ -154,7 +155,7 @@ final class Registered: Sendable {
         }
         guard post.isRegistered, post.sentStatus != post.status else { return }
         // Without an answer the status is unknown, and is sent again.
-        post.sentStatus = post.send(.set, [("status", post.status)]) == 0 ? post.status : nil
+        post.sentStatus = post.change(.set, [("status", post.status)]) ? post.status : nil
     }
 
     /// Takes the next step to register the program or to renew it. Returns the milliseconds until
@@ -163,15 +164,29 @@ final class Registered: Sendable {
         if post.isRegistered {
             let code = post.send(.renew)
             if code == -404 { return register(&post) }
-            return code == nil ? Registered.retryMilliseconds : renewMilliseconds
+            return code == nil || post.isDisplaced
+                ? Registered.retryMilliseconds : renewMilliseconds
+        }
+        // A renewal would keep the other program's instance alive.
+        if post.isDisplaced, post.holders()?.isEmpty != true {
+            return min(renewMilliseconds, Registered.displacedMilliseconds)
         }
         let state = Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
-        guard case .open(let address) = state else {
+        guard case .open(let address) = state, !strangers.areAll(on: place.port) else {
             probes += 1
-            if probes * Registered.probeMilliseconds == Registered.patienceMilliseconds {
+            let (cause, patience) =
+                if case .open = state {
+                    (
+                        "was open before it started; for a proxy give --shared-port",
+                        1
+                    )
+                } else {
+                    ("does not accept connections", Registered.patienceProbes)
+                }
+            if probes == patience {
                 StandardStream.error.write(
                     line: "discovery run: the program is not registered yet, because \(place) "
-                        + "does not accept connections")
+                        + cause)
             }
             return Registered.probeMilliseconds
         }
@@ -182,7 +197,7 @@ final class Registered: Sendable {
     private func register(_ post: inout Post) -> Int {
         guard post.complete(instance) else { return Registered.retryMilliseconds }
         let isNew = !post.mayBeRegistered
-        if isNew { warnOfOther(post.key) }
+        if isNew { warnOfOther(post) }
         post.isRegistered = post.send(.register, content + [("status", post.status)]) == 0
         post.sentStatus = post.status
         if post.isRegistered, isNew {
@@ -195,90 +210,16 @@ final class Registered: Sendable {
     }
 
     /// Says whom the program is about to replace: an instance of the same name at another address.
-    private func warnOfOther(_ key: [(String, String)]) {
-        let name = Dictionary(key) { $1 }
-        let addresses = content.filter { $0.0 == "addrs" }.map(\.1)
-        let fields = key.filter { ["env", "appid", "zone"].contains($0.0) } + [("status", "3")]
-        var zones: [JSONTree.Member] = []
-        do throws(CommandFailure) {
-            zones = try caller.get(.fetch, fields, seconds: callSeconds).data.instancesByZone
-        } catch {
-            // Without an answer nobody can be warned.
-        }
-        for instance in zones.flatMap(\.value.items)
-        where instance["hostname"].text == name["hostname"] {
+    private func warnOfOther(_ post: Post) {
+        let name = Dictionary(post.key) { $1 }
+        for instance in post.holders() ?? [] {
             let others = instance["addrs"].items.map(\.text)
-            if others == addresses { continue }
+            if others == owner.addresses { continue }
             StandardStream.error.write(
                 line: Message.shown(
                     "discovery run: this program replaces \(name["hostname"] ?? "") at "
                         + "\(others.joined(separator: " ")). If both run, give one of them another "
                         + "name: discovery run \(name["appid"] ?? "") NAME …"))
-        }
-    }
-
-    private struct Post {
-        let caller: RegistryConnection
-        private(set) var key: [(String, String)]
-        let callSeconds: Int
-        var isRegistered = false
-        var port = PortWatch()
-        var status: String { port.isClosed ? "2" : "1" }
-        /// The status that the registry has taken last.
-        var sentStatus: String?
-        /// Whether a register was sent. Even if its answer was lost, the registry may have taken
-        /// it.
-        private(set) var mayBeRegistered = false
-        private var complaint = ""
-
-        init(caller: RegistryConnection, key: [(String, String)], callSeconds: Int) {
-            self.caller = caller
-            self.key = key
-            self.callSeconds = callSeconds
-        }
-
-        /// Asks the registry for the zone and the env that are not set. Returns whether the
-        /// instance has its whole name.
-        mutating func complete(_ instance: InstanceOptions) -> Bool {
-            if !key.isEmpty { return true }
-            do throws(CommandFailure) {
-                key = try instance.fields(at: caller, seconds: callSeconds)
-                return true
-            } catch {
-                note("\(error)", of: .register)
-                return false
-            }
-        }
-
-        /// The code of the answer, or nil if no node answers.
-        mutating func send(_ route: Route, _ fields: [(String, String)] = []) -> Int? {
-            if route == .register { mayBeRegistered = true }
-            var failure = ""
-            var code: Int?
-            do throws(CommandFailure) {
-                let answer = try caller.post(route, key + fields, seconds: callSeconds)
-                code = answer.code
-                if answer.code != 0, answer.code != -404 {
-                    failure = "the registry answered \(answer.code): \(answer.message)"
-                }
-            } catch {
-                failure = "\(error)"
-            }
-            if code == 0, !complaint.isEmpty {
-                StandardStream.error.write(line: "discovery run: \(route.name) has succeeded")
-                complaint = ""
-            }
-            note(failure, of: route)
-            return code
-        }
-
-        /// Prints a failure, unless it is the same as the last one. Empty: there was none.
-        private mutating func note(_ failure: String, of route: Route) {
-            if failure.isEmpty || failure == complaint { return }
-            StandardStream.error.write(
-                line: "discovery run: \(route.name) failed: "
-                    + Message.shown(failure.replacing("\n", with: "; ")))
-            complaint = failure
         }
     }
 }

@@ -11,7 +11,8 @@ struct RunCommand: ClientCommand {
             Use this command for a program that does not register itself. The command starts the \
             program, waits until its port accepts connections, registers it and renews the \
             registration. While the port refuses connections, the status of the instance is \
-            waiting. When the program ends, the registration is cancelled at once.
+            waiting. When the program ends, the registration is cancelled at once. If another \
+            program has registered under the same name since, its registration is left alone.
 
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
             status of the instance is set to waiting, so that consumers leave it. After --grace, \
@@ -56,6 +57,9 @@ struct RunCommand: ClientCommand {
 
     @Flag(inversion: .prefixedNo, help: "Connect to the program's port every second.")
     var watch = true
+
+    @Flag(help: "Register the program even if another one, such as a proxy, has its port.")
+    var sharedPort = false
 
     @Option(
         help: ArgumentHelp(

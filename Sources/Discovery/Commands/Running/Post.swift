@@ -1,0 +1,114 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// What `Registered` knows of its registration, and its requests about it.
+struct Post {
+    /// Tells this program's registration from that of another one with the same name.
+    struct Owner {
+        static let key = "discovery.run"
+        let id = String(UInt64.random(in: .min ... .max), radix: 16)
+        let addresses: [String]
+
+        /// A `set` at a Go node replaces all metadata, so the addresses decide without an id.
+        func owns(_ instance: JSONTree) -> Bool {
+            let found = instance["metadata"][Self.key].text
+            let others = instance["addrs"].items.map(\.text).joined(separator: ",")
+            return found.isEmpty
+                ? others.isEmpty || others == addresses.joined(separator: ",") : found == id
+        }
+    }
+
+    let caller: RegistryConnection
+    private(set) var key: [(String, String)]
+    let callSeconds: Int
+    let owner: Owner
+    var isRegistered = false
+    /// Whether another program has registered under this name since.
+    private(set) var isDisplaced = false
+    var port = PortWatch()
+    var status: String { port.isClosed ? "2" : "1" }
+    /// The status that the registry has taken last.
+    var sentStatus: String?
+    /// Whether a register was sent. Even if its answer was lost, the registry may have taken
+    /// it.
+    private(set) var mayBeRegistered = false
+    private var complaint = ""
+
+    init(caller: RegistryConnection, key: [(String, String)], callSeconds: Int, owner: Owner) {
+        self.owner = owner
+        self.caller = caller
+        self.key = key
+        self.callSeconds = callSeconds
+    }
+
+    /// Asks the registry for the zone and the env that are not set. Returns whether the
+    /// instance has its whole name.
+    mutating func complete(_ instance: InstanceOptions) -> Bool {
+        if !key.isEmpty { return true }
+        do throws(CommandFailure) {
+            key = try instance.fields(at: caller, seconds: callSeconds)
+            return true
+        } catch {
+            note("\(error)", of: .register)
+            return false
+        }
+    }
+
+    /// The instances that have this name now; nil if no node says.
+    func holders() -> [JSONTree]? {
+        let fields = key.filter { $0.0 != "hostname" } + [("status", "3")]
+        do throws(CommandFailure) {
+            let answer = try caller.get(.fetch, fields, seconds: callSeconds)
+            guard answer.code == 0 || answer.code == -404 else { return nil }
+            let hostname = key.first { $0.0 == "hostname" }?.1
+            return answer.data.instancesByZone.flatMap(\.value.items)
+                .filter { $0["hostname"].text == hostname }
+        } catch {
+            return nil
+        }
+    }
+
+    /// Sends a change, unless the registration has become another program's. The response to a
+    /// renewal shows that. Returns whether the change was made.
+    mutating func change(_ route: Route, _ fields: [(String, String)] = []) -> Bool {
+        mayBeRegistered && !isDisplaced && send(.renew) == 0 && !isDisplaced
+            && send(route, fields) == 0
+    }
+
+    /// The code of the answer, or nil if no node answers.
+    mutating func send(_ route: Route, _ fields: [(String, String)] = []) -> Int? {
+        if route == .register { (mayBeRegistered, isDisplaced) = (true, false) }
+        var failure = ""
+        var code: Int?
+        do throws(CommandFailure) {
+            let answer = try caller.post(route, key + fields, seconds: callSeconds)
+            code = answer.code
+            if route == .renew, code == 0, !owner.owns(answer.data) {
+                (isDisplaced, isRegistered) = (true, false)
+                StandardStream.error.write(
+                    line: "discovery run: another program has registered under this name; this one "
+                        + "is registered again if that one leaves")
+            }
+            if answer.code != 0, answer.code != -404 {
+                failure = "the registry answered \(answer.code): \(answer.message)"
+            }
+        } catch {
+            failure = "\(error)"
+        }
+        if code == 0, !complaint.isEmpty {
+            StandardStream.error.write(line: "discovery run: \(route.name) has succeeded")
+            complaint = ""
+        }
+        note(failure, of: route)
+        return code
+    }
+
+    /// Prints a failure, unless it is the same as the last one. Empty: there was none.
+    private mutating func note(_ failure: String, of route: Route) {
+        if failure.isEmpty || failure == complaint { return }
+        StandardStream.error.write(
+            line: "discovery run: \(route.name) failed: "
+                + Message.shown(failure.replacing("\n", with: "; ")))
+        complaint = failure
+    }
+}

@@ -1,0 +1,67 @@
+import Glibc
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// Two programs of `discovery run` that have one name, or one port.
+    @Suite(.serialized) struct HandoverTests {
+        /// The usual program is `forward`, because it listens.
+        private func run(on port: ReservedPort, _ node: NodeProcess, program: [String]? = nil)
+            throws -> ChildProcess
+        {
+            try ClientCommandTests.start(
+                ["run", "demo.app", "me", "--addr", "http://\(port.address)", "--grace", "0ms"]
+                    + ["--lease", "6s"] + ClientCommandTests.place + ["--"]
+                    + (program ?? [ChildProcess.discovery(), "forward", "--listen", port.address]),
+                node)
+        }
+
+        private func end(_ run: ChildProcess) {
+            run.send(SIGTERM)
+            #expect(run.waitForEnd(within: 20) != .none)
+        }
+
+        private func lists(_ port: ReservedPort, _ node: NodeProcess) throws -> Bool {
+            try node.get("/discovery/fetch?env=dev&appid=demo.app&status=1").text
+                .contains("http://\(port.address)\"")
+        }
+
+        @Test func `the old version leaves the registration of the new one alone`() throws {
+            let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
+            let runs = try ports.map { port in
+                let run = try run(on: port, node)
+                #expect(try eventually { try lists(port, node) })
+                return run
+            }
+            let latest = try node.latest()
+            end(runs[0])
+            #expect(try lists(ports[1], node) && node.latest() == latest)
+            end(runs[1])
+            #expect(try node.hostnames() == [])
+        }
+
+        @Test func `the old version comes back when the new one leaves`() throws {
+            let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
+            let old = try run(on: ports[0], node)
+            defer { end(old) }
+            #expect(try eventually { try lists(ports[0], node) })
+            let new = try run(on: ports[1], node)
+            #expect(eventually { old.errors.text.contains("another program has registered") })
+            #expect(try lists(ports[1], node))
+            end(new)
+            #expect(try eventually { try lists(ports[0], node) })
+        }
+
+        @Test func `a port that another program has opened registers nothing`() throws {
+            let (node, port) = (try NodeProcess(), try ReservedPort())
+            let old = try run(on: port, node)
+            defer { end(old) }
+            #expect(try eventually { try lists(port, node) })
+            let latest = try node.latest()
+            let new = try run(on: port, node, program: ["sleep", "60"])
+            #expect(eventually { new.errors.text.contains("was open before it started") })
+            end(new)
+            #expect(try lists(port, node) && node.latest() == latest)
+        }
+    }
+}
