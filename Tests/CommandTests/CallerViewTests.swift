@@ -24,6 +24,15 @@ import Testing
         #"{"clients":{"sh001":{"zones":{"sh001":{"weight":1},"sh002":{"weight":1}}}},"remark":""}"#
     private static let array = #"[{"src":"sh001","dst":{"sh001":1,"sh002":1}}]"#
 
+    @Test(
+        arguments: [
+            ([200, 3], [200, 3]), ([297, 3], [99, 1]), ([297, 1, 1], [256, 1, 1]),
+            ([2_147_483_647, 1_073_741_823, 1], [256, 128, 1]),
+        ] as [([Int64], [Int64])])
+    func `weights are scaled down only as far as needed`(weights: [Int64], scaled: [Int64]) {
+        #expect(CallerView.weights(weights, atMost: 256) == scaled)
+    }
+
     @Test(arguments: [object, array])
     func `a schedule in either shape shares a caller's requests out`(_ scheduler: String) throws {
         #expect(try rows(scheduler, zone: "sh001") == ["a 2", "b 1", "c 3"])

@@ -27,7 +27,7 @@ import Testing
         #expect(row.words["host"] == "10.0.0.1" && row.words["port"] == "80")
         #expect(row.words["weight"] == "7" && row.words["version"] == "v1")
         #expect(try self.row("grpc://10.0.0.1:80") == nil)
-        for address in ["http://10.0.0.1", "http://h:0", "http://:80", "http://0.0.0.0:80"] {
+        for address in ["http://u@h", "http://h:0", "http://:80", "http://0.0.0.0:80"] {
             #expect(try self.row(address) == nil, "\(address)")
         }
         #expect(try self.row("grpc://10.0.0.1:80", scheme: "grpc") != nil)

@@ -1,4 +1,5 @@
 internal import DiscoveryShared
+internal import Dispatch
 import Glibc
 
 /// A program that this one starts and waits for, on the caller's thread.
@@ -65,8 +66,13 @@ struct ChildProgram {
     }
 
     /// Runs a line of the shell to its end, and reaps orphans. Returns -1 if it could not be
-    /// started.
-    static func shell(_ line: String) -> Int32 {
+    /// started. `onDelay` is called after 5 s, and then every minute, with the seconds so far.
+    static func shell(_ line: String, onDelay: @escaping @Sendable (Int) -> Void) -> Int32 {
+        let (start, timer) = (Clocks.monotonic, DispatchSource.makeTimerSource())
+        timer.setEventHandler { onDelay(Int((Clocks.monotonic - start) / 1_000_000_000)) }
+        timer.schedule(deadline: .now() + .seconds(5), repeating: .seconds(60))
+        timer.activate()
+        defer { timer.cancel() }
         do throws(CommandFailure) {
             let code = try ChildProgram(["/bin/sh", "-c", line]).waitForEnding()
             while waitpid(-1, nil, WNOHANG) > 0 {}

@@ -24,6 +24,14 @@ enum CallerView {
         return pairs(zones.map(\.instances), finals)
     }
 
+    /// The weights in the same proportions, as far as whole numbers from 1 to `limit` allow.
+    static func weights(_ weights: [Int64], atMost limit: Int64) -> [Int64] {
+        guard let largest = weights.max(), largest > limit else { return weights }
+        let reduced = Balancing.weights(of: [Balancing.Zone(share: 1, weights: weights)])[0]
+        guard let top = reduced.max(), top > limit else { return reduced }
+        return reduced.map { max(1, ($0 * limit + top / 2) / top) }
+    }
+
     private static func pairs(
         _ instances: [[JSONTree]], _ weights: [[Int64]]
     ) -> [(instance: JSONTree, weight: Int64)] {

@@ -12,13 +12,8 @@ struct Template {
         /// called.
         init?(app: String, _ instance: JSONTree, weight: Int64, scheme: String) {
             let addresses = instance["addrs"].items.map(\.text)
-            let prefix = "\(scheme)://"
-            guard let address = addresses.first(where: { $0.hasPrefix(prefix) }),
-                let end = Endpoint(
-                    String(address.dropFirst(prefix.count).prefix { $0 != "/" && $0 != "?" })),
-                end.port > 0,
-                !end.isWildcard
-            else { return nil }
+            let ends = addresses.filter { $0.lowercased().hasPrefix("\(scheme.lowercased())://") }
+            guard let end = ends.lazy.compactMap(Endpoint.init(address:)).first else { return nil }
             metadata = Dictionary(
                 instance["metadata"].members.map { ($0.name, $0.value.text) }
             ) { $1 }

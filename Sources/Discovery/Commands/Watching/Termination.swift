@@ -7,12 +7,21 @@ internal import Synchronization
 enum Termination {
     private static let working = Mutex(())
 
-    /// Call this before any other thread starts.
-    static func begin() {
+    /// Call this before any other thread starts. With `onHangUp`, SIGHUP calls that instead, unless
+    /// it means that the program's terminal is gone.
+    static func begin(onHangUp: (@Sendable () -> Void)? = nil) {
         var signals = Signals.set([SIGTERM, SIGINT, SIGHUP].filter { !Signals.isIgnored($0) })
         unsafe pthread_sigmask(SIG_BLOCK, &signals, nil)
-        let waited = signals
-        DispatchQueue(label: "discovery.termination").async { wait(for: waited) }
+        let (waited, hasTerminal) = (signals, isatty(STDIN_FILENO) == 1)
+        DispatchQueue(label: "discovery.termination").async {
+            var (signals, number) = (waited, Int32(0))
+            let reloads = DispatchQueue(label: "discovery.reload")
+            while unsafe sigwait(&signals, &number) == 0 {
+                guard number == SIGHUP, let onHangUp, hasTerminal == (isatty(STDIN_FILENO) == 1)
+                else { return end(by: number, waited) }
+                reloads.async(execute: onHangUp)
+            }
+        }
     }
 
     /// Runs work that must not be left half done. Keep it short, because signals wait for it.
@@ -20,10 +29,8 @@ enum Termination {
         working.withLock { _ in work() }
     }
 
-    private static func wait(for signals: sigset_t) {
+    private static func end(by number: Int32, _ signals: sigset_t) {
         var signals = signals
-        var number: Int32 = 0
-        guard unsafe sigwait(&signals, &number) == 0 else { return }
         working.withLock { _ in
             // The program ends by the signal itself, so that its parent process sees which one it
             // was.

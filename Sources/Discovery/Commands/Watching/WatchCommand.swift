@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
+internal import Synchronization
 
 /// `discovery watch APPID…`: every change, printed or put into a file.
 struct WatchCommand: ClientCommand {
@@ -19,7 +20,8 @@ struct WatchCommand: ClientCommand {
             atomically, and only if its content changed. Then the --exec command runs, and is \
             retried if it fails. If an app loses its last instance, the file keeps the last ones. \
             The file is not written before each of its apps has had an instance, so use one watch \
-            and one file per app if some may have none.
+            and one file per app if some may have none. SIGHUP makes watch read the template \
+            again.
 
             TEMPLATE
               upstream demo {
@@ -85,6 +87,12 @@ struct WatchCommand: ClientCommand {
             """, valueName: "time"))
     var pause: TimeArgument?
 
+    @Option(
+        help: ArgumentHelp(
+            "Scale the weights of an app down to at most this; HAProxy needs 256. Default: none.",
+            valueName: "number"))
+    var weightMax: Int32?
+
     @Flag(help: "Write values to the file without checking them.")
     var raw = false
 
@@ -97,9 +105,11 @@ struct WatchCommand: ClientCommand {
             throw ValidationError("Give --template and --output together.")
         }
         if exec != nil, output == nil { throw ValidationError("--exec works only with --output.") }
-        if output == nil, zone != nil || scheme != nil || pause != nil || raw {
-            throw ValidationError("--zone, --scheme, --pause and --raw work only with --output.")
+        if output == nil, zone != nil || scheme != nil || pause != nil || raw || weightMax != nil {
+            throw ValidationError(
+                "--zone, --scheme, --pause, --weight-max and --raw work only with --output.")
         }
+        if let weightMax, weightMax < 1 { throw ValidationError("--weight-max must be 1 or more.") }
         if output != nil, format.json {
             throw ValidationError("Give --json or --output, not both.")
         }
@@ -107,9 +117,9 @@ struct WatchCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        Termination.begin()
+        let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
+        Termination.begin(onHangUp: file?.reload)
         let registry = try nodes.connect()
-        var file = try RenderedFile(self, zone ?? Environment["ZONE"])
         var follower = AppFollower(env: try env.value(at: registry), apps: apps.appIDs)
         if file == nil {
             let names = apps.appIDs.joined(separator: ", ")
@@ -120,8 +130,7 @@ struct WatchCommand: ClientCommand {
         var isDue = false
         while true {
             let data = try follower.next(registry, isQuick: isDue)
-            if data != nil { file?.noteNews() }
-            isDue = file?.advance(follower) ?? false
+            isDue = file?.advance(follower.apps) ?? false
             guard let data, file == nil else { continue }
             if format.json {
                 try format.show(data)
@@ -129,6 +138,27 @@ struct WatchCommand: ClientCommand {
                 let time = LocalTime.text(time(nil))
                 for line in changes.lines(data) { try CommandOutput.write(line: "\(time) \(line)") }
             }
+        }
+    }
+}
+
+/// Lets a signal's thread render the file while the main thread waits for a poll.
+private final class SharedFile: Sendable {
+    private let state: Mutex<(file: RenderedFile, apps: [AppFollower.App])>
+
+    init(_ file: RenderedFile) { state = Mutex((file, [])) }
+
+    func advance(_ apps: [AppFollower.App]) -> Bool {
+        state.withLock { state in
+            state.apps = apps
+            return state.file.advance(apps)
+        }
+    }
+
+    @Sendable func reload() {
+        state.withLock { state in
+            state.file.readTemplateAgain()
+            if !state.apps.isEmpty { _ = state.file.advance(state.apps) }
         }
     }
 }

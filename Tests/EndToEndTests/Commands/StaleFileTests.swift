@@ -1,0 +1,52 @@
+import Glibc
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// `discovery watch` says when its file is not what the registry has.
+    @Suite(.serialized) struct StaleFileTests {
+        private let node: NodeProcess
+        private let folder: TemporaryFolder
+
+        init() throws {
+            (node, folder) = (try NodeProcess(), try TemporaryFolder())
+            try folder.write("in", "{{each demo.app}}\n{{host}}:{{port}}\n{{end}}")
+            #expect(try node.register("a", [("addrs", "http://10.0.0.2")]).code == 0)
+        }
+
+        private func watch(_ more: String...) throws -> ChildProcess {
+            let files = ["--template", folder.path(of: "in"), "--output", folder.path(of: "out")]
+            let child = try ClientCommandTests.start(
+                ["watch", "demo.app", "--pause", "0ms"] + ClientCommandTests.place + files + more,
+                node)
+            #expect(eventually { folder.text("out") == "10.0.0.2:80" })
+            return child
+        }
+
+        @Test func `an instance that cannot be written is named`() throws {
+            let watch = try watch()
+            #expect(try node.register("a", [("addrs", "http://10.0.0.2:99999")]).code == 0)
+            #expect(eventually { watch.errors.text.contains("the file keeps the last ones") })
+            #expect(watch.errors.text.contains("address with host and port: a\n"))
+        }
+
+        @Test func `SIGHUP reads the template again, and keeps a good one`() throws {
+            let watch = try watch()
+            try folder.write("in", "{{each demo.app}}\n{{hostname}}\n{{end}}")
+            watch.send(SIGHUP)
+            #expect(eventually { folder.text("out") == "a" })
+            try folder.write("in", "{{each demo.app}}")
+            watch.send(SIGHUP)
+            #expect(eventually { watch.errors.text.contains("the template stays as it was") })
+            #expect(try node.register("b", [("addrs", "http://10.0.0.3")]).code == 0)
+            #expect(eventually { folder.text("out") == "a\nb" })
+        }
+
+        @Test func `a command that hangs is reported`() throws {
+            let flag = folder.path(of: "in")
+            let watch = try watch("--exec", "while [ -e \(flag) ]; do sleep 0.2; done")
+            #expect(eventually(within: 15) { watch.errors.text.contains("still runs after") })
+            try folder.remove("in")
+        }
+    }
+}
