@@ -94,19 +94,24 @@ internal import Glibc
             let bytes = ahead
             ahead = []
             readRequest(bytes.span)
+        case .reading where partial != nil && loop.hasReadEnough:
+            wake(when: [])
+            loop.largeRequests.add(self, from: source, byteCount: unsafe loop.inbox.count)
+        case .reading where loop.hasReadEnough: read(bytesMax: EventLoop.firstReadBytes)
         case .reading, .queued, .postponed, .parked, .lingering: read()
         // The socket stays ready. In the next turn the request is parked, or answered.
         case .answering, .closed: break
         }
     }
 
-    func read() {
-        switch receive() {
+    func read(bytesMax: Int = .max) {
+        switch receive(bytesMax: bytesMax) {
         case .nothing: break
         case .end:
             if let reason = tls?.refusalOfClient { LoopLog.write(.refusal(of: source), reason) }
             close(byClient: true)
         case .bytes(let count):
+            loop.turnReadCount += count
             let inbox = unsafe loop.inbox
             switch state {
             case .reading: readRequest(unsafe inbox.span.extracting(..<count))

@@ -181,11 +181,12 @@ internal import Glibc
 
     // MARK: Bytes
 
-    /// Reads once.
+    /// Reads once. TLS reads a whole record, whatever `bytesMax` is.
     @inline(__always)
-    func receive() -> Received {
+    func receive(bytesMax: Int = .max) -> Received {
         if let tls { return unsafe tls.read(into: loop.inbox) }
-        let count = unsafe recv(descriptor, loop.inbox.baseAddress, loop.inbox.count, 0)
+        let count = unsafe recv(
+            descriptor, loop.inbox.baseAddress, min(bytesMax, loop.inbox.count), 0)
         if count > 0 { return .bytes(count) }
         if count == 0 { return .end(isOrderly: true) }
         return errno == EAGAIN || errno == EINTR ? .nothing : .end(isOrderly: false)

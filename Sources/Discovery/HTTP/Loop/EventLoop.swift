@@ -32,8 +32,10 @@ internal import Glibc
     /// Connections whose request arrived in this turn.
     private var turnRequests: [Connection] = []
     var shares = ConnectionShares()
-    /// Connections whose request is large and waits in line; see `takeLargeRequests`.
+    /// Connections that wait in line with a large request; see `takeLargeRequests`.
     var largeRequests = FairQueue<Connection>()
+    /// The bytes that connections have read in this turn.
+    var turnReadCount = 0
     var handshakes = HandshakeQueue()
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
@@ -114,6 +116,7 @@ internal import Glibc
         delegate?.turnEnded(self)
         for connection in turnRequests where connection.state == .answering { connection.park() }
         turnRequests.removeAll(keepingCapacity: true)
+        turnReadCount = 0
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
         // Without a wake-up, work that is left would wait until a client sends something.
