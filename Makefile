@@ -4,6 +4,8 @@ PREFIX ?= /usr/local
 BUILD_FLAGS ?=
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
+APT_INSTALL := $(SUDO) apt-get update && \
+    $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # Warnings are errors; see Package.swift.
 export DISCOVERY_STRICT ?= 1
@@ -32,7 +34,7 @@ WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade fuzz-files soak
+    package-check clean test-only test-upgrade fuzz-files soak test-interop
 
 # List the targets.
 help:
@@ -51,8 +53,7 @@ deps:
 	    ls /usr/lib/*/pkgconfig/libevent_extra.pc >/dev/null 2>&1 && \
 	    command -v git >/dev/null && command -v g++ >/dev/null && \
 	    command -v dpkg-shlibdeps >/dev/null; }; then \
-	    $(SUDO) apt-get update && \
-	    $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
+	    $(APT_INSTALL) \
 	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev g++ dpkg-dev \
 	        git ca-certificates; fi
 
@@ -86,6 +87,14 @@ $(RELEASED_PROGRAM): | deps
 	tar -x -f $(RELEASED_TREE).tar -C $(RELEASED_TREE)
 	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery --package-path $(RELEASED_TREE)
 
+# Run nodes with foreign programs, in network namespaces. Needs root.
+test-interop: deps
+	@if ! { [ -x /usr/sbin/haproxy ] && [ -x /usr/sbin/ip ] && \
+	    /usr/bin/python3 -c 'import dns, pytest, yaml' 2>/dev/null; }; then \
+	    $(APT_INSTALL) haproxy iproute2 python3-dnspython python3-pytest python3-yaml; fi
+	$(SWIFT) build $(TEST_FLAGS) --product discovery
+	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' Tests/Interop/run.sh
+
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
 	$(SWIFT) build $(TEST_FLAGS) --product discovery
@@ -108,8 +117,12 @@ test-only: deps
 	$(BUILD_TESTS)
 	$(RUN_TESTS) --filter '$(or $(NAME),$(error say which tests: NAME=CoreTests.PollTests))'
 
-# Check the format of the sources.
+# Run the linters.
 lint:
+	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null || \
+	    { $(APT_INSTALL) flake8 shellcheck; }
+	flake8 --max-line-length 100 Tests/Interop
+	shellcheck Tests/Interop/*.sh
 	$(SWIFT) format lint --strict --recursive $(SWIFT_SOURCES)
 
 # Format the sources.

@@ -1,0 +1,13 @@
+#!/bin/sh
+# Runs the tests with foreign programs in a network namespace that has no way out. Needs root, or
+# user namespaces. Arguments go to pytest.
+set -eu
+cd "$(dirname "$0")"
+export PATH="$PATH:/usr/sbin" PYTHONDONTWRITEBYTECODE=1
+[ "$(id -u)" = 0 ] || root=--map-root-user
+exec unshare ${root:+"$root"} --net sh -ec '
+    ip link set lo up
+    # Without an address of its own, a bridge takes a new one when a host leaves.
+    ip link add bridge0 address 02:00:00:00:00:01 up type bridge
+    ip address add 10.77.0.1/24 dev bridge0
+    exec /usr/bin/python3 -m pytest -p no:cacheprovider -ra --durations=3 "$@"' - "$@"

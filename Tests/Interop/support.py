@@ -1,0 +1,130 @@
+"""What the tests with foreign programs share. `run.sh` gives them a network of their own."""
+import json
+import os
+import socket
+import socketserver
+import subprocess
+import threading
+import time
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+import dns.message
+import dns.rcode
+import dns.rdatatype
+import dns.rrset
+
+ROOT = Path(__file__).resolve().parents[2]
+DISCOVERY = os.environ["DISCOVERY_PROGRAM"]
+# This process's address on the bridge that all hosts are attached to.
+GATEWAY = "10.77.0.1"
+HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def eventually(condition, seconds=10):
+    """The first true result. A connection that fails counts as false."""
+    end = time.monotonic() + seconds
+    while True:
+        try:
+            result = condition()
+        except OSError as error:
+            result, failure = None, error
+        else:
+            failure = result
+        if result:
+            return result
+        assert time.monotonic() < end, f"not within {seconds} s: {failure}"
+        time.sleep(0.05)
+
+
+def free_port():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return probe.getsockname()[1]
+
+
+def get(url):
+    with HTTP.open(url, timeout=5) as response:
+        return response.read().decode()
+
+
+def register(node, app, host, address, env, zone):
+    form = dict(appid=app, hostname=host, addrs=address, env=env, zone=zone, status=1)
+    body = urllib.parse.urlencode(form).encode()
+    with HTTP.open(f"http://{node}/discovery/register", body, timeout=5) as response:
+        assert json.load(response)["code"] == 0
+
+
+def instances(node, app, env):
+    """The first address of each instance that takes traffic, by hostname."""
+    answer = json.loads(get(f"http://{node}/discovery/fetch?appid={app}&env={env}&status=1"))
+    zones = (answer.get("data") or {}).get("instances", {})
+    return {each["hostname"]: each["addrs"][0] for zone in zones.values() for each in zone}
+
+
+class Programs:
+    """Processes that end with the test. Their output goes where pytest shows it."""
+
+    def __init__(self):
+        self.all = []
+
+    def start(self, *words, **options):
+        self.all.append(subprocess.Popen([str(word) for word in words], **options))
+        return self.all[-1]
+
+    def close(self):
+        for process in reversed(self.all):
+            process.kill()
+            process.wait()
+
+
+class NameServer(socketserver.ThreadingUDPServer):
+    """Answers with the addresses in `names`, after `delay` seconds."""
+
+    daemon_threads = True
+
+    def __init__(self):
+        super().__init__((GATEWAY, 53), None)
+        self.names, self.delay, self.fails = {}, 0, False
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, client):
+        query = dns.message.from_wire(request[0])
+        question, response = query.question[0], dns.message.make_response(query)
+        time.sleep(self.delay)
+        addresses = self.names.get(question.name.to_text(omit_final_dot=True))
+        if self.fails or not addresses:
+            response.set_rcode(dns.rcode.SERVFAIL if self.fails else dns.rcode.NXDOMAIN)
+        elif question.rdtype == dns.rdatatype.A:
+            response.answer = [dns.rrset.from_text(question.name, 5, "IN", "A", *addresses)]
+        request[1].sendto(response.to_wire(), client)
+
+
+class Host:
+    """A network namespace with an address that no host has had before."""
+
+    count = 1
+
+    def __init__(self, programs, folder):
+        Host.count += 1
+        self.address = f"10.77.0.{Host.count}"
+        self.programs = programs
+        resolver = folder / "resolv.conf"
+        resolver.write_text(f"nameserver {GATEWAY}\noptions timeout:10 attempts:1\n")
+        script = f"mount --bind {resolver} /etc/resolv.conf && echo && exec sleep 600"
+        self.holder = programs.start(
+            "unshare", "--net", "--mount", "sh", "-ec", script, stdout=subprocess.PIPE)
+        self.holder.stdout.readline()
+        link, pid = f"host{Host.count}", self.holder.pid
+        subprocess.run(["sh", "-ec", f"""
+            ip link add {link} master bridge0 up type veth peer name eth0 netns {pid}
+            nsenter -t {pid} -n sh -ec 'ip link set lo up; ip link set eth0 up
+                ip address add {self.address}/24 dev eth0'"""], check=True)
+
+    def start(self, *words, env=None):
+        return self.programs.start(
+            "/usr/bin/nsenter", "-t", self.holder.pid, "-n", "-m", *words, env=env or {})
+
+    def remove(self):
+        self.holder.kill()

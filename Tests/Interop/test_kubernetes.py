@@ -1,0 +1,147 @@
+"""config/kubernetes: its pods as network namespaces, and its objects at a real API server."""
+import json
+import re
+import shutil
+import ssl
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+import yaml
+
+from support import DISCOVERY, ROOT, Host, eventually, free_port, get, instances, register
+
+BASE = ROOT / "config/kubernetes"
+
+
+def load(name):
+    return list(yaml.safe_load_all((BASE / name).read_text()))
+
+
+STATEFUL_SET = load("statefulset.yaml")[0]["spec"]
+CONTAINER = STATEFUL_SET["template"]["spec"]["containers"][0]
+CONFIG_MAP = dict(
+    line.split("=") for line in load("kustomization.yaml")[0]["configMapGenerator"][0]["literals"])
+ENV, ZONE = CONFIG_MAP["DEPLOY_ENV"], CONFIG_MAP["ZONE"]
+
+
+class Pod:
+    """Runs the container's arguments and variables as a kubelet would. The volume is a folder."""
+
+    def __init__(self, programs, folder, ordinal):
+        self.name, self.host = f"discovery-{ordinal}", Host(programs, folder)
+        self.node = f"{self.host.address}:7171"
+        fields = {"status.podIP": self.host.address, "metadata.name": self.name}
+        env = dict(CONFIG_MAP)
+        for variable in CONTAINER["env"]:
+            field = variable["valueFrom"].get("fieldRef")
+            env[variable["name"]] = fields[field["fieldPath"]] if field else "0123456789abcdef"
+        mount = CONTAINER["volumeMounts"][0]["mountPath"]
+        words = [
+            re.sub(r"\$\((\w+)\)", lambda name: env[name[1]], word)
+            .replace(mount, str(folder / self.name)) for word in CONTAINER["args"]]
+        self.process = self.host.start(DISCOVERY, *words, env=env)
+
+    def probe(self, kind):
+        request = CONTAINER[kind]["httpGet"]
+        port = next(p["containerPort"] for p in CONTAINER["ports"] if p["name"] == request["port"])
+        return get(f"http://{self.host.address}:{port}{request['path']}")
+
+    def wait_until_ready(self):
+        for kind in ["startupProbe", "livenessProbe", "readinessProbe"]:
+            eventually(lambda: self.probe(kind), seconds=20)
+
+    def delete(self):
+        self.process.terminate()
+        grace = STATEFUL_SET["template"]["spec"]["terminationGracePeriodSeconds"]
+        assert self.process.wait(grace) == 0
+        self.host.remove()
+
+    def peers(self):
+        metrics = get(f"http://{self.host.address}:7172/metrics")
+        return dict(re.findall(r'^discovery_peer_up\{peer="([^"]+)".* (\d)$', metrics, re.M))
+
+
+def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
+    pods, expected = {}, {}
+
+    def settle():
+        dns.names[STATEFUL_SET["serviceName"]] = [pod.host.address for pod in pods.values()]
+        members = {pod.name: f"http://{pod.node}" for pod in pods.values()}
+        for pod in pods.values():
+            others = {other.node: "1" for other in pods.values() if other is not pod}
+            eventually(lambda: instances(pod.node, "infra.discovery", ENV) == members)
+            eventually(lambda: pod.peers() == others)
+        for pod in pods.values():
+            host = f"host-{len(expected)}"
+            expected[host] = "http://10.0.0.1:80"
+            register(pod.node, "demo", host, expected[host], ENV, ZONE)
+        for pod in pods.values():
+            eventually(lambda: instances(pod.node, "demo", ENV) == expected)
+
+    def create(ordinals):
+        for ordinal in ordinals:
+            pods[ordinal] = Pod(programs, tmp_path, ordinal)
+        # The name lists a pod only some time after its start.
+        for ordinal in ordinals:
+            pods[ordinal].wait_until_ready()
+            assert instances(pods[ordinal].node, "demo", ENV) == expected
+        settle()
+
+    create(range(STATEFUL_SET["replicas"]))
+    for ordinal in [2, 1, 0]:
+        pods[ordinal].delete()
+        create([ordinal])
+    create([3, 4])
+    for ordinal in [4, 3]:
+        pods.pop(ordinal).delete()
+    settle()
+
+
+@pytest.mark.skipif(
+    not all(map(shutil.which, ["kube-apiserver", "kustomize", "etcd"])),
+    reason="kube-apiserver, kustomize or etcd is not in PATH")
+def test_an_api_server_accepts_the_base(programs, tmp_path):
+    store, peers, port = f"http://127.0.0.1:{free_port()}", free_port(), free_port()
+    programs.start(
+        "etcd", "--data-dir", tmp_path / "etcd", "--listen-client-urls", store,
+        "--advertise-client-urls", store, "--listen-peer-urls", f"http://127.0.0.1:{peers}")
+    key, tokens = tmp_path / "key", tmp_path / "tokens"
+    subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True)
+    tokens.write_text("secret,admin,1,system:masters\n")
+    programs.start(
+        "kube-apiserver", f"--etcd-servers={store}", f"--secure-port={port}",
+        "--bind-address=127.0.0.1", "--advertise-address=10.77.0.1", f"--cert-dir={tmp_path}",
+        f"--token-auth-file={tokens}", f"--service-account-key-file={key}",
+        f"--service-account-signing-key-file={key}", "--service-account-issuer=https://test",
+        "--service-cluster-ip-range=10.78.0.0/24")
+    opener = urllib.request.build_opener(
+        urllib.request.ProxyHandler({}),
+        urllib.request.HTTPSHandler(context=ssl._create_unverified_context()))
+
+    def call(path, body=None):
+        request = urllib.request.Request(
+            f"https://127.0.0.1:{port}{path}", body and json.dumps(body).encode(),
+            {"Authorization": "Bearer secret", "Content-Type": "application/json"})
+        return opener.open(request, timeout=10)
+
+    def create(item):
+        group = "api" if item["apiVersion"] == "v1" else "apis"
+        kinds = (item["kind"].lower() + "s").replace("ys", "ies")
+        path = f"/{group}/{item['apiVersion']}/namespaces/test/{kinds}?fieldValidation=Strict"
+        return call(path, item)
+
+    eventually(lambda: call("/readyz"), seconds=90)
+    labels = {"pod-security.kubernetes.io/warn": "restricted"}
+    call("/api/v1/namespaces", {"metadata": {"name": "test", "labels": labels}})
+    built = subprocess.run(["kustomize", "build", BASE], check=True, capture_output=True).stdout
+    items = list(yaml.safe_load_all(built))
+    assert len(items) == 6
+    for item in items:
+        response = create(item)
+        assert (response.status, response.headers["Warning"]) == (201, None), item["kind"]
+    misspelt = next(item for item in items if item["kind"] == "StatefulSet")
+    misspelt["metadata"]["name"], misspelt["spec"]["replica"] = "other", 3
+    with pytest.raises(urllib.error.HTTPError, match="400"):
+        create(misspelt)

@@ -1,0 +1,75 @@
+"""Seeds that are names, with a name server that is late, slow or dead."""
+import subprocess
+import time
+
+import pytest
+
+from support import DISCOVERY, Host, eventually, get, instances, register
+
+
+def start(host, *more):
+    host.start(
+        DISCOVERY, "serve", "--listen", "0.0.0.0:7171", "--admin", "0.0.0.0:7172", "--zone", "z",
+        "--env", "dev", "--host", host.address, "--advertise", f"{host.address}:7171", *more)
+    return f"{host.address}:7171"
+
+
+def are_one_cluster(nodes):
+    return all(len(instances(node, "infra.discovery", "dev")) == len(nodes) for node in nodes)
+
+
+def certificate(folder, names):
+    """The settings of nodes that call each other over TLS."""
+    subprocess.run([
+        "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
+        "-nodes", "-subj", "/CN=node", "-addext", f"subjectAltName={names}",
+        "-keyout", folder / "key", "-out", folder / "chain"], check=True)
+    (folder / "tls.toml").write_text(f"""
+        [tls]
+        listen = "0.0.0.0:7443"
+        certificate = "{folder}/chain"
+        key = "{folder}/key"
+        ca = "{folder}/chain"
+        peers = true
+        """)
+    return ["--config", folder / "tls.toml"]
+
+
+@pytest.mark.parametrize("certified", [None, "name", "addresses"])
+def test_nodes_that_are_listed_later_meet_within_10_s(programs, dns, tmp_path, certified):
+    hosts = [Host(programs, tmp_path) for _ in range(3)]
+    addresses = [host.address for host in hosts]
+    names = {"name": "DNS:seeds", "addresses": ",".join(f"IP:{each}" for each in addresses)}
+    more = certificate(tmp_path, names[certified]) if certified else []
+    nodes = [start(host, "--node", "seeds:7171", *more) for host in hosts]
+    for host in hosts:
+        eventually(lambda: get(f"http://{host.address}:7172/readyz"))
+    dns.names["seeds"] = addresses
+    eventually(lambda: are_one_cluster(nodes), seconds=10)
+
+
+def test_a_slow_name_server_does_not_shorten_the_bootstrap(programs, dns, tmp_path):
+    old, new = Host(programs, tmp_path), Host(programs, tmp_path)
+    first = start(old)
+    eventually(lambda: get(f"http://{old.address}:7172/readyz"))
+    register(first, "demo", "a", "http://10.0.0.1:80", "dev", "z")
+    dns.names["seed"], dns.delay = [old.address], 5
+    began = time.monotonic()
+    second = start(new, "--node", "seed:7171")
+    eventually(lambda: get(f"http://{second}/discovery/nodes"), seconds=20)
+    assert time.monotonic() - began >= 5
+    assert list(instances(second, "demo", "dev")) == ["a"]
+
+
+def test_a_dead_name_server_cuts_no_seed_off(programs, dns, tmp_path):
+    hosts = [Host(programs, tmp_path) for _ in range(2)]
+    dns.names["seed"] = [hosts[0].address]
+    nodes = [start(hosts[0]), start(hosts[1], "--node", "seed:7171")]
+    eventually(lambda: are_one_cluster(nodes))
+    dns.fails = True
+    # The new process knows no other node, so only a call to the name can find it.
+    seed = programs.all[-2]
+    seed.terminate()
+    seed.wait()
+    start(hosts[0])
+    eventually(lambda: are_one_cluster(nodes))

@@ -1,0 +1,30 @@
+# For the nodes: they find each other by this name, also before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: discovery-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: discovery
+  ports:
+    - name: api
+      port: 7171
+      targetPort: api
+    - name: admin
+      port: 7172
+      targetPort: admin
+---
+# For clients: only ready nodes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: discovery
+spec:
+  selector:
+    app.kubernetes.io/name: discovery
+  ports:
+    - name: api
+      port: 7171
+      targetPort: api
