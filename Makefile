@@ -88,12 +88,14 @@ $(RELEASED_PROGRAM): | deps
 	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery --package-path $(RELEASED_TREE)
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
-test-interop: deps
-	@if ! { [ -x /usr/sbin/haproxy ] && [ -x /usr/sbin/ip ] && \
-	    /usr/bin/python3 -c 'import dns, pytest, yaml' 2>/dev/null; }; then \
-	    $(APT_INSTALL) haproxy iproute2 python3-dnspython python3-pytest python3-yaml; fi
+test-interop: deps .build-interop/installed
 	$(SWIFT) build $(TEST_FLAGS) --product discovery
-	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' Tests/Interop/run.sh
+	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
+	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
+
+.build-interop/installed: Tests/Interop/install.sh
+	$(APT_INSTALL) haproxy iproute2 python3-dnspython python3-pip python3-pytest python3-yaml
+	Tests/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
@@ -211,4 +213,4 @@ install-check:
 # Remove everything that was built.
 clean:
 	rm -rf .build .build-asan .build-tsan .build-mutations .build-example \
-	    .build-released .build-fuzz bench/.build
+	    .build-released .build-fuzz .build-interop bench/.build

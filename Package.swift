@@ -21,7 +21,9 @@ let strict: [SwiftSetting] =
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
     api("Bilibili"),
+    api("Consul"),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
+    api("Envoy"),
     api("Prometheus"),
 ]
 
@@ -98,7 +100,7 @@ let package = Package(
         // What a protocol is made of: routes, encoders and response bodies.
         .target(
             name: "DiscoveryProtocolKit",
-            dependencies: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"],
+            dependencies: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryShared"],
             path: "Sources/Discovery/ProtocolKit", swiftSettings: strict),
         // The pages of the dashboard, as bytes of the program.
         .target(

@@ -3,7 +3,9 @@
 # user namespaces. Arguments go to pytest.
 set -eu
 cd "$(dirname "$0")"
-export PATH="$PATH:/usr/sbin" PYTHONDONTWRITEBYTECODE=1
+tools=${INTEROP_TOOLS:?the folder of install.sh}
+export PATH="$PATH:/usr/sbin:$tools/conda/bin:$tools/python/bin" PYTHONPATH="$tools/python"
+export PYTHONDONTWRITEBYTECODE=1
 [ "$(id -u)" = 0 ] || root=--map-root-user
 exec unshare ${root:+"$root"} --net sh -ec '
     ip link set lo up

@@ -1,6 +1,8 @@
 """What the tests with foreign programs share. `run.sh` gives them a network of their own."""
+import http.server
 import json
 import os
+import shutil
 import socket
 import socketserver
 import subprocess
@@ -14,6 +16,7 @@ import dns.message
 import dns.rcode
 import dns.rdatatype
 import dns.rrset
+import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 DISCOVERY = os.environ["DISCOVERY_PROGRAM"]
@@ -49,11 +52,15 @@ def get(url):
         return response.read().decode()
 
 
-def register(node, app, host, address, env, zone):
-    form = dict(appid=app, hostname=host, addrs=address, env=env, zone=zone, status=1)
+def post(node, route, **form):
     body = urllib.parse.urlencode(form).encode()
-    with HTTP.open(f"http://{node}/discovery/register", body, timeout=5) as response:
+    with HTTP.open(f"http://{node}/discovery/{route}", body, timeout=5) as response:
         assert json.load(response)["code"] == 0
+
+
+def register(node, app, host, address, env, zone, metadata=None):
+    post(node, "register", appid=app, hostname=host, addrs=address, env=env, zone=zone, status=1,
+         metadata=json.dumps(metadata or {}))
 
 
 def instances(node, app, env):
@@ -61,6 +68,33 @@ def instances(node, app, env):
     answer = json.loads(get(f"http://{node}/discovery/fetch?appid={app}&env={env}&status=1"))
     zones = (answer.get("data") or {}).get("instances", {})
     return {each["hostname"]: each["addrs"][0] for zone in zones.values() for each in zone}
+
+
+def start_node(programs, folder, settings=""):
+    node = f"127.0.0.1:{free_port()}"
+    (folder / "node.toml").write_text(settings)
+    programs.start(
+        DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", node, "--admin", "",
+        "--zone", "sh001", "--env", "dev")
+    eventually(lambda: get(f"http://{node}/discovery/nodes"))
+    return node
+
+
+def start_backend(text):
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(text.encode())
+
+    server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"http://127.0.0.1:{server.server_port}"
+
+
+def needs(*names):
+    """Skips a test unless `install.sh` has found these programs."""
+    return pytest.mark.skipif(not all(map(shutil.which, names)), reason=f"needs {names}")
 
 
 class Programs:

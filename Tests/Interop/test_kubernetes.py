@@ -1,7 +1,6 @@
 """config/kubernetes: its pods as network namespaces, and its objects at a real API server."""
 import json
 import re
-import shutil
 import ssl
 import subprocess
 import urllib.error
@@ -10,7 +9,7 @@ import urllib.request
 import pytest
 import yaml
 
-from support import DISCOVERY, ROOT, Host, eventually, free_port, get, instances, register
+from support import DISCOVERY, ROOT, Host, eventually, free_port, get, instances, needs, register
 
 BASE = ROOT / "config/kubernetes"
 
@@ -99,9 +98,7 @@ def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
     settle()
 
 
-@pytest.mark.skipif(
-    not all(map(shutil.which, ["kube-apiserver", "kustomize", "etcd"])),
-    reason="kube-apiserver, kustomize or etcd is not in PATH")
+@needs("kube-apiserver", "kustomize", "etcd")
 def test_an_api_server_accepts_the_base(programs, tmp_path):
     store, peers, port = f"http://127.0.0.1:{free_port()}", free_port(), free_port()
     programs.start(

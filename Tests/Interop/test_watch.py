@@ -1,34 +1,11 @@
 """`discovery watch` with real HAProxy, and with a file that is a mount."""
 import collections
-import http.server
 import json
 import re
 import subprocess
-import threading
 
-from support import DISCOVERY, ROOT, eventually, free_port, get, register
-
-
-def start_node(programs, folder, settings=""):
-    node = f"127.0.0.1:{free_port()}"
-    (folder / "node.toml").write_text(settings)
-    programs.start(
-        DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", node, "--admin", "",
-        "--zone", "sh001", "--env", "dev")
-    eventually(lambda: get(f"http://{node}/discovery/nodes"))
-    return node
-
-
-def start_backend(text):
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_response(200)
-            self.end_headers()
-            self.wfile.write(text.encode())
-
-    server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    return f"http://127.0.0.1:{server.server_port}"
+from support import (
+    DISCOVERY, ROOT, eventually, free_port, get, register, start_backend, start_node)
 
 
 def test_haproxy_follows_a_schedule_of_99_to_1(programs, tmp_path):

@@ -58,7 +58,7 @@ enum Rules {
             if module == "DiscoveryServer", !file.isUnder("Sources/Discovery/Program") {
                 return "only Sources/Discovery/Program may import the server: move it to Shared"
             }
-            if ["Bilibili", "Dashboard", "Prometheus"].contains(where: {
+            if ["Bilibili", "Consul", "Dashboard", "Envoy", "Prometheus"].contains(where: {
                 module == "Discovery\($0)"
             }),
                 !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift"

@@ -7,13 +7,16 @@ package struct HTTPRoute {
     /// The label `route` in metrics.
     package let name: String
     package let methods: [Method]
-    /// A segment such as `{app}` stands for any one segment, and is a parameter of that name.
+    /// A segment such as `{app}` stands for any one segment, and is a parameter of that name. At
+    /// the end, `{key...}` stands for the rest of the path, which may be empty.
     package let path: String
     /// What the route decodes to, so that the gateway can limit a request before it is decoded. For
     /// a fixed response: `.query`.
     package let kind: Operation.Kind
     /// For refusals, and for outcomes unless the decoder chooses another one.
     package let encoder: AnyEncoder
+    /// Finds a token where the protocol has it. Without one, the usual headers count.
+    package var token: ((borrowing Request) -> [UInt8]?)?
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
 
     package init(
@@ -43,4 +46,7 @@ package enum Decoded {
     case operation(Operation, AnyEncoder? = nil)
     /// A response that is the same for all callers and needs no registry, such as a file.
     case response(Response)
+    /// The protocol's refusal of what this registry does not do. Clients may swallow it, so the
+    /// message is logged. It holds nothing that a client has chosen.
+    case unsupported(String, Response)
 }

@@ -21,6 +21,11 @@ package struct Parameters: Sendable {
         pairs.first { $0.name == key && !$0.value.isEmpty }?.value
     }
 
+    /// Every value of a repeated parameter that is not empty.
+    package func texts(_ key: String) -> [String] {
+        pairs.filter { $0.name == key && !$0.value.isEmpty }.map(\.value)
+    }
+
     /// 0 if the parameter is missing.
     package func number(_ key: String) throws(Rejection) -> Int64 {
         guard let text = text(key) else { return 0 }

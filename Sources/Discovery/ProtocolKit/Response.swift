@@ -63,7 +63,7 @@ package final class ResponseHead: Sendable {
         200: "OK", 201: "Created", 204: "No Content", 304: "Not Modified", 400: "Bad Request",
         403: "Forbidden",
         404: "Not Found", 405: "Method Not Allowed", 409: "Conflict", 429: "Too Many Requests",
-        500: "Internal Server Error", 503: "Service Unavailable",
+        500: "Internal Server Error", 501: "Not Implemented", 503: "Service Unavailable",
     ]
 }
 

@@ -1,5 +1,7 @@
 internal import DiscoveryBilibili
+internal import DiscoveryConsul
 internal import DiscoveryDashboard
+internal import DiscoveryEnvoy
 internal import DiscoveryPrometheus
 package import DiscoveryProtocolKit
 
@@ -7,9 +9,18 @@ package import DiscoveryProtocolKit
 package struct Protocols: Equatable, Sendable {
     package static let builtIn: [any RegistryProtocol.Type] = [
         BilibiliProtocol.self,
+        ConsulProtocol.self,
         DashboardProtocol.self,
+        EnvoyProtocol.self,
         PrometheusProtocol.self,
     ]
+
+    /// A trial node has the protocols on that an existing configuration has off.
+    static let trial = ["consul", "envoy"].map {
+        SettingEntry(
+            origin: SettingReader.builtIn, spelling: "\($0).enabled", table: $0, key: "enabled",
+            value: .boolean(true))
+    }
 
     private(set) var all: [any RegistryProtocol] = []
     /// The keys of their settings. All of them take effect at a reload.

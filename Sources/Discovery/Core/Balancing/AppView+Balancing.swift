@@ -21,11 +21,12 @@ extension AppView {
         return isNamed || isOwn ? zone : nil
     }
 
-    /// How a caller in `zone` shares its requests out among the instances of this view.
+    /// How a caller in `zone` shares its requests out among the instances that are up.
     package func balanced(for zone: [UInt8]) -> Balanced {
         let rule = schedule?.rule(for: zone)
+        let groups = zones.map { $0.rows.map(\.instance).filter { $0.status == .up } }
         let (basis, finals) = Balancing.weights(
-            of: zones.map { $0.rows.map(\.instance.weight) },
+            of: groups.map { $0.map(\.weight) },
             shares: rule.map { rule in
                 zones.map { group in
                     rule.shares.first { $0.zone == group.name }?.weight ?? 0
@@ -33,9 +34,9 @@ extension AppView {
             },
             own: zones.firstIndex { $0.name == zone })
         var rows: [Balanced.Row] = []
-        for (group, weights) in zip(zones, finals) {
-            for (row, weight) in zip(group.rows, weights) where weight > 0 {
-                rows.append(Balanced.Row(instance: row.instance, weight: weight))
+        for (group, weights) in zip(groups, finals) {
+            for (instance, weight) in zip(group, weights) where weight > 0 {
+                rows.append(Balanced.Row(instance: instance, weight: weight))
             }
         }
         return Balanced(basis: basis, rows: rows)
@@ -44,7 +45,7 @@ extension AppView {
 
 extension Instance {
     /// The `weight` in the instance's metadata, or the usual one.
-    var weight: Int64 {
+    package var weight: Int64 {
         let content = self.content
         let packed = content.packed.span
         var reader = content.reader

@@ -18,9 +18,9 @@ extension Node {
         let subscription = Watchers.Subscription(
             app: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)
-        catalogs.watchers.park(
-            Watchers.Waiter(request: id, deadline: deadline), hostname: [], [subscription],
-            at: now.monotonic)
+        let waiter = Watchers.Waiter(
+            request: id, endsWithList: wait.options.contains(.endsWithList), deadline: deadline)
+        catalogs.watchers.park(waiter, hostname: [], [subscription], at: now.monotonic)
         return nil
     }
 
@@ -44,12 +44,23 @@ extension Node {
             budget -= 1
             statistics.wokenByTimeout += 1
             let waiting = catalogs.watchers.subscriptions(of: waiter)[0]
-            // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
-            let isChanged =
-                catalogs.latest(waiting.app) != waiting.latest
-                && mayReport(waiting.app, to: waiting.latest, at: now)
-            endCatalogWait(waiter, with: isChanged ? catalog(waiting.app, at: now) : .unchanged)
+            let endsWithList = catalogs.watchers.waiter(at: waiter).endsWithList
+            let outcome = outcome(atDeadlineOf: waiting, endsWithList: endsWithList, at: now)
+            endCatalogWait(waiter, with: outcome)
         }
+    }
+
+    private mutating func outcome(
+        atDeadlineOf waiting: Watchers.Subscription, endsWithList: Bool, at now: Moment
+    ) -> Outcome {
+        let (latest, mayReport) = (
+            catalogs.latest(waiting.app), mayReport(waiting.app, to: waiting.latest, at: now)
+        )
+        // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
+        if latest != waiting.latest, mayReport { return catalog(waiting.app, at: now) }
+        guard endsWithList else { return .unchanged }
+        return LatestTimestamp.differ(latest, waiting.latest)
+            ? Node.notReady : catalog(waiting.app, at: now)
     }
 
     mutating func forgetCatalogWaiter(_ id: RequestID) {

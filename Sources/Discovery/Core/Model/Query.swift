@@ -49,6 +49,8 @@ package struct Query: Sendable {
             package static var emptyIsChange: Options { Options(rawValue: 4) }
             /// The response will be compressed, so it costs less; see `Pacing`.
             package static var isCompressed: Options { Options(rawValue: 8) }
+            /// The deadline gives the list again instead of `.unchanged`. For a catalog or one app.
+            package static var endsWithList: Options { Options(rawValue: 16) }
         }
 
         /// Nanoseconds. `NodeSettings.pollHold` is the limit.

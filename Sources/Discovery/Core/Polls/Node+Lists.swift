@@ -40,6 +40,19 @@ extension Node {
         return view
     }
 
+    /// The outcome of a wait with `endsWithList` at its deadline. An empty list that is not the
+    /// client's own would be news, if this node could be sure of it.
+    mutating func repeatList(
+        of subscription: Watchers.Subscription, for waiter: Watchers.Waiter, at now: Moment
+    ) -> Outcome {
+        let view = view(
+            of: subscription.app, for: waiter, latest: 0, base: 0,
+            isNodesApp: subscription.isNodesApp, at: now)
+        let isDoubtful =
+            view.instanceCount == 0 && LatestTimestamp.differ(view.latest, subscription.latest)
+        return isDoubtful ? Node.notReady : .apps([view])
+    }
+
     @inline(__always)
     mutating func charge(
         _ view: AppView, of app: UInt32, for waiter: Watchers.Waiter, at now: Moment

@@ -17,17 +17,21 @@ struct Authenticator {
     /// What `known` was found in.
     private var principals: Principals?
 
-    /// `now` is in seconds since 1970.
+    /// `token`: one that the protocol has found. `now` is in seconds since 1970.
     mutating func caller(
-        of request: borrowing Request, isAdmin: Bool, peers: PeerGuard, principals: Principals?,
-        at now: Int
+        of request: borrowing Request, token: [UInt8]?, isAdmin: Bool, peers: PeerGuard,
+        principals: Principals?, at now: Int
     ) -> Caller {
         var caller = Caller(
             source: request.source, address: request.remoteAddress, isNode: peers.knows(request),
             isAdmin: isAdmin)
-        if let principals, !caller.isNode {
-            caller.principal = principal(of: request, among: principals, at: now)
-        }
+        guard let principals, !caller.isNode else { return caller }
+        caller.principal =
+            if let token {
+                principals.principal(Credentials(request, token: token, among: principals), at: now)
+            } else {
+                principal(of: request, among: principals, at: now)
+            }
         return caller
     }
 

@@ -16,13 +16,13 @@ struct Credentials {
     }
 
     /// Reads only what somebody in `principals` can be known by.
-    init(_ request: borrowing Request, among principals: Principals) {
+    init(_ request: borrowing Request, token: [UInt8]? = nil, among principals: Principals) {
         var certified: Set<String> = []
         for name in principals.certificates where request.isCertified(for: name) {
             certified.insert(name)
         }
         self.init(
-            token: principals.hasTokens ? Token.sent(with: request) : nil,
+            token: token != nil || !principals.hasTokens ? token : Token.sent(with: request),
             remote: request.remoteAddress, names: certified)
     }
 }

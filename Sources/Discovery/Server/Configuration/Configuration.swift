@@ -130,7 +130,9 @@ extension Configuration {
         for entry in environment.entries where !isTrial || entry.key != "nodes" {
             reader.fillGap(with: entry)
         }
-        for entry in isTrial ? NodeIdentity.trial : [] { reader.fillGap(with: entry) }
+        for entry in isTrial ? NodeIdentity.trial + Protocols.trial : [] {
+            reader.fillGap(with: entry)
+        }
 
         var configuration = Configuration(reading: &reader, machine: machine, protocols: protocols)
         if isTrial { configuration.checks.allowLoopback() }

@@ -87,13 +87,18 @@ final class Gateway {
         if try isHeldBack(request, Policy(of: declared)) { return .postponed }
         switch try entry.route.decode(request, parameters, &batch) {
         case .response(let response): return .served(response)
+        case .unsupported(let message, let response):
+            context.audit.noteRefusal(
+                "not supported: \(message) (from \(request.remoteAddress))", .refusedWrites,
+                from: request.source)
+            return .served(response)
         case .operation(var operation, let encoder):
             if let encoder { entered.encoder = encoder }
             let policy = Policy(of: operation)
             // A route that declares another kind gets around nothing.
             if operation.kind != declared, try isHeldBack(request, policy) { return .postponed }
             if policy.right != .nothing {
-                try check(&operation, policy, of: request, &entered, &batch)
+                try check(&operation, policy, of: request, entry, &entered, &batch)
             }
             if case .query(var query) = operation, request.acceptsGzip {
                 entered.acceptsGzip = true
@@ -120,7 +125,7 @@ final class Gateway {
     /// Authorizes the operation, and takes what it needs of the node's budgets.
     private func check(
         _ operation: inout Operation, _ policy: Policy, of request: borrowing Request,
-        _ entered: inout PendingRequest, _ batch: inout Batch
+        _ entry: Router.Entry, _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) {
         let (ticket, isChecked) = (request.ticket, authorizer.isChecked(policy.right))
         if policy.right == .node, let rejection = context.cluster.rejection(of: request) {
@@ -129,7 +134,7 @@ final class Gateway {
                 .refusedWrites, from: request.source)
             throw rejection
         }
-        let caller = isChecked || policy.isAudited ? authenticate(request) : nil
+        let caller = isChecked || policy.isAudited ? authenticate(request, entry) : nil
         if isChecked, let caller {
             try authorizer.authorize(
                 operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
@@ -150,9 +155,10 @@ final class Gateway {
         }
     }
 
-    private func authenticate(_ request: borrowing Request) -> Caller {
+    private func authenticate(_ request: borrowing Request, _ entry: Router.Entry) -> Caller {
         authenticator.caller(
-            of: request, isAdmin: request.listener == context.adminListener,
+            of: request, token: entry.route.token?(request),
+            isAdmin: request.listener == context.adminListener,
             peers: authorizer.peers, principals: context.rights.principals,
             at: Int(loop.wallNanoseconds / 1_000_000_000))
     }

@@ -11,11 +11,12 @@ final class Router {
         let row: Int
         fileprivate let path: [UInt8]
         fileprivate let segments: [Substring]
+        fileprivate let takesRest: Bool
 
         fileprivate init(_ route: HTTPRoute, row: Int) {
             self.route = route
             self.row = row
-            path = Array(route.path.utf8)
+            (path, takesRest) = (Array(route.path.utf8), route.path.hasSuffix("...}"))
             segments = route.path.split(separator: "/", omittingEmptySubsequences: false)
         }
     }
@@ -88,15 +89,21 @@ final class Router {
     private func matches(_ path: Span<UInt8>) -> [(entry: Entry, parameters: Parameters)] {
         var found = literals(path)
         let raw = path.copied.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        let fitting = patterns.filter { $0.segments.count == raw.count }
+        let fitting = patterns.filter {
+            $0.takesRest ? $0.segments.count <= raw.count : $0.segments.count == raw.count
+        }
         if fitting.isEmpty { return found }
         let segments = raw.map { String(decoding: Percent.decoded($0.span), as: UTF8.self) }
         for entry in fitting {
-            let pairs = Array(zip(entry.segments, segments))
+            let pairs = Array(zip(entry.segments, segments).dropLast(entry.takesRest ? 1 : 0))
             guard pairs.allSatisfy({ $0.hasPrefix("{") ? !$1.isEmpty : $0 == $1 }) else { continue }
-            let values = pairs.filter { $0.0.hasPrefix("{") }
-            found.append(
-                (entry, Parameters(values.map { (String($0.dropFirst().dropLast()), $1) })))
+            var values = pairs.filter { $0.0.hasPrefix("{") }
+                .map { (String($0.dropFirst().dropLast()), $1) }
+            if entry.takesRest {
+                let name = entry.segments[pairs.count].dropFirst().dropLast("...}".count)
+                values.append((String(name), segments[pairs.count...].joined(separator: "/")))
+            }
+            found.append((entry, Parameters(values)))
         }
         return found
     }

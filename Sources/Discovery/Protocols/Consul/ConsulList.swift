@@ -1,0 +1,88 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+
+/// Chooses the instances of a view that a Consul client asks for, and writes them.
+struct ConsulList: ResponseEncoder {
+    enum Kind { case health, checks, catalog, state, services, nodes, keys }
+
+    static let contentType = "application/json"
+
+    let kind: Kind
+    /// The data centre asked for, or else the node's.
+    let zone: [UInt8]
+    /// False if no data centre is named. Then schedules and the fallback to other zones apply.
+    let isOnlyZone: Bool
+    /// In lower case. An instance needs all of them.
+    let tags: Set<String>
+    /// Nil: any.
+    let state: String?
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        switch outcome {
+        case .apps(let views, _) where views.count == 1:
+            if kind == .keys { return head(status: 404, index: views[0].latest) }
+            try write(chosen(from: views[0]), to: &body)
+            return head(status: 200, index: views[0].latest)
+        case .catalog(let view):
+            let instances = view.apps.filter { !Node.isNodesApp($0.key.packed.span) }
+                .flatMap(\.instances).filter { !isOnlyZone || $0.zone == zone }
+            try write(instances.map { ($0, $0.weight) }, to: &body)
+            return head(status: 200, index: view.latest)
+        default: return StatusEncoder().encode(outcome, into: &body)
+        }
+    }
+
+    /// Critical instances are listed with the zones in use, as Consul lists them with its own.
+    private func chosen(from view: AppView) -> [(Instance, Int64)] {
+        let all = view.zones.flatMap(\.rows).map(\.instance)
+        if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.weight) } }
+        let used = view.balanced(for: zone).rows
+        let zones = Set(used.map(\.instance.zone) + [zone])
+        return used.map { ($0.instance, $0.weight) }
+            + all.filter { $0.isCritical && zones.contains($0.zone) }.map { ($0, $0.weight) }
+    }
+
+    private func write(_ instances: [(Instance, Int64)], to body: inout ResponseBody)
+        throws(MemoryShortage)
+    {
+        let entries = instances.lazy.flatMap { instance, weight in
+            [ConsulEntry(instance, weight: weight)].compactMap(\.self).filter(isWanted)
+        }
+        switch kind {
+        case .health: try body.append(jsonList: entries)
+        case .checks, .state: try body.append(jsonList: entries.map(\.check))
+        case .catalog: try body.append(jsonList: entries.map(ConsulCatalogEntry.init))
+        case .nodes:
+            let nodes = Dictionary(entries.map { ($0.node.id, $0.node) }) { first, _ in first }
+            try body.append(jsonList: nodes.values.sorted { ($0.name, $0.id) < ($1.name, $1.id) })
+        case .services:
+            var tags: [String: Set<String>] = [:]
+            for entry in entries {
+                tags[entry.service.name, default: []].formUnion(entry.service.tags)
+            }
+            body.append(json: tags.mapValues { $0.sorted() })
+        case .keys: break
+        }
+    }
+
+    private func isWanted(_ entry: ConsulEntry) -> Bool {
+        (state == nil || state == entry.check.status)
+            && (tags.isEmpty || tags.isSubset(of: entry.service.tags.map { $0.lowercased() }))
+    }
+
+    /// Go's client reads the index only if the other two headers are there.
+    private func head(status: Int, index: Int64) -> ResponseHead {
+        ResponseHead(
+            status: status, contentType: Self.contentType,
+            headers: [
+                ("X-Consul-Index", "\(index)"), ("X-Consul-Knownleader", "true"),
+                ("X-Consul-Lastcontact", "0"),
+            ])
+    }
+}
+
+extension Instance {
+    fileprivate var zone: [UInt8] { Array(key.packed[key.zone.range]) }
+}

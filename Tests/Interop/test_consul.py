@@ -1,0 +1,130 @@
+"""Consul's clients. Each scenario runs against real Consul and against a node."""
+import json
+import subprocess
+import threading
+import time
+
+import consul
+import pytest
+
+from support import eventually, free_port, get, needs, post, register, start_backend, start_node
+
+
+class Node:
+    """Instances register natively, and have their metadata as tags."""
+
+    def __init__(self, programs, folder):
+        self.address = start_node(programs, folder, "[consul]\nenabled = true")
+
+    def add(self, name, host, port, meta):
+        register(self.address, name, host, f"http://127.0.0.1:{port}", "dev", "sh001", meta)
+
+    def remove(self, name, host):
+        post(self.address, "cancel", appid=name, hostname=host, env="dev", zone="sh001")
+
+
+class RealConsul:
+    def __init__(self, programs, folder):
+        port = free_port()
+        self.address, self.client = f"127.0.0.1:{port}", consul.Consul(port=port)
+        programs.start(
+            "consul", "agent", "-dev", "-datacenter", "sh001", "-http-port", port, "-dns-port", -1,
+            "-grpc-port", -1, "-serf-wan-port", -1, "-serf-lan-port", free_port(),
+            "-server-port", free_port(), "-log-level", "err", "-hcl", "disable_update_check = true")
+        eventually(lambda: "consul" in get(f"http://{self.address}/v1/catalog/services"))
+
+    def add(self, name, host, port, meta):
+        tags = [f"{key}={value}" for key, value in sorted(meta.items())]
+        self.client.agent.service.register(
+            name, f"{name}:{host}", "127.0.0.1", port, tags,
+            meta={key: value for key, value in meta.items() if "." not in key})
+        eventually(lambda: f"{name}:{host}" in str(self.client.catalog.service(name)))
+
+    def remove(self, name, host):
+        self.client.agent.service.deregister(f"{name}:{host}")
+
+
+@pytest.fixture(params=[Node, pytest.param(RealConsul, marks=needs("consul"))])
+def registry(request, programs, tmp_path):
+    return request.param(programs, tmp_path)
+
+
+def test_py_consul_reads_and_blocks(registry):
+    client = consul.Consul(port=int(registry.address.split(":")[1]))
+    index, entries = client.health.service("web")
+    assert entries == []
+    threading.Timer(0.2, registry.add, ["web", "a", 81, {"color": "blue"}]).start()
+    while not entries:
+        index, entries = client.health.service("web", index=index, wait="10s", passing=True)
+    service = entries[0]["Service"]
+    assert [service[key] for key in ["ID", "Service", "Address", "Port", "Tags", "Meta"]] == [
+        "web:a", "web", "127.0.0.1", 81, ["color=blue"], {"color": "blue"}]
+    assert entries[0]["Node"]["Datacenter"] == "sh001"
+    assert {check["Status"] for check in entries[0]["Checks"]} == {"passing"}
+    began = time.monotonic()
+    assert client.health.service("web", index=index, wait="300ms")[0] == index
+    assert time.monotonic() - began >= 0.3
+    registry.add("web", "b", 82, {})
+    assert len(client.health.service("web", tag="COLOR=blue")[1]) == 1
+    assert sorted(each["ServicePort"] for each in client.catalog.service("web")[1]) == [81, 82]
+    assert client.catalog.services()[1]["web"] == ["color=blue"]
+    assert client.catalog.datacenters() == ["sh001"]
+    assert client.agent.self()["Config"]["Datacenter"] == "sh001"
+    assert client.status.leader() in client.status.peers()
+    assert client.kv.get("config/", recurse=True)[1] is None
+    for host in "ab":
+        registry.remove("web", host)
+    eventually(lambda: client.health.service("web")[1] == [])
+    assert int(client.health.service("web")[0]) > int(index)
+
+
+@needs("consul")
+def test_the_command_lists_and_watches(registry):
+    def run(*words):
+        command = ["consul", *words, f"-http-addr={registry.address}"]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+    registry.add("web", "a", 81, {"color": "blue"})
+    assert ["web", "color=blue"] in map(str.split, run("catalog", "services", "-tags").split("\n"))
+    assert "127.0.0.1" in run("catalog", "nodes", "-service=web")
+    assert "sh001" in run("catalog", "nodes")
+    assert json.loads(run("watch", "-type=service", "-service=web"))[0]["Service"]["Port"] == 81
+    assert "web" in json.loads(run("watch", "-type=services"))
+
+
+@needs("traefik")
+def test_traefik_carries_traffic(registry, programs):
+    meta = {"traefik.enable": "true", "traefik.http.routers.web.rule": "PathPrefix(`/`)"}
+    for host in "ab":
+        registry.add("web", host, int(start_backend(host).split(":")[2]), meta)
+    front, provider = f"127.0.0.1:{free_port()}", "--providers.consulcatalog"
+    programs.start(
+        "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false",
+        f"--entrypoints.web.address={front}", "--providers.providersthrottleduration=100ms",
+        f"{provider}.endpoint.address={registry.address}", f"{provider}.watch=true",
+        f"{provider}.exposedbydefault=false")
+
+    def served():
+        return {get(f"http://{front}/") for _ in range(4)}
+
+    eventually(lambda: served() == {"a", "b"}, seconds=30)
+    registry.remove("web", "a")
+    eventually(lambda: served() == {"b"}, seconds=30)
+
+
+@needs("prometheus")
+def test_prometheus_finds_targets(registry, programs, tmp_path):
+    registry.add("web", "a", 81, {"color": "blue"})
+    (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
+        "job_name": "web", "consul_sd_configs": [
+            {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"}]}]}))
+    address = f"127.0.0.1:{free_port()}"
+    programs.start(
+        "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",
+        f"--storage.tsdb.path={tmp_path}/data")
+    targets = eventually(
+        lambda: json.loads(get(f"http://{address}/api/v1/targets"))["data"]["activeTargets"], 30)
+    labels = targets[0]["discoveredLabels"]
+    names = ["service", "dc", "health", "service_port", "service_metadata_color"]
+    assert [labels[f"__meta_consul_{name}"] for name in names] == [
+        "web", "sh001", "passing", "81", "blue"]
