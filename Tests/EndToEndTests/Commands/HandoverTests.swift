@@ -6,11 +6,14 @@ extension SideBySideTests {
     /// Two programs of `discovery run` that have one name, or one port.
     @Suite(.serialized) struct HandoverTests {
         /// The usual program is `forward`, because it listens.
-        private func run(on port: ReservedPort, _ node: NodeProcess, program: [String]? = nil)
+        private func run(
+            on port: ReservedPort, _ node: NodeProcess, program: [String]? = nil,
+            grace: String = "0ms"
+        )
             throws -> ChildProcess
         {
             try ClientCommandTests.start(
-                ["run", "demo.app", "me", "--addr", "http://\(port.address)", "--grace", "0ms"]
+                ["run", "demo.app", "me", "--addr", "http://\(port.address)", "--grace", grace]
                     + ["--lease", "6s"] + ClientCommandTests.place + ["--"]
                     + (program ?? [ChildProcess.discovery(), "forward", "--listen", port.address]),
                 node)
@@ -29,12 +32,13 @@ extension SideBySideTests {
         @Test func `the old version leaves the registration of the new one alone`() throws {
             let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
             let runs = try ports.map { port in
-                let run = try run(on: port, node)
+                let run = try run(on: port, node, grace: "1s")
                 #expect(try eventually { try lists(port, node) })
                 return run
             }
             let latest = try node.latest()
-            end(runs[0])
+            let time = seconds { end(runs[0]) }
+            #expect(time >= 1, "consumers need the grace to leave it")
             #expect(try lists(ports[1], node) && node.latest() == latest)
             end(runs[1])
             #expect(try node.hostnames() == [])
@@ -52,6 +56,26 @@ extension SideBySideTests {
             #expect(try eventually { try lists(ports[0], node) })
         }
 
+        @Test func `a port that another program opens later registers nothing`() throws {
+            let (node, port) = (try NodeProcess(), try ReservedPort())
+            let run = try run(on: port, node, program: ["sh", "-c", "echo up; exec sleep 60"])
+            defer { end(run) }
+            #expect(eventually { run.output.text == "up\n" })
+            let stranger = try ForwarderProcess(to: [node.clientAddress], listen: port.address)
+            #expect(eventually { run.errors.text.contains("is another program's") })
+            #expect(try node.hostnames() == [])
+            withExtendedLifetime(stranger) {}
+        }
+
+        @Test func `the port of a grandchild is the program's`() throws {
+            let (node, port) = (try NodeProcess(), try ReservedPort())
+            let script = "\"$0\" forward --listen \(port.address) & trap 'kill $!' TERM; wait"
+            let run = try run(
+                on: port, node, program: ["sh", "-c", script, ChildProcess.discovery()])
+            defer { end(run) }
+            #expect(try eventually { try lists(port, node) })
+        }
+
         @Test func `a port that another program has opened registers nothing`() throws {
             let (node, port) = (try NodeProcess(), try ReservedPort())
             let old = try run(on: port, node)
@@ -59,7 +83,7 @@ extension SideBySideTests {
             #expect(try eventually { try lists(port, node) })
             let latest = try node.latest()
             let new = try run(on: port, node, program: ["sleep", "60"])
-            #expect(eventually { new.errors.text.contains("was open before it started") })
+            #expect(eventually { new.errors.text.contains("is another program's") })
             end(new)
             #expect(try lists(port, node) && node.latest() == latest)
         }

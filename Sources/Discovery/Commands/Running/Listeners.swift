@@ -1,23 +1,63 @@
+internal import DiscoveryShared
+internal import FoundationEssentials
 import Glibc
 
-/// The listening TCP sockets on one port of this machine, by their inodes.
+/// Finds out from /proc whether a listening socket belongs to this process or its descendants.
 struct Listeners {
-    private var inodes: Set<UInt> = []
+    /// The inodes of sockets that do. Looking again would read every descriptor of the program.
+    private var own: Set<Substring> = []
 
-    init() {}
+    /// Another process, which is no descendant, listens for what these programs start.
+    private static let delegating: Set = [
+        "docker", "docker-compose", "podman", "nerdctl", "systemd-run", "systemctl",
+    ]
 
-    init(port: UInt16) {
-        for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
-            for fields in Self.listeningRows(of: table) {
-                let local = fields[1].split(separator: ":").last.flatMap { UInt16($0, radix: 16) }
-                if local == port, let inode = UInt(fields[9]) { inodes.insert(inode) }
+    /// False whenever that cannot be told, as for an address of another machine.
+    mutating func isStrangers(_ host: String, port: UInt16) -> Bool {
+        guard let address = IPAddress(host) else { return false }
+        let sockets = Self.sockets(at: address, port: port)
+        if sockets.isEmpty || !sockets.isDisjoint(with: own) { return false }
+        do {
+            own = try Self.socketsOfFamily().map { $0.intersection(sockets) } ?? sockets
+            return own.isEmpty
+        } catch let error as CocoaError where error.code == .fileReadNoSuchFile {
+            // A process has just ended. The next probe looks again.
+            return true
+        } catch {
+            return false
+        }
+    }
+
+    private static func sockets(at address: IPAddress, port: UInt16) -> Set<Substring> {
+        var sockets: Set<Substring> = []
+        for fields in ["tcp", "tcp6"].flatMap(listeningRows) {
+            let local = fields[1].split(separator: ":")
+            guard local.count == 2, UInt16(local[1], radix: 16) == port else { continue }
+            let bound = Self.address(local[0])
+            if bound == address || (bound.bits == 0 && isLocal(address)) {
+                sockets.insert(fields[9])
             }
         }
+        return sockets
+    }
+
+    private static func isLocal(_ address: IPAddress) -> Bool {
+        address.isLoopback || Machine.current().addresses.contains { IPAddress($0) == address }
+    }
+
+    /// Words of 32 bits, each in the machine's byte order.
+    private static func address(_ hex: Substring) -> IPAddress {
+        var bits: UInt128 = hex.count == 8 ? 0xFFFF : 0
+        for start in stride(from: 0, to: hex.count, by: 8) {
+            let word = UInt32(hex.dropFirst(start).prefix(8), radix: 16) ?? 0
+            bits = bits << 32 | UInt128(UInt32(bigEndian: word))
+        }
+        return IPAddress(ipv6: bits)
     }
 
     /// The kernel lists them first, so the connections of a busy machine are not read.
     private static func listeningRows(of table: String) -> [[Substring]] {
-        guard let file = unsafe fopen(table, "re") else { return [] }
+        guard let file = unsafe fopen("/proc/net/\(table)", "re") else { return [] }
         defer { unsafe fclose(file) }
         var (rows, line) = ([[Substring]](), [CChar](repeating: 0, count: 512))
         while unsafe fgets(&line, Int32(line.count), file) != nil {
@@ -30,22 +70,28 @@ struct Listeners {
         return rows
     }
 
-    /// Without the sockets that this process passes on to its program, as with socket activation.
-    var withoutInherited: Listeners {
-        var rest = self
-        for descriptor: Int32 in 0..<256 where fcntl(descriptor, F_GETFD) == 0 {
-            var status = stat()
-            if unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFSOCK {
-                rest.inodes.remove(status.st_ino)
+    /// Nil if the family has a delegating program, or the kernel lists no children.
+    private static func socketsOfFamily() throws -> Set<Substring>? {
+        let files = FileManager.default
+        guard files.fileExists(atPath: "/proc/thread-self/children") else { return nil }
+        var (sockets, pending) = (Set<Substring>(), ["/proc/self"])
+        while let process = pending.popLast() {
+            if delegating.contains(String(Machine.text(of: "\(process)/comm").dropLast())) {
+                return nil
+            }
+            for task in try files.contentsOfDirectory(atPath: "\(process)/task") {
+                pending += Machine.text(of: "\(process)/task/\(task)/children")
+                    .split(separator: " ").map { "/proc/\($0)" }
+            }
+            for descriptor in try files.contentsOfDirectory(atPath: "\(process)/fd") {
+                var status = stat()
+                if unsafe stat("\(process)/fd/\(descriptor)", &status) == 0 {
+                    if status.st_mode & S_IFMT == S_IFSOCK { sockets.insert("\(status.st_ino)") }
+                } else if errno == EACCES {
+                    return nil
+                }
             }
         }
-        return rest
-    }
-
-    /// Whether these are all that listen on the port now. False if none does.
-    func areAll(on port: UInt16) -> Bool {
-        if inodes.isEmpty { return false }
-        let present = Listeners(port: port).inodes
-        return !present.isEmpty && present.isSubset(of: inodes)
+        return sockets
     }
 }

@@ -7,15 +7,29 @@ struct PortWatch {
     /// The IP address that has accepted. Resolving a name again could hold up the renewals.
     var place: Endpoint?
     private var refusals = 0
+    /// Probes before the first register.
+    private var earlyCount = 0
+    private var hasSeenStranger = false
 
     /// One refusal may fall between the listeners of a program that reloads.
     var isClosed: Bool { refusals >= 2 }
+
+    /// Why the program is not registered yet, once for each cause: at once for another program's
+    /// port, and after a hundred probes for a closed one.
+    mutating func causeOfDelay(_ state: Probe.State) -> String? {
+        if case .foreign = state {
+            return exchange(&hasSeenStranger, with: true)
+                ? nil : "is another program's; if that is a proxy, give --shared-port"
+        }
+        earlyCount += 1
+        return earlyCount == 100 ? "does not accept connections" : nil
+    }
 
     /// A time-out changes nothing: a busy program has a full backlog.
     mutating func note(_ state: Probe.State) {
         switch state {
         case .open: refusals = 0
-        case .refused: refusals += 1
+        case .refused, .foreign: refusals += 1
         case .unknown: break
         }
     }

@@ -26,6 +26,7 @@ struct Post {
     /// Whether another program has registered under this name since.
     private(set) var isDisplaced = false
     var port = PortWatch()
+    var listeners = Listeners()
     var status: String { port.isClosed ? "2" : "1" }
     /// The status that the registry has taken last.
     var sentStatus: String?

@@ -18,8 +18,7 @@ final class Registered: Sendable {
     /// The address where the program has to listen before it is registered.
     private let place: Endpoint
     private let owner: Post.Owner
-    /// The listeners on that port from before the program's start.
-    private let strangers: Listeners
+    private let isPortShared: Bool
     private let isWatching: Bool
     private let caller: RegistryConnection
     private let renewMilliseconds: Int
@@ -40,8 +39,6 @@ final class Registered: Sendable {
     private static let retryMilliseconds = 1000
     /// How often a displaced program looks whether its name is free.
     private static let displacedMilliseconds = 3_000
-    /// A message is printed if the port is still closed after so many probes.
-    private static let patienceProbes = 100
 
     /// By default the renewals are as frequent as those of all clients. The lease is three times as
     /// long.
@@ -73,7 +70,7 @@ final class Registered: Sendable {
             throw .broken("a program of discovery run cannot be permanent: nothing would remove it")
         }
         (self.place, isWatching) = (place, run.watch)
-        strangers = run.sharedPort ? Listeners() : Listeners(port: place.port).withoutInherited
+        isPortShared = run.sharedPort
         self.caller = caller
         self.renewMilliseconds = min(
             renewMilliseconds, Int((declared.renewalInterval ?? .max) / Duration.millisecond))
@@ -88,7 +85,8 @@ final class Registered: Sendable {
     /// Long enough to ask every node, even behind a call to a node that hangs.
     var answerSeconds: Int { (caller.nodes.count + 1) * callSeconds }
 
-    /// Sets the instance to waiting. Returns whether the registry has done so within the time.
+    /// Sets the instance to waiting. Returns whether consumers are leaving the program now: the
+    /// registry has done so within the time, or lists another program instead.
     func setWaiting(within seconds: Int) -> Bool {
         make(.waiting)
         guard hasTriedWaiting.wait(timeout: .now() + .seconds(seconds)) == .success else {
@@ -118,7 +116,6 @@ final class Registered: Sendable {
         var post = Post(caller: caller, key: key, callSeconds: callSeconds, owner: owner)
         var due = DispatchTime.now()
         var renewalDue = due
-        var probes = 0
         while true {
             _ = wished.wait(timeout: due)
             switch wish.withLock({ $0 }) {
@@ -127,7 +124,7 @@ final class Registered: Sendable {
                 hasGone.signal()
                 return
             case .waiting:
-                let isTaken = post.change(.set, [("status", "2")])
+                let isTaken = post.change(.set, [("status", "2")]) || post.isDisplaced
                 isWaiting.store(isTaken, ordering: .releasing)
                 hasTriedWaiting.signal()
                 // From here on the instance is neither renewed nor registered again.
@@ -135,18 +132,24 @@ final class Registered: Sendable {
             case .keep:
                 if post.isRegistered || post.port.isClosed { watchPort(&post) }
                 if renewalDue <= .now() {
-                    renewalDue = .now() + .milliseconds(advance(&post, &probes))
+                    renewalDue = .now() + .milliseconds(advance(&post))
                 }
                 due = min(renewalDue, .now() + .milliseconds(PortWatch.pauseMilliseconds))
             }
         }
     }
 
+    private func state(of place: Endpoint, _ post: inout Post) -> Probe.State {
+        let state = Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
+        guard case .open(let address) = state, !isPortShared else { return state }
+        return post.listeners.isStrangers(address, port: place.port) ? .foreign : state
+    }
+
     /// Keeps the instance waiting while its port is closed.
     private func watchPort(_ post: inout Post) {
         guard let place = post.port.place else { return }
         let wasClosed = post.port.isClosed
-        post.port.note(Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2))
+        post.port.note(state(of: place, &post))
         if wasClosed != post.port.isClosed {
             let change =
                 wasClosed
@@ -160,7 +163,7 @@ final class Registered: Sendable {
 
     /// Takes the next step to register the program or to renew it. Returns the milliseconds until
     /// the step after it.
-    private func advance(_ post: inout Post, _ probes: inout Int) -> Int {
+    private func advance(_ post: inout Post) -> Int {
         if post.isRegistered {
             let code = post.send(.renew)
             if code == -404 { return register(&post) }
@@ -168,22 +171,12 @@ final class Registered: Sendable {
                 ? Registered.retryMilliseconds : renewMilliseconds
         }
         // A renewal would keep the other program's instance alive.
-        if post.isDisplaced, post.holders()?.isEmpty != true {
+        if post.isDisplaced, post.holders()?.allSatisfy(owner.owns) != true {
             return min(renewMilliseconds, Registered.displacedMilliseconds)
         }
-        let state = Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
-        guard case .open(let address) = state, !strangers.areAll(on: place.port) else {
-            probes += 1
-            let (cause, patience) =
-                if case .open = state {
-                    (
-                        "was open before it started; for a proxy give --shared-port",
-                        1
-                    )
-                } else {
-                    ("does not accept connections", Registered.patienceProbes)
-                }
-            if probes == patience {
+        let state = state(of: place, &post)
+        guard case .open(let address) = state else {
+            if let cause = post.port.causeOfDelay(state) {
                 StandardStream.error.write(
                     line: "discovery run: the program is not registered yet, because \(place) "
                         + cause)
