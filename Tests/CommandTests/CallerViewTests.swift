@@ -24,6 +24,12 @@ import Testing
         #"{"clients":{"sh001":{"zones":{"sh001":{"weight":1},"sh002":{"weight":1}}}},"remark":""}"#
     private static let array = #"[{"src":"sh001","dst":{"sh001":1,"sh002":1}}]"#
 
+    @Test func `the cost of small weights is counted`() {
+        let weights: [Int64] = [1_980] + Array(repeating: 1, count: 20)
+        let scaled = CallerView.weights(weights, atMost: 256)
+        #expect(CallerView.percentMoved(from: weights, to: scaled) == 6)
+    }
+
     @Test(
         arguments: [
             ([200, 3], [200, 3]), ([297, 3], [99, 1]), ([297, 1, 1], [256, 1, 1]),

@@ -90,7 +90,7 @@ import Testing
         (
             "{{each a}}\n{{hots}}\n{{end}}",
             "line 2: {{hots}} is unknown; use appid, zone, hostname, version, scheme, host, port, "
-                + "weight or meta KEY"
+                + "weight, index or meta KEY"
         ),
     ])
     func `what is wrong in a template is said with its line`(

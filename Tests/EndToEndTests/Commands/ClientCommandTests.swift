@@ -240,15 +240,15 @@ extension SideBySideTests {
             let instance = try JSON(Array(shown.output.utf8))["demo.app"]["instances"]["sh001"][0]
             #expect(try instance["metadata"]["a"].string == "b\u{85}c\u{2028}d")
             // The second of three is one that the registry does not take.
-            let long = String(repeating: "h", count: 256)
-            let bad = exported.output.replacing(#""h1""#, with: #""\#(long)""#)
+            let many = (1...100).map { #""http://h:\#($0)","# }.joined()
+            let bad = exported.output.replacing(#""addrs":["#, with: #""addrs":["# + many)
             try folder.write("y", exported.output + bad + exported.output)
             let ended = try Self.run(["import", folder.path(of: "y")], try NodeProcess())
             #expect(ended.code == 2)
             #expect(
                 ended.errors.hasPrefix(
                     "\(folder.path(of: "y")): line 2: the import stopped at dev demo.app sh001 "
-                        + "\(long); instances registered before it: 1\n"))
+                        + "h1; instances registered before it: 1\n"))
         }
 
         @Test func `Go nodes write null, and differ by nothing for it`() throws {

@@ -100,7 +100,7 @@ extension SideBySideTests {
                     == "\(source): line 2: {{end}} has no {{each APPID}} before it\n")
             let odd = try ClientCommandTests.run(Self.words + ["--template", out, "--output", out])
             #expect(odd.errors == "\(out): cannot be read: No such file or directory\n")
-            try folder.write("in", "x")
+            try folder.write("in", Self.template)
             let device = try ClientCommandTests.run(words + ["/dev/null"])
             #expect(device.code == 4)
             #expect(

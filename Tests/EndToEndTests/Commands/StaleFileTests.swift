@@ -35,11 +35,32 @@ extension SideBySideTests {
             try folder.write("in", "{{each demo.app}}\n{{hostname}}\n{{end}}")
             watch.send(SIGHUP)
             #expect(eventually { folder.text("out") == "a" })
-            try folder.write("in", "{{each demo.app}}")
+            try folder.write("in", "")
             watch.send(SIGHUP)
             #expect(eventually { watch.errors.text.contains("the template stays as it was") })
             #expect(try node.register("b", [("addrs", "http://10.0.0.3")]).code == 0)
             #expect(eventually { folder.text("out") == "a\nb" })
+        }
+
+        @Test func `an app that a restarted node does not know is named`() throws {
+            let port = try ReservedPort()
+            let (settings, flags) = ("[polls]\nhold_seconds = 1", ["--listen", port.address])
+            var other = try NodeProcess(settings, flags: flags)
+            #expect(try other.register("a", [("addrs", "http://10.0.0.2")]).code == 0)
+            let watch = try watch("--server", port.address)
+            _ = other.stop()
+            other = try NodeProcess(settings, flags: flags)
+            #expect(eventually(within: 40) { watch.errors.text.contains("no instances any more") })
+            #expect(folder.text("out") == "10.0.0.2:80")
+            withExtendedLifetime(other) {}
+        }
+
+        @Test func `a zone without a usable instance gives way to the others`() throws {
+            #expect(try node.register("a", [("addrs", "grpc://10.0.0.1:1")]).code == 0)
+            #expect(
+                try node.register("b", [("addrs", "http://10.0.0.2"), ("zone", "z")]).code == 0)
+            let watch = try watch()
+            #expect(watch.errors.text.contains("left out"))
         }
 
         @Test func `a command that hangs is reported`() throws {

@@ -12,6 +12,9 @@ extension SideBySideTests {
             (["set", "a", "h", "--meta", "weight=0.5"], "whole number above 0"),
             (register + ["--meta", "weight=-1"], "whole number above 0"),
             (register + ["--meta", "weight =5"], "--meta"),
+            (["set", "a", "h", "--meta", "weight="], "whole number above 0"),
+            (register + ["--addr", "http://h:80800"], "--addr is"),
+            (["drain", "a", "h ", "--for", "1h", "--reason", "r"], "the hostname is"),
             (register + ["--env", "dev "], "--env is \"dev \""),
             (run + ["--meta", "weight=1e3", "--", "true"], "whole number above 0"),
             (["nodes", "--server", "x:secret@h:1"], "DISCOVERY_TOKEN"),
@@ -47,6 +50,7 @@ extension SideBySideTests {
 
         @Test(arguments: [
             (#""hostname":"b""#, #""hostname":"""#, "hostname is missing"),
+            ("{}", #"{"a":{}}"#, "is no text"),
             (#""status":1"#, #""status":3"#, "status is neither"),
             ("{}", #"{"discovery.lease":"x"}"#, "discovery.lease"),
         ])

@@ -101,11 +101,9 @@ extension SideBySideTests {
         @Test func `what the registry refuses for ever ends it`() throws {
             let node = try NodeProcess()
             let ended = try ClientCommandTests.run(
-                ["watch", "a\u{1}", "--env", NodeProcess.env], node)
+                ["watch", String(repeating: "a", count: 256), "--env", NodeProcess.env], node)
             #expect(ended.code == 2)
-            #expect(
-                ended.errors.hasSuffix(
-                    "the registry answered -400: appid must not contain control characters\n"))
+            #expect(ended.errors.contains("the registry answered -400: appid "))
         }
     }
 }

@@ -77,7 +77,7 @@ struct RunCommand: ClientCommand {
 
     func validate() throws {
         if program.isEmpty { throw ValidationError("Give the program to run after --.") }
-        try Pair.checkWeight(in: meta)
+        try Pair.check(meta)
         try instance.checkNewName()
         try grace.check("--grace", in: 0...600_000)
     }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import DiscoveryCore
+internal import DiscoveryWire
 
 /// The flags for checks and for a lease, which become metadata.
 struct DeclarationOptions: ParsableArguments {
@@ -18,10 +19,28 @@ struct DeclarationOptions: ParsableArguments {
             valueName: "time"))
     var lease: String?
 
+    /// Only HTTP has a form that is known here. Nodes split addresses at commas.
+    private static func isMistyped(_ addresses: String) -> Bool {
+        addresses.split(separator: ",").contains { address in
+            if address.contains(where: \.isWhitespace) { return true }
+            guard address.hasPrefix("http://") || address.hasPrefix("https://") else {
+                return false
+            }
+            let host = URLParts(Array(address.utf8)).map {
+                String(decoding: $0.host, as: UTF8.self)
+            }
+            return ["", "0.0.0.0", "::"].contains(host ?? "")
+        }
+    }
+
     /// `metadata` with these flags, and what it declares. Throws if a node would refuse it.
     func declare(
         _ metadata: [Pair], addresses: [String]
     ) throws(CommandFailure) -> (metadata: [Pair], declared: Declarations) {
+        if let address = addresses.first(where: Self.isMistyped) {
+            let allowed = "an address like \"http://10.0.0.1:8080\""
+            throw .broken(Message.wrong("--addr", "\"\(address)\"", mustBe: allowed))
+        }
         var pairs = metadata
         if let lease { pairs.append(Pair(key: Declarations.leaseKey, value: lease)) }
         for (index, value) in check.enumerated() {

@@ -43,7 +43,7 @@ struct NodeOptions: ParsableArguments {
         let allowed = "an address like \"10.0.0.1:7171\" or \"https://10.0.0.1:7443\""
         var nodes: [Endpoint] = []
         for item in text.split(separator: ",") {
-            let item = String(item.filter { !$0.isWhitespace })
+            let item = item.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             guard let node = Endpoint(url: item), !node.isWildcard, node.port > 0 else {
                 // What comes before an @ is a token.
                 let found = item.contains("@") ? "an address with a user" : "\"\(item)\""
@@ -184,17 +184,10 @@ struct InstanceOptions: ParsableArguments {
     /// Throws a usage error for a name that nobody would find. Other commands take such names, so
     /// that an instance that has one can be cancelled.
     func checkNewName() throws {
-        let names = [
+        try NameArgument.check([
             ("the appid", app.appID), ("the hostname", host.hostname), ("--env", env.env),
             ("--zone", zone.zone),
-        ]
-        for case (let what, let name?) in names
-        where KeyField.isPadded(name) || !KeyField.isSound(name.utf8.span) {
-            throw ValidationError(
-                Message.wrong(
-                    what, "\"\(Message.shown(name))\"",
-                    mustBe: "\(KeyField.unpaddedRule), and without control characters."))
-        }
+        ])
     }
 
     /// The instance as parameters of a request. The registry is asked for what is not set, each
@@ -209,6 +202,19 @@ struct InstanceOptions: ParsableArguments {
             ("env", try env.value(at: registry, seconds: seconds)),
             ("appid", app.appID), ("hostname", hostname),
         ]
+    }
+}
+
+enum NameArgument {
+    /// Throws a usage error for a name that would match nothing.
+    static func check(_ names: [(what: String, name: String?)]) throws {
+        for case (let what, let name?) in names
+        where KeyField.isPadded(name) || !(name.isEmpty || KeyField.isSound(name.utf8.span)) {
+            throw ValidationError(
+                Message.wrong(
+                    what, "\"\(Message.shown(name))\"",
+                    mustBe: "\(KeyField.unpaddedRule), and without control characters."))
+        }
     }
 }
 

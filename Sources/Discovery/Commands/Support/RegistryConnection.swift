@@ -179,7 +179,8 @@ final class RegistryConnection: Sendable {
                 // The request reached no registry, or one that refuses it.
                 if (400..<500).contains(reply.status) {
                     let text = String(decoding: reply.body.prefix(200), as: UTF8.self)
-                    throw .refused(code: reply.status, message: text)
+                    let hint = node.path.isEmpty ? "" : "; is \(node.path) before /discovery right?"
+                    throw .refused(code: reply.status, message: text + hint)
                 }
                 throw .unreachable("answered with HTTP status \(reply.status)")
             }

@@ -10,6 +10,8 @@ struct AppFollower {
         var data = JSONTree.null
         /// Whether a node has said since that the app has no instances left.
         var isGone = false
+        /// Whether it is gone because the token may not read it.
+        var isHidden = false
     }
 
     let env: String
@@ -18,6 +20,8 @@ struct AppFollower {
     private var pace = PollPace()
     private var random = SystemRandomNumberGenerator()
     private var isLost = false
+    /// When `confirm` asks next, monotonic.
+    private var nextConfirmation: UInt64 = 0
 
     /// Longer than a node holds a poll, which is half a minute.
     private static let pollSeconds = 40
@@ -64,6 +68,24 @@ struct AppFollower {
         return news
     }
 
+    /// Polls say nothing of an app that is hidden, or that a restarted node has never known. So
+    /// every half minute this asks for each app, with a status that few instances have.
+    mutating func confirm(at registry: RegistryConnection) {
+        guard !isLost, Clocks.monotonic >= nextConfirmation else { return }
+        nextConfirmation = Clocks.monotonic + 29_000_000_000
+        for (index, app) in apps.enumerated() where app.data != .null && !app.isGone {
+            let code: Int
+            do throws(CommandFailure) {
+                let fields = [("env", env), ("appid", app.name), ("status", "2")]
+                code = try registry.get(.fetch, fields, seconds: 2).code
+            } catch {
+                return
+            }
+            guard code == -403 || code == -404 else { continue }
+            (apps[index].isGone, apps[index].isHidden) = (true, code == -403)
+        }
+    }
+
     /// Proxies take request lines of 8 KiB, and nodes heads of 16. Escaping triples a name at most.
     private var hasRoomForCursors: Bool {
         apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
@@ -90,7 +112,7 @@ struct AppFollower {
             guard news != .null,
                 cursor.heard(news["latest_timestamp"].integer, of: apps[index].name)
             else { continue }
-            isNews = true
+            (isNews, apps[index].isHidden) = (true, false)
             apps[index].isGone = news["instances"].members.allSatisfy { $0.value.items.isEmpty }
             if !apps[index].isGone { apps[index].data = news }
         }
@@ -103,7 +125,7 @@ struct AppFollower {
             StandardStream.error.write(
                 line: "trying again; until then the last known instances are kept")
         }
-        isLost = true
+        (isLost, nextConfirmation) = (true, 0)
         cursor.forgetTimestamps(of: cursor.node)
     }
 }

@@ -7,12 +7,12 @@ enum CallerView {
     /// The instances with their final weights for a caller in `zone`. Without a zone all instances,
     /// with their own weights.
     static func rows(
-        _ data: JSONTree, zone: String?
+        _ data: JSONTree, zone: String?, where isUsable: (JSONTree) -> Bool = { _ in true }
     ) -> [(instance: JSONTree, weight: Int64)] {
         let zones = data["instances"].members.map { group in
             (
                 name: group.name,
-                instances: group.value.items.filter { $0["status"] == .integer(1) }
+                instances: group.value.items.filter { $0["status"] == .integer(1) && isUsable($0) }
                     .sorted { $0["hostname"].text < $1["hostname"].text }
             )
         }
@@ -30,6 +30,13 @@ enum CallerView {
         let reduced = Balancing.weights(of: [Balancing.Zone(share: 1, weights: weights)])[0]
         guard let top = reduced.max(), top > limit else { return reduced }
         return reduced.map { max(1, ($0 * limit + top / 2) / top) }
+    }
+
+    /// The share of all requests that goes to other instances with the new weights.
+    static func percentMoved(from old: [Int64], to new: [Int64]) -> Int {
+        let (before, after) = (Double(old.reduce(0, +)), Double(new.reduce(0, +)))
+        let gains = zip(old, new).map { max(0, Double($1) / after - Double($0) / before) }
+        return Int(gains.reduce(0, +) * 100)
     }
 
     private static func pairs(

@@ -9,6 +9,12 @@ struct OutputFile {
 
     var exists: Bool { unsafe access(path, F_OK) == 0 }
 
+    func isSame(as other: String) -> Bool {
+        var (one, two) = (stat(), stat())
+        return unsafe stat(path, &one) == 0 && stat(other, &two) == 0
+            && (one.st_dev, one.st_ino) == (two.st_dev, two.st_ino)
+    }
+
     func holds(_ text: String) -> Bool {
         do throws(TextFileError) {
             return try TextFile.read(path, bytesMax: .max) == text

@@ -36,6 +36,7 @@ struct RenderedFile {
         (self.source, appIDs) = (source, watch.apps.appIDs)
         template = try Self.template(at: source, apps: appIDs)
         self.output = try OutputFile(output)
+        if self.output.isSame(as: source) { throw .broken("\(output): is the template itself") }
         weightMax = Int64(watch.weightMax ?? .max)
         command = watch.exec
         self.zone = zone
@@ -54,6 +55,7 @@ struct RenderedFile {
             throw .broken("\(path): cannot be read: \(error)")
         }
         if let problem = template.problem { throw .broken("\(path): \(problem)") }
+        guard template.hasList else { throw .broken("\(path): has no {{each APPID}}") }
         return template
     }
 
@@ -96,7 +98,10 @@ struct RenderedFile {
             tell("\(path): not written yet; waiting for instances of \(names)")
             return false
         }
-        for app in apps where app.isGone {
+        for app in apps where app.isHidden {
+            tell("\(path): \(app.name) may not be read any more; the file keeps the last instances")
+        }
+        for app in apps where app.isGone && !app.isHidden {
             tell("\(path): \(app.name) has no instances any more; the file keeps the last ones")
         }
         for app in apps {
@@ -127,11 +132,14 @@ struct RenderedFile {
         func row(_ instance: JSONTree, _ weight: Int64) -> Template.Row? {
             Template.Row(app: app.name, instance, weight: weight, scheme: scheme)
         }
-        let all = CallerView.rows(app.data, zone: zone)
-        let usable = all.filter { row($0.instance, $0.weight) != nil }
-        let others = all.filter { row($0.instance, $0.weight) == nil }
+        let others = CallerView.rows(app.data, zone: zone).filter { row($0.instance, 1) == nil }
+        let usable = CallerView.rows(app.data, zone: zone) { row($0, 1) != nil }
         let weights = CallerView.weights(usable.map(\.weight), atMost: weightMax)
         let rows = zip(usable, weights).compactMap { row($0.instance, $1) }
+        let percent = CallerView.percentMoved(from: usable.map(\.weight), to: weights)
+        if percent > 1 {
+            tell("\(path): --weight-max moves \(percent) % of the requests for \(app.name)")
+        }
         if !others.isEmpty {
             let names = others.prefix(5).map { $0.instance["hostname"].text }.joined(
                 separator: ", ")

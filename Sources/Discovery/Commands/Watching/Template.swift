@@ -44,7 +44,7 @@ struct Template {
     private(set) var problem: String?
 
     private static let words = [
-        "appid", "zone", "hostname", "version", "scheme", "host", "port", "weight",
+        "appid", "zone", "hostname", "version", "scheme", "host", "port", "weight", "index",
     ]
 
     init(_ text: String, apps: [String]) {
@@ -79,6 +79,10 @@ struct Template {
                         note(index, "{{\(word)}} is unknown; use \(known) or meta KEY")
                     }
                 }
+                let plain = Template.filled(String(line)) { _ in "" }
+                for word in Template.words where plain.contains("{{\(word)") {
+                    note(index, "{{\(word) has no }} behind it")
+                }
                 if inner == nil { parts.append(.line(String(line))) }
                 inner?.lines.append(String(line))
             }
@@ -88,6 +92,9 @@ struct Template {
             note(start, "{{each \(inner.app)}} has no {{end}} after it")
         }
     }
+
+    /// False for a file that is empty, or was cut short.
+    var hasList: Bool { parts.contains { if case .each = $0 { true } else { false } } }
 
     private mutating func note(_ line: Int, _ sentence: String) {
         problem = problem ?? "line \(line + 1): \(sentence)"
@@ -113,7 +120,7 @@ struct Template {
                 let used = Set(inner.flatMap { Template.words(in: $0[...]) }).sorted()
                 var count = 0
                 for row in rows[app] ?? [] {
-                    let odd = used.first { !Template.isSafe(row.value(of: $0)) }
+                    let odd = used.first { $0 != "index" && !Template.isSafe(row.value(of: $0)) }
                     if let odd, !isRaw {
                         filled.leftOut.append(
                             "\(app) \(row.value(of: "hostname")): {{\(odd)}} "
@@ -124,7 +131,9 @@ struct Template {
                         continue
                     }
                     count += 1
-                    lines += inner.map { Template.filled($0) { row.value(of: $0) } }
+                    lines += inner.map {
+                        Template.filled($0) { $0 == "index" ? "\(count)" : row.value(of: $0) }
+                    }
                 }
                 if count == 0 { filled.emptyApps.append(app) }
             }

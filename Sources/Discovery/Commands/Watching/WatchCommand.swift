@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import DiscoveryShared
 internal import DiscoveryWire
+internal import Dispatch
 import Glibc
 internal import Synchronization
 
@@ -32,8 +33,9 @@ struct WatchCommand: ClientCommand {
 
             The lines between {{each APPID}} and {{end}} are repeated for each instance of the \
             app. There you can use {{appid}} {{zone}} {{hostname}} {{version}} {{scheme}} {{host}} \
-            {{port}} {{weight}} and {{meta KEY}}. Host and port are those of the first address \
-            with --scheme. The weight is the final one for a caller in --zone.
+            {{port}} {{weight}}, {{meta KEY}}, and {{index}}, which counts from 1. Host and port \
+            are those of the first address with --scheme. \
+            The weight is the final one for a caller in --zone.
 
             Providers choose these values, so they are checked. An instance is left out if a value \
             that the template uses is empty, or has characters other than letters, digits and \
@@ -113,6 +115,8 @@ struct WatchCommand: ClientCommand {
         if output != nil, format.json {
             throw ValidationError("Give --json or --output, not both.")
         }
+        try NameArgument.check(
+            [("--zone", zone), ("--env", env.env)] + apps.appIDs.map { ("the appid", $0) })
         try pause?.check("--pause", in: 0...60_000)
     }
 
@@ -130,6 +134,7 @@ struct WatchCommand: ClientCommand {
         var isDue = false
         while true {
             let data = try follower.next(registry, isQuick: isDue)
+            if file != nil, data == nil { follower.confirm(at: registry) }
             isDue = file?.advance(follower.apps) ?? false
             guard let data, file == nil else { continue }
             if format.json {
@@ -156,9 +161,16 @@ private final class SharedFile: Sendable {
     }
 
     @Sendable func reload() {
-        state.withLock { state in
-            state.file.readTemplateAgain()
-            if !state.apps.isEmpty { _ = state.file.advance(state.apps) }
+        state.withLock { $0.file.readTemplateAgain() }
+        advance(attempts: 20)
+    }
+
+    /// The attempts last as long as the main thread's poll may be held.
+    private func advance(attempts: Int) {
+        let isDue = state.withLock { !$0.apps.isEmpty && $0.file.advance($0.apps) }
+        guard isDue, attempts > 1 else { return }
+        DispatchQueue.global().asyncAfter(deadline: .now() + 2) {
+            self.advance(attempts: attempts - 1)
         }
     }
 }

@@ -75,7 +75,13 @@ struct DrainCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    func validate() throws { try length.check("--for", in: 1_000...604_800_000) }
+    func validate() throws {
+        try length.check("--for", in: 1_000...604_800_000)
+        try NameArgument.check([
+            ("the appid", instance.app.appID), ("the hostname", instance.hostname),
+            ("--env", instance.env.env), ("--zone", instance.zone),
+        ])
+    }
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()

@@ -225,12 +225,19 @@ struct ImportCommand: ClientCommand {
         if addresses.isEmpty || addresses.contains([]) { return "not an instance with addrs" }
         for name in ["env", "appid", "zone", "hostname"] {
             let text = instance[name].text
-            if !KeyField.isSound(text.utf8.span) { return "\(name) is missing, or is no name" }
+            if !KeyField.isSound(text.utf8.span) || text.utf8.count > PackedKey.fieldBytesMax {
+                return "\(name) is missing, or is no name"
+            }
         }
+        if instance["appid"].text == "infra.discovery" { return "nodes register themselves" }
         if ![1, 2].contains(instance["status"].integer) { return "status is neither 1 nor 2" }
         switch instance["metadata"] {
         case .null, .object: break
         default: return "metadata is no object"
+        }
+        for member in instance["metadata"].members
+        where member.value.membersIfAny != nil || member.value.itemsIfAny != nil {
+            return "metadata \(Message.quote(member.name)) is no text"
         }
         let metadata = instance["metadata"].members.map {
             InstanceContent.Entry(key: Array($0.name.utf8), value: Array($0.value.text.utf8))

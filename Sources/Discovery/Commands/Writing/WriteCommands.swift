@@ -15,17 +15,16 @@ struct Pair: ExpressibleByArgument {
             return nil
         }
         key = String(argument[..<sign])
-        if KeyField.isPadded(key) { return nil }
         value = String(argument[argument.index(after: sign)...])
     }
 
-    /// Throws a usage error for a weight that clients would replace by their default. An empty one
-    /// stands for none.
-    static func checkWeight(in pairs: [Pair]) throws {
-        for pair in pairs where pair.key == "weight" && !pair.value.isEmpty {
+    /// Throws a usage error for a padded key, or a weight that clients would replace.
+    static func check(_ pairs: [Pair]) throws {
+        try NameArgument.check(pairs.map { ("a key of --meta", $0.key) })
+        for pair in pairs where pair.key == "weight" {
             guard Balancing.validWeight(pair.value.utf8.span) == nil else { continue }
             throw ValidationError(
-                "Clients treat weight=\(Message.quote(pair.value)) as the default weight, 10: "
+                "Clients treat weight=\(Message.shown(pair.value)) as the default weight, 10: "
                     + "give a whole number above 0. To stop traffic to an instance, use discovery "
                     + "drain.")
         }
@@ -106,7 +105,7 @@ struct RegisterCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func validate() throws {
-        try Pair.checkWeight(in: meta)
+        try Pair.check(meta)
         try instance.checkNewName()
         if permanent, declarations.lease != nil {
             throw ValidationError("Give either --permanent or --lease.")
@@ -173,7 +172,7 @@ struct SetCommand: ClientCommand {
 
     func validate() throws {
         if status == nil, meta.isEmpty { throw ValidationError("Give --status or --meta.") }
-        try Pair.checkWeight(in: meta)
+        try Pair.check(meta)
     }
 
     func carryOut() throws(CommandFailure) {
