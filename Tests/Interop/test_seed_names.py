@@ -73,3 +73,16 @@ def test_a_dead_name_server_cuts_no_seed_off(programs, dns, tmp_path):
     seed.wait()
     start(hosts[0])
     eventually(lambda: are_one_cluster(nodes))
+
+
+def test_a_name_with_one_address_is_followed(programs, dns, tmp_path):
+    hosts = [Host(programs, tmp_path) for _ in range(2)]
+    (tmp_path / "node.toml").write_text("[cluster]\ncompare_seconds = 1")
+    dns.names["seed"] = [hosts[0].address]
+    nodes = [start(hosts[0], "--node", "seed:7171", "--config", tmp_path / "node.toml")]
+    nodes.append(start(hosts[1]))
+    # The node has found itself when the name is no peer any more.
+    eventually(lambda: instances(nodes[0], "infra.discovery", "dev"))
+    eventually(lambda: 'peer="seed' not in get(f"http://{hosts[0].address}:7172/metrics"))
+    dns.names["seed"] = [hosts[1].address]
+    eventually(lambda: are_one_cluster(nodes))

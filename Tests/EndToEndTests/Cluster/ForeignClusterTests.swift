@@ -29,6 +29,13 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_peer_up") == 0)
         }
 
+        @Test func `a node of another cluster cannot fetch everything`() throws {
+            let node = try start(env: "uat", name: "")
+            #expect(
+                try node.get("/discovery/fetch/all", ["Discovery-Cluster: env=prod"]).code == -403)
+            #expect(try node.get("/discovery/fetch/all", ["Discovery-Cluster: env=uat"]).code == 0)
+        }
+
         @Test(arguments: [("prod", "", "shop"), ("prod", "shop", ""), ("uat", "shop", "shop")])
         func `a name can be introduced node by node, and then decides`(
             env: String, name: String, own: String

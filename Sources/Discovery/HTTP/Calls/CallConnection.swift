@@ -28,6 +28,8 @@ internal import Glibc
     private var candidates: ArraySlice<SocketAddress> = []
     /// Whether the host has no certificate for its IP address, so that its alias is asked for.
     private var usesAlias = false
+    /// The address that was dialed last.
+    private var dialed: SocketAddress?
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
     /// Bytes of the present reply, charged to `EventLoop.memory`.
     private var replyCount = 0 {
@@ -44,6 +46,12 @@ internal import Glibc
     func start(_ call: PendingCall) {
         (self.call, call.connection) = (call, self)
         if state == .idle { send(call) } else { findHost(for: call) }
+    }
+
+    /// Whether the host's name, as the caller has resolved it, no longer leads here.
+    func isOutdated(by resolved: [String]) -> Bool {
+        guard !resolved.isEmpty, let dialed else { return false }
+        return !resolved.contains(dialed.host)
     }
 
     override func ready() {
@@ -97,6 +105,7 @@ internal import Glibc
         var reason = reason
         while let candidate = candidates.popFirst() {
             release()
+            dialed = candidate
             open(openSocket(family: candidate.family), wakingWhen: [])
             if descriptor >= 0,
                 unsafe candidate.read(by: { unsafe connect(descriptor, $0, $1) })

@@ -38,6 +38,10 @@ extension EventLoop {
     ) -> PendingCall {
         preconditionOnLoop()
         let call = PendingCall(request, at: monotonicNanoseconds, completion)
+        for connection in callPool[request.address] ?? []
+        where connection.state == .idle && connection.isOutdated(by: request.resolved) {
+            connection.close()
+        }
         if hasStopped {
             call.cancel()
         } else if let idle = callPool[request.address]?.last(where: { $0.state == .idle }) {

@@ -9,21 +9,23 @@ internal import DiscoveryWire
 struct ClusterIdentity: Sendable, Equatable {
     static let header: StaticString = "Discovery-Cluster"
 
-    /// `env=prod`, and `name=shop` if `cluster.name` is set. Both are percent-encoded.
-    private let parts: [String]
+    /// Like `env=prod` and `name=shop`, percent-encoded. Nil without `cluster.name`.
+    private let env: String
+    private let name: String?
 
     init(env: String, name: String) {
-        parts = [("env", env), ("name", name)].filter { !$0.1.isEmpty }.map { FormText.join([$0]) }
+        self.env = FormText.join([("env", env)])
+        self.name = name.isEmpty ? nil : FormText.join([("name", name)])
     }
 
-    var value: String { parts.joined(separator: "&") }
+    var value: String { env + (name.map { "&\($0)" } ?? "") }
 
     /// Names decide if both nodes have one, so they can be introduced node by node. Otherwise the
     /// envs decide.
     func admits(_ value: String) -> Bool {
         let theirs = value.split(separator: "&")
-        let key = parts.count > 1 && theirs.contains { $0.hasPrefix("name=") } ? 1 : 0
-        return theirs.contains { $0 == parts[key] }
+        let decisive = theirs.contains { $0.hasPrefix("name=") } ? name ?? env : env
+        return theirs.contains { $0 == decisive }
     }
 
     /// Nil if the request is from this cluster, or does not say.

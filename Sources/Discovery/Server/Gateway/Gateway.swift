@@ -128,7 +128,9 @@ final class Gateway {
         _ entry: Router.Entry, _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) {
         let (ticket, isChecked) = (request.ticket, authorizer.isChecked(policy.right))
-        if policy.right == .node, let rejection = context.cluster.rejection(of: request) {
+        // A node that takes this one for a Go node fetches everything.
+        let isFromNode = policy.right == .node || policy.right == .readAll
+        if isFromNode, let rejection = context.cluster.rejection(of: request) {
             context.audit.noteRefusal(
                 "another node refused: \(request.remoteAddress): \(rejection.message)",
                 .refusedWrites, from: request.source)

@@ -21,6 +21,8 @@ final class PeerNames {
     private var entries: [String: Entry] = [:]
 
     private static let refreshNanoseconds: UInt64 = 2_000_000_000
+    /// A name that is in use is looked up again so much later, even if no call fails.
+    private static let staleNanoseconds: UInt64 = 8_000_000_000
     private static let unusedNanoseconds: UInt64 = 60_000_000_000
 
     init(loop: EventLoop) { self.loop = loop }
@@ -30,8 +32,11 @@ final class PeerNames {
     }
 
     func resolve(_ name: String, then waiter: @escaping (Addresses) -> Void) {
-        if entries[name] == nil { refresh(name) }
-        entries[name]?.lastUse = loop.monotonicNanoseconds
+        let now = loop.monotonicNanoseconds
+        if entries[name].map({ now > $0.due && now - $0.due > Self.staleNanoseconds }) ?? true {
+            refresh(name)
+        }
+        entries[name]?.lastUse = now
         if let addresses = entries[name]?.addresses { return waiter(addresses) }
         entries[name]?.waiters.append(waiter)
     }
