@@ -34,21 +34,43 @@ static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
 }
 
 // A CRL that is missing or out of date must not lock everybody out. What it lists still counts.
+// The CRL for the end of a partial chain cannot be verified, because its signer is not there.
 static inline int discovery_ssl_forgive_crl(int ok, X509_STORE_CTX *store) {
-    int error = X509_STORE_CTX_get_error(store);
-    if (ok || (error != X509_V_ERR_UNABLE_TO_GET_CRL && error != X509_V_ERR_CRL_HAS_EXPIRED &&
-               error != X509_V_ERR_CRL_NOT_YET_VALID)) {
-        return ok;
+    if (ok) return 1;
+    int last = sk_X509_num(X509_STORE_CTX_get0_chain(store)) - 1;
+    switch (X509_STORE_CTX_get_error(store)) {
+    case X509_V_ERR_CRL_SIGNATURE_FAILURE:
+    case X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER:
+        if (X509_STORE_CTX_get_error_depth(store) != last) return 0;
+        break;
+    case X509_V_ERR_UNABLE_TO_GET_CRL:
+    case X509_V_ERR_CRL_HAS_EXPIRED:
+    case X509_V_ERR_CRL_NOT_YET_VALID: break;
+    default: return 0;
     }
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }
 
+// A chain ends at a trusted intermediate only if it reaches no root, whose CRL may revoke that.
+static inline int discovery_ssl_verify_chain(X509_STORE_CTX *store, void *unused) {
+    X509_STORE_CTX *trial = X509_STORE_CTX_new();
+    if (!trial || !X509_STORE_CTX_init(trial, X509_STORE_CTX_get0_store(store),
+                                       X509_STORE_CTX_get0_cert(store),
+                                       X509_STORE_CTX_get0_untrusted(store))) {
+        X509_STORE_CTX_free(trial);
+        return 0;
+    }
+    if (X509_verify_cert(trial) != 1) X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_CTX_free(trial);
+    return X509_verify_cert(store) == 1;
+}
+
 // Trusts every certificate in the store, an intermediate too, and applies the CRLs there.
 static inline void discovery_ssl_verify(SSL_CTX *context, int mode) {
-    X509_VERIFY_PARAM_set_flags(
-        SSL_CTX_get0_param(context),
-        X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context),
+                                X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+    SSL_CTX_set_cert_verify_callback(context, discovery_ssl_verify_chain, NULL);
     SSL_CTX_set_verify(context, mode, discovery_ssl_forgive_crl);
 }
 

@@ -167,6 +167,7 @@ struct GuardCase: CustomTestStringConvertible, Sendable {
             .malformedChunkSize),
         GuardCase("an empty chunk size", chunks("\r\n"), .malformedChunkSize),
         GuardCase("a CR in a chunk extension", chunks("5;a\rb\r\nhello\r\n"), .malformedChunkSize),
+        GuardCase("an open quote", chunks("5;a=\"b\\\"\r\nhello\r\n"), .malformedChunkSize),
         GuardCase("an LF in a chunk extension", chunks("5;a=\"\nb\"\r\n"), .malformedLineEnd),
         GuardCase(
             "extensions over the limit", chunks("1;\(String(repeating: "a", count: 80))\r\n"),

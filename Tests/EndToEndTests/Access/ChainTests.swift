@@ -157,6 +157,19 @@ extension SideBySideTests {
             )
         }
 
+        @Test(arguments: [false, true])
+        func `the root's CRL decides on an intermediate that is in the file too`(isRevoked: Bool)
+            throws
+        {
+            try files.issue("client", by: "middle")
+            if isRevoked { try files.sign(as: "root", "-revoke middle") }
+            try files.sign(as: "root", "-gencrl -crldays 1 -out crl")
+            try files.join(["root", "middle", "crl"], as: "clients")
+            let node = try NodeProcess(files.settings + "client_ca = \"\(files["clients"])\"")
+            let errors = try files.errors(of: node, trusting: "root", showing: "client")
+            #expect(isRevoked ? errors.contains("revoked") : errors.isEmpty, "\(errors)")
+        }
+
         @Test(arguments: [1, 5, 8]) func `a greeting may begin with a few bytes`(count: Int) throws
         {
             let node = try NodeProcess(files.settings)

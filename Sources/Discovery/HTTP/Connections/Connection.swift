@@ -15,7 +15,7 @@ internal import Glibc
 /// ```
 @safe final class Connection: Socket {
     enum State {
-        /// A request is awaited, or the rest of one.
+        /// A request is awaited, or the rest of one. In a busy turn the rest waits in line.
         case reading
         /// A whole request waits in `EventLoop.largeRequests`.
         case queued
@@ -96,7 +96,7 @@ internal import Glibc
             readRequest(bytes.span)
         case .reading where partial != nil && loop.hasReadEnough:
             wake(when: [])
-            loop.largeRequests.add(self, from: source, byteCount: unsafe loop.inbox.count)
+            loop.largeRequests.add(self, from: source, byteCount: partial?.bytes.count ?? 0)
         case .reading where loop.hasReadEnough: read(bytesMax: EventLoop.firstReadBytes)
         case .reading, .queued, .postponed, .parked, .lingering: read()
         // The socket stays ready. In the next turn the request is parked, or answered.

@@ -14,7 +14,7 @@ extension EventLoop {
     static let firstReadBytes = 1_024
 
     /// Serves the connections that wait in line, until they have had `turnBytesMax` bytes together.
-    /// Small requests do not wait for them, and every renewal is small.
+    /// Small requests that arrive whole do not wait for them.
     func takeLargeRequests() {
         var byteCount = 0
         while byteCount < limits.turnBytesMax, let connection = largeRequests.next() {

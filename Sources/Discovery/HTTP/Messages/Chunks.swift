@@ -47,9 +47,20 @@ struct Chunks: Sendable {
         let rest = end..<line.upperBound
         let first = rest.first { bytes[$0] != 0x20 && bytes[$0] != 0x09 }
         guard end > line.lowerBound, rest.isEmpty || first.map({ bytes[$0] }) == UInt8(ascii: ";"),
-            rest.allSatisfy({ bytes[$0] == 0x09 || (bytes[$0] >= 0x20 && bytes[$0] != 0x7F) })
+            areExtensionsClosed(rest, of: bytes)
         else { throw .malformedChunkSize }
         return (size, end)
+    }
+
+    /// A proxy might read on behind a control byte or an open quote.
+    private static func areExtensionsClosed(_ range: Range<Int>, of bytes: Span<UInt8>) -> Bool {
+        var (isQuoted, isEscaped) = (false, false)
+        for byte in range.map({ bytes[$0] }) {
+            guard byte == 0x09 || (byte >= 0x20 && byte != 0x7F) else { return false }
+            if byte == UInt8(ascii: "\""), !isEscaped { isQuoted.toggle() }
+            isEscaped = isQuoted && !isEscaped && byte == UInt8(ascii: "\\")
+        }
+        return !isQuoted
     }
 
     /// The pieces of a body that `FrameGuard` has let pass, without its extensions and trailers.

@@ -138,7 +138,7 @@ extension TrustedAuthorities: Hashable {
         return now + Int(days) * 86_400 + Int(seconds)
     }
 
-    /// Checks the other side against the authorities in the file; nil: those of the system.
+    /// Checks the other side against the authorities and CRLs in the file; nil: the system's.
     fileprivate func trust(_ file: String?, mode: Int32) throws(TLSProblem) {
         let status =
             unsafe file.map { unsafe SSL_CTX_load_verify_file(pointer, $0) }

@@ -81,7 +81,7 @@ internal import Glibc
         let descriptor = unsafe SSL_get_fd(session)
         let count = unsafe recv(descriptor, &start, start.count, Int32(MSG_PEEK))
         guard count > 0, start[0] == SSL3_RT_HANDSHAKE else { return .end(isOrderly: false) }
-        // Bytes that stay unread would wake the loop in every turn.
+        // Unread bytes would wake the loop in every turn. `shakeHands` sees a hang-up.
         let isPartial = count < start.count
         setOption(descriptor, SOL_SOCKET, SO_RCVLOWAT, isPartial ? Int32(start.count) : 1)
         if isPartial { return .nothing }
