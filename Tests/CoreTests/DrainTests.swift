@@ -292,13 +292,18 @@ struct DrainTests {
         #expect(node.up == ["h1"] && node.held("h1")?.version == held.version + 1)
     }
 
-    @Test func `a status that is set at a Go node during a drain is the client's`() throws {
+    @Test(arguments: [false, true])
+    func `after a set at a Go node, the status is the client's only if the instance is known`(
+        isKnown: Bool
+    ) throws {
         var (held, begin) = try heldByGoNode()
-        (held.version, begin) = (held.version + Duration.second, begin + Duration.second)
         let node = TestNode()
+        if isKnown { node.hear([record("h1", version: held.version - 1)]) }
+        (held.version, begin) = (held.version + Duration.second, begin + Duration.second)
         node.now.wall = begin
         node.hear([held])
-        #expect(node.held("h1")?.ownStatus == .waiting && node.undrain("h1") == nil)
+        #expect(node.held("h1")?.ownStatus == (isKnown ? .waiting : .up))
+        #expect((node.undrain("h1") == nil) == isKnown)
     }
 
     @Test func `a node that was stopped does not end a drain early`() {

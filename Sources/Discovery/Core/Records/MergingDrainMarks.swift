@@ -10,10 +10,13 @@ extension Node {
     ) -> Merged {
         beginMarkingDrains(at: now)
         var (record, state) = (record, state)
-        let isDrainsStatus =
-            state.status == .waiting
-            && record.version.subtractingSaturated(mark.version).magnitude < Node.retellingsMax
         state.content = state.content.removing(DrainMark.key)
+        // A `set` at the Go node makes another version. Its status is the client's only if that is
+        // all that it can have changed.
+        let isSet =
+            record.version.subtractingSaturated(mark.version).magnitude >= Node.retellingsMax
+        let isStatusSet = isSet && held(record.key)?.content == state.content
+        let isDrainsStatus = state.status == .waiting && !isStatusSet
         if isDrainsStatus { state.status = .up }
         record.kind = .instance(state)
         let merged = merge(record, at: now)
