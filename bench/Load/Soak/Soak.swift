@@ -130,13 +130,13 @@ final class Soak {
     private func take(_ reply: Reply, at index: Int) throws {
         let (app, body) = (consumers[index].app, reply.body)
         if !body.starts(with: [0x1F, 0x8B]) {
-            try consumers[index].take(body)
+            try consumers[index].take(body, of: apps[app].name)
         } else if !consumers[index].usesDeltas, let known = decoded[app], known.body == body {
             (consumers[index].list, consumers[index].position) = (
                 known.reader.list, known.reader.position
             )
         } else {
-            try consumers[index].take(body.gunzipped())
+            try consumers[index].take(body.gunzipped(), of: apps[app].name)
             var reader = consumers[index]
             reader.control = nil
             if !reader.usesDeltas { decoded[app] = (body, reader) }

@@ -15,7 +15,9 @@ struct SoakApp {
     func verify(_ list: Set<Int>, _ place: @autoclosure () -> String) throws {
         let required = min(hosts.lowerBound, settled.upperBound)..<settled.upperBound
         let allowed = settled.lowerBound..<hosts.upperBound
-        if list.count(where: required.contains) == required.count, list.allSatisfy(allowed.contains)
+        // The register and the cancel of one step go to different nodes.
+        if list.count >= hosts.count - 1, list.count(where: required.contains) == required.count,
+            list.allSatisfy(allowed.contains)
         {
             return
         }
@@ -24,11 +26,13 @@ struct SoakApp {
                 + " and has \(list.filter { !allowed.contains($0) }.sorted())")
     }
 
+    /// Not loopback, where the requests come from, so no node calls it.
+    static func address(of host: Int) -> String { "10.0.\(host / 250 % 250).\(host % 250)" }
+
     func request(_ route: String, host: Int) -> RequestTemplate {
-        var form = "appid=\(name)&env=dev&hostname=host-\(host)&region=sh&zone=sh001"
+        var form = "appid=\(name)&env=dev&hostname=\(name)-\(host)&region=sh&zone=sh001"
         if route == "register" {
-            // Not loopback, where the requests come from: a node never calls these addresses.
-            let address = "10.0.\(host / 250 % 250).\(host % 250)"
+            let address = Self.address(of: host)
             form += "&addrs=http://\(address):8000&addrs=grpc://\(address):9000&status=1"
             form += "&metadata=%7B%22color%22%3A%22blue%22%2C%22weight%22%3A%2210%22%7D&version=1"
         }
@@ -53,20 +57,34 @@ struct SoakConsumer {
                 + (usesDeltas ? "&cursor=\(position.cursor)" : ""), gzip: true)
     }
 
-    /// Takes a whole list or a delta.
-    mutating func take(_ body: [UInt8]) throws {
+    /// Takes a whole list or a delta. Throws if an instance is another app's, has a wrong address
+    /// or comes twice, or if the timestamp does not grow.
+    mutating func take(_ body: [UInt8], of name: String) throws {
         if body.starts(with: #"{"code":-304,"#.utf8) { return }
-        guard body.starts(with: #"{"code":0,"#.utf8) else {
-            throw BenchError("a poll got \(String(decoding: body.prefix(200), as: UTF8.self))")
+        func wrong(_ what: String) -> BenchError {
+            BenchError("\(what), for \(name): \(String(decoding: body.prefix(300), as: UTF8.self))")
         }
-        if Array(body.prefix(100)).firstPosition(of: #"{"base":"#) == nil { list = [] }
-        let removals = usesDeltas ? body.firstPosition(of: #""removed":"#) ?? .max : .max
+        guard body.starts(with: #"{"code":0,"#.utf8) else { throw wrong("a refusal") }
+        let isDelta = Array(body.prefix(100)).firstPosition(of: #"{"base":"#) != nil
+        if !isDelta { list = [] }
+        let removals = isDelta ? body.firstPosition(of: #""removed":"#) ?? .max : .max
         var start = 0
-        while let found = body.firstPosition(of: "host-", from: start) {
-            start = found + 5
-            guard let host = body.number(at: start) else { continue }
-            if found < removals { list.insert(host) } else { list.remove(host) }
+        while let found = body.firstPosition(of: #""hostname":""#, from: start) {
+            start = found + 12
+            guard body[start...].starts(with: "\(name)-".utf8),
+                let host = body.number(at: start + name.utf8.count + 1)
+            else { throw wrong("a foreign host") }
+            if found > removals {
+                list.remove(host)
+                continue
+            }
+            let expected =
+                #"\#(name)-\#(host)","addrs":["http://\#(SoakApp.address(of: host)):8000"#
+            guard body[start...].starts(with: expected.utf8) else { throw wrong("a wrong address") }
+            guard list.insert(host).inserted || isDelta else { throw wrong("a host twice") }
         }
-        position = try Position(in: body)
+        let new = try Position(in: body)
+        guard new.latest > position.latest else { throw wrong("an earlier timestamp") }
+        position = new
     }
 }
