@@ -53,7 +53,8 @@ final class DrainChecker: Checker {
             }
             for provider in world.providers {
                 guard let held = world.instance(provider.key, on: host) else { continue }
-                let expected = drains[provider.key] == nil ? held.ownStatus : .waiting
+                let isOut = drains[provider.key] != nil || held.isCritical
+                let expected = isOut ? .waiting : held.ownStatus
                 if held.status != expected {
                     return "\(host.name) shows \(Names.text(provider.key)) as \(held.status)"
                 }
