@@ -66,12 +66,15 @@ struct Rival {
     }
 }
 
-/// Heartbeats and reads, each side in its own protocol.
+/// Heartbeats and reads, each side in its own protocol; then both in Consul's.
 extension Bench {
     private static let perApp = 20
 
     func consul() throws -> [Row] {
-        var rows = [("heartbeats", 42.0), ("reads of 20 instances", 41)].map { what, goal in
+        let goals = [
+            ("heartbeats", 42.0), ("reads of 20 instances", 41), ("the same read of its API", 25),
+        ]
+        var rows = goals.map { what, goal in
             let row = Row(
                 what: "\(what), against Consul", reach: ">= \(Int(goal)) times its rate",
                 measured: "consul is not in PATH", verdict: .notMeasured)
@@ -79,17 +82,24 @@ extension Bench {
         }
         guard let consul = try Rival.consul(launcher) else { return rows.map(\.row) }
         let fleet = Fleet(app: "rival", host: "host", perApp: Self.perApp)
-        let node = try launcher.node()
+        let node = try launcher.node(settings: "[consul]\nenabled = true")
         let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
-        let read = Rival.request("GET", "/v1/health/service/app-{N/\(Self.perApp)}?passing")
+        let read = Rival.request("GET", "/v1/health/service/bench.rival.{N/\(Self.perApp)}?passing")
         try fill(consul, numbers, until: read)
         let requests = [
             (fleet.renew, Rival.request("PUT", "/v1/agent/check/pass/service:host-{N}")),
-            (fleet.fetch, read),
+            (fleet.fetch, read), (read, read),
         ]
         for (index, (own, foreign)) in requests.enumerated() {
             try fill(node, fleet, count: options.instances)
-            let ours = try Generator(node, connections: options.connections, numbers)
+            var ours = try Generator(node, connections: options.connections, numbers)
+            if index == 2 {
+                ours.expectedCode = nil
+                let list = try Control(port: node.port).exchange(read).body
+                guard list.occurrences(of: #""Checks":"#) == Self.perApp else {
+                    throw BenchError("the node lists other instances than Consul")
+                }
+            }
             let theirs = try consul.generator(connections: options.connections, numbers)
             var comparison = Comparison()
             for _ in 0..<options.rounds {
@@ -113,7 +123,8 @@ extension Bench {
             try control.exchange(Rival.request("GET", "/v1/status/leader")).body.count > 3
         }
         let service = """
-            {"ID":"host-{N}","Name":"app-{N/\(Self.perApp)}","Address":"10.0.0.1","Port":8000,\
+            {"ID":"host-{N}","Name":"bench.rival.{N/\(Self.perApp)}",\
+            "Address":"10.0.0.1","Port":8000,\
             "Meta":{"color":"blue","weight":"10"},"Check":{"TTL":"1h","Status":"passing"}}
             """
         _ = try consul.generator(connections: 1, numbers).closedLoop(
