@@ -11,7 +11,8 @@ package struct InstanceFacts {
         package let host: String
         package let port: UInt16
 
-        package var isIP: Bool { IPAddress(host) != nil }
+        /// False too for an address that names a link, which means nothing on another machine.
+        package var isIP: Bool { !host.contains("%") && IPAddress(host) != nil }
     }
 
     package let appid: String

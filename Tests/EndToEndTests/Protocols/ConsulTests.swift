@@ -51,6 +51,7 @@ extension SideBySideTests {
             )
             #expect(try node.register("far", [("zone", "sh002")]).code == 0)
             #expect(try node.register("uat", [("env", "uat")]).code == 0)
+            #expect(try node.register("portless", [("addrs", "grpc://h")]).code == 0)
             #expect(try names(node) == ["far"] && names(node, "?dc=sh001") == [])
             #expect(try node.register("near").code == 0)
             #expect(try node.register("waiting", [("status", "2")]).code == 0)
@@ -88,8 +89,8 @@ extension SideBySideTests {
         @Test(arguments: [service, "/v1/catalog/services"])
         func `a node that has started empty takes no list away`(path: String) throws {
             let old = try NodeProcess(Self.settings)
-            #expect(try old.register("a", [("env", "uat")]).code == 0)
-            let query = "\(path)?ns=uat&wait=10ms&index=\(try index(old.get(path + "?ns=uat")))"
+            #expect(try old.register("a").code == 0)
+            let query = "\(path)?wait=10ms&index=\(try index(old.get(path)))"
             #expect(try NodeProcess(Self.settings).get(query).status == 503)
         }
 
@@ -97,7 +98,7 @@ extension SideBySideTests {
             ("?index=-1", "Invalid index"), ("?wait=5", "Invalid wait"),
             ("?wait=1..s", "Invalid wait"),
             ("?passing=maybe", "Invalid value"), ("?filter=a", "filter is not supported"),
-            ("?dc=%01", "control characters"),
+            ("?partition=a", "not supported"), ("?dc=%01", "control characters"),
         ])
         func `a wrong parameter is named`(query: String, cause: String) throws {
             let reply = try NodeProcess(Self.settings).get(Self.service + query)
@@ -134,6 +135,7 @@ extension SideBySideTests {
             #expect(try names(node.get(Self.service, ["X-Consul-Token: abc"])) == ["a"])
             #expect(try names(node, "?token=abc") == ["a"])
             #expect(try node.get(Self.service, ["X-Consul-Token: abd"]).status == 403)
+            #expect(try node.get("/v1/catalog/services?token=abd").status == 403)
             #expect(try node.get("/v1/catalog/services").text == "{}")
             #expect(try node.get("/v1/health/state/any").text == "[]")
         }

@@ -31,13 +31,15 @@ extension SideBySideTests {
         @Test func `zone, env and scheme choose the endpoints, and names are left out`() throws {
             let instances = [
                 ("a", [("addrs", "http://10.0.0.1:80,grpc://[::1]:90")]),
-                ("b", [("addrs", "http://name:80")]), ("c", [("zone", "sh002")]),
+                ("b", [("addrs", "http://name:80,http://[fe80::1%eth0]:80")]),
+                ("c", [("zone", "sh002")]),
                 ("d", [("env", "uat"), ("addrs", "tcp://10.0.0.4:1")]),
             ]
             for (host, fields) in instances { #expect(try node.register(host, fields).code == 0) }
             #expect(try endpoints(ask("demo.app")) == ["sh001/10 10.0.0.1:80/10"])
             #expect(try endpoints(ask("demo.app?scheme=grpc")) == ["sh001/10 ::1:90/10"])
             #expect(try endpoints(ask("demo.app", zone: "sh002")) == ["sh002/10 10.0.0.1:80/10"])
+            #expect(try endpoints(ask("demo.app?scheme=grpc", zone: "sh002")).count == 1)
             #expect(try endpoints(ask("uat/demo.app")) == ["sh001/10 10.0.0.4:1/10"])
             #expect(try ask("uat/none")["resources"][0]["clusterName"].string == "uat/none")
         }
@@ -61,7 +63,7 @@ extension SideBySideTests {
 
         @Test(arguments: [
             "", "[]", #"{"resource_names":["a","b"]}"#, #"{"resourceNames":["a?x"]}"#,
-            #"{"resource_names":["/"]}"#, #"{"resource_names":["\u0001"]}"#,
+            #"{"resource_names":["dev/"]}"#, #"{"resource_names":["\u0001"]}"#,
         ])
         func `a wrong request is refused`(body: String) throws {
             #expect(try node.post(Self.path, body).status == 400)

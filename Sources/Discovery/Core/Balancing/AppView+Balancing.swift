@@ -21,10 +21,14 @@ extension AppView {
         return isNamed || isOwn ? zone : nil
     }
 
-    /// How a caller in `zone` shares its requests out among the instances that are up.
-    package func balanced(for zone: [UInt8]) -> Balanced {
+    /// How a caller in `zone` shares its requests out among the instances that are up and usable.
+    package func balanced(for zone: [UInt8], where isUsable: (Instance) -> Bool = { _ in true })
+        -> Balanced
+    {
         let rule = schedule?.rule(for: zone)
-        let groups = zones.map { $0.rows.map(\.instance).filter { $0.status == .up } }
+        let groups = zones.map {
+            $0.rows.map(\.instance).filter { $0.status == .up && isUsable($0) }
+        }
         let (basis, finals) = Balancing.weights(
             of: groups.map { $0.map(\.weight) },
             shares: rule.map { rule in

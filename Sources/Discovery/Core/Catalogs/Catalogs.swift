@@ -96,6 +96,10 @@ struct Catalogs {
 
     func isEmpty(_ index: UInt32) -> Bool { catalogs[Int(index)].apps.isEmpty }
 
+    func hasApp(_ index: UInt32, besides other: UInt32?) -> Bool {
+        catalogs[Int(index)].apps.contains { $0 != other }
+    }
+
     func latest(_ index: UInt32) -> Int64 {
         catalogs[Int(index)].timestamp.value(for: catalogs[Int(index)].content)
     }

@@ -9,7 +9,10 @@ extension Node {
         defer { catalogs.tidy(index) }
         guard let wait else { return catalog(index, at: now) }
         let latest = catalogs.latest(index)
-        if LatestTimestamp.isNews(latest, to: known), mayReport(index, to: known, at: now) {
+        let endsWithList = wait.options.contains(.endsWithList)
+        if LatestTimestamp.isNews(latest, to: known),
+            mayReport(index, to: known, countsNodes: !endsWithList, at: now)
+        {
             statistics.answeredAtOnce += 1
             return catalog(index, at: now)
         }
@@ -19,7 +22,7 @@ extension Node {
             app: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)
         let waiter = Watchers.Waiter(
-            request: id, endsWithList: wait.options.contains(.endsWithList), deadline: deadline)
+            request: id, endsWithList: endsWithList, deadline: deadline)
         catalogs.watchers.park(waiter, hostname: [], [subscription], at: now.monotonic)
         return nil
     }
@@ -54,7 +57,8 @@ extension Node {
         atDeadlineOf waiting: Watchers.Subscription, endsWithList: Bool, at now: Moment
     ) -> Outcome {
         let (latest, mayReport) = (
-            catalogs.latest(waiting.app), mayReport(waiting.app, to: waiting.latest, at: now)
+            catalogs.latest(waiting.app),
+            mayReport(waiting.app, to: waiting.latest, countsNodes: !endsWithList, at: now)
         )
         // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
         if latest != waiting.latest, mayReport { return catalog(waiting.app, at: now) }
@@ -76,8 +80,13 @@ extension Node {
         }
     }
 
-    private func mayReport(_ index: UInt32, to known: Int64, at now: Moment) -> Bool {
-        !catalogs.isEmpty(index) || mayReportEmpty(to: known, at: now)
+    /// `countsNodes`: false for clients of other protocols, to whom a catalog with nothing but
+    /// `infra.discovery` is empty.
+    private func mayReport(_ index: UInt32, to known: Int64, countsNodes: Bool, at now: Moment)
+        -> Bool
+    {
+        catalogs.hasApp(index, besides: countsNodes ? nil : nodesApp)
+            || mayReportEmpty(to: known, at: now)
     }
 
     private mutating func catalog(_ index: UInt32, at now: Moment) -> Outcome {

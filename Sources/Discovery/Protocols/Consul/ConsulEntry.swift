@@ -92,18 +92,12 @@ struct ConsulEntry: Encodable {
 
     var check: Check { checks[0] }
 
-    /// Nil for an instance without a usable address. Nil too for one that is waiting or drained,
-    /// because some clients call critical instances.
-    init?(_ instance: Instance, weight: Int64) {
-        let facts = InstanceFacts(instance)
-        guard instance.ownStatus == .up, !instance.isDrained, let first = facts.addresses.first
-        else { return nil }
+    /// The instance must have an address.
+    init(_ instance: Instance, _ facts: InstanceFacts, tags: [String], weight: Int64) {
+        let first = facts.addresses[0]
         var meta = Dictionary(facts.metadata) { $1 }
         // Spring calls an instance over TLS if it has this key.
         if first.scheme == "https", meta["secure"] == nil { meta["secure"] = "true" }
-        let tags =
-            facts.metadata.map { $1.isEmpty ? $0 : "\($0)=\($1)" }
-            + (facts.version.isEmpty ? [] : ["version=\(facts.version)"])
         let tagged = facts.addresses.filter { !$0.scheme.isEmpty }
             .map { ($0.scheme, TaggedAddress(address: $0.url, port: $0.port)) }
         node = Machine(

@@ -38,7 +38,7 @@ struct ConsulList: ResponseEncoder {
     private func chosen(from view: AppView) -> [(Instance, Int64)] {
         let all = view.zones.flatMap(\.rows).map(\.instance)
         if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.weight) } }
-        let used = view.balanced(for: zone).rows
+        let used = view.balanced(for: zone) { !InstanceFacts($0).addresses.isEmpty }.rows
         let zones = Set(used.map(\.instance.zone) + [zone])
         return used.map { ($0.instance, $0.weight) }
             + all.filter { $0.isCritical && zones.contains($0.zone) }.map { ($0, $0.weight) }
@@ -47,9 +47,8 @@ struct ConsulList: ResponseEncoder {
     private func write(_ instances: [(Instance, Int64)], to body: inout ResponseBody)
         throws(MemoryShortage)
     {
-        let entries = instances.lazy.flatMap { instance, weight in
-            [ConsulEntry(instance, weight: weight)].compactMap(\.self).filter(isWanted)
-        }
+        // Unlike a lazy collection, a lazy sequence makes each entry only once.
+        let entries = AnySequence(instances).lazy.compactMap(entry)
         switch kind {
         case .health: try body.append(jsonList: entries)
         case .checks, .state: try body.append(jsonList: entries.map(\.check))
@@ -59,17 +58,34 @@ struct ConsulList: ResponseEncoder {
             try body.append(jsonList: nodes.values.sorted { ($0.name, $0.id) < ($1.name, $1.id) })
         case .services:
             var tags: [String: Set<String>] = [:]
-            for entry in entries {
-                tags[entry.service.name, default: []].formUnion(entry.service.tags)
+            for (instance, _) in instances {
+                let facts = InstanceFacts(instance)
+                guard let own = wantedTags(of: instance, facts) else { continue }
+                tags[facts.appid, default: []].formUnion(own)
             }
             body.append(json: tags.mapValues { $0.sorted() })
         case .keys: break
         }
     }
 
-    private func isWanted(_ entry: ConsulEntry) -> Bool {
-        (state == nil || state == entry.check.status)
-            && (tags.isEmpty || tags.isSubset(of: entry.service.tags.map { $0.lowercased() }))
+    private func entry(_ instance: Instance, _ weight: Int64) -> ConsulEntry? {
+        let facts = InstanceFacts(instance)
+        return wantedTags(of: instance, facts).map {
+            ConsulEntry(instance, facts, tags: $0, weight: weight)
+        }
+    }
+
+    /// Nil for an instance that is not listed. Waiting and drained ones never are, because some
+    /// clients call critical instances.
+    private func wantedTags(of instance: Instance, _ facts: InstanceFacts) -> [String]? {
+        guard instance.ownStatus == .up, !instance.isDrained, !facts.addresses.isEmpty,
+            state == nil || state == instance.health.name
+        else { return nil }
+        var own = facts.metadata.map { $1.isEmpty ? $0 : "\($0)=\($1)" }
+        if !facts.version.isEmpty, !facts.metadata.contains(where: { $0.key == "version" }) {
+            own.append("version=\(facts.version)")
+        }
+        return tags.isEmpty || tags.isSubset(of: own.map { $0.lowercased() }) ? own : nil
     }
 
     /// Go's client reads the index only if the other two headers are there.

@@ -22,6 +22,8 @@ struct ConsulRead {
             throw Rejection("the parameter \(name) is not supported; tag and passing are")
         }
         let (namespace, datacenter) = (try query.name("ns"), try query.name("dc"))
+        guard !namespace.elementsEqual("*".utf8), query.text("partition") ?? "default" == "default"
+        else { throw Rejection("ns=* and partitions are not supported") }
         let isOwnEnv = namespace.isEmpty || namespace.elementsEqual("default".utf8)
         env = isOwnEnv ? Array(node.env.utf8) : namespace
         let name = try path.name("name")

@@ -51,10 +51,12 @@ package struct EnvoyProtocol: RegistryProtocol {
     {
         let path = name.prefix { $0 != "?" }
         let (option, prefix) = (name[path.endIndex...], "?scheme=")
-        guard option.isEmpty || option.hasPrefix(prefix) && option.utf8.count <= 64 else {
+        guard option.isEmpty || option.hasPrefix(prefix) && (9...64).contains(option.utf8.count)
+        else {
             throw Rejection("a resource's name may end in ?scheme=NAME, but in no other option")
         }
-        let parts = path.split(separator: "/", maxSplits: 1).map(String.init)
+        let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(
+            String.init)
         let key = Parameters([
             ("env", parts.count == 2 ? parts[0] : env), ("appid", parts.last ?? ""),
         ])

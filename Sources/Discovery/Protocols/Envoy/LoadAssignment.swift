@@ -18,15 +18,13 @@ struct LoadAssignment: ResponseEncoder {
         guard case .apps(let views, _) = outcome, let view = views.first else {
             return StatusEncoder().encode(outcome, into: &body)
         }
-        let rows = view.balanced(for: zone).rows
+        let rows = view.balanced(for: zone) { address(of: InstanceFacts($0)) != nil }.rows
         // Envoy refuses weights whose sum does not fit into 32 bits.
         let divisor = rows.reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
         var localities: [Locality] = []
         for row in rows {
             let facts = InstanceFacts(row.instance)
-            // One host name would make Envoy refuse the whole list.
-            let address = facts.addresses.first { $0.isIP && $0.scheme == scheme ?? $0.scheme }
-            guard let address else { continue }
+            guard let address = address(of: facts) else { continue }
             if localities.last?.locality["zone"] != facts.zone {
                 localities.append(Locality(locality: ["region": facts.region, "zone": facts.zone]))
             }
@@ -37,6 +35,11 @@ struct LoadAssignment: ResponseEncoder {
                 versionInfo: "\(view.latest)",
                 resources: [Resource(clusterName: name, endpoints: localities)]))
         return Self.head
+    }
+
+    /// One host name would make Envoy refuse the whole list.
+    private func address(of facts: InstanceFacts) -> InstanceFacts.Address? {
+        facts.addresses.first { $0.isIP && (scheme == nil || $0.scheme == scheme) }
     }
 }
 

@@ -26,6 +26,9 @@ struct Authenticator {
             source: request.source, address: request.remoteAddress, isNode: peers.knows(request),
             isAdmin: isAdmin)
         guard let principals, !caller.isNode else { return caller }
+        if let token {
+            caller.hasUnknownToken = principals.owner(of: token)?.isInForce(at: now) != true
+        }
         caller.principal =
             if let token {
                 principals.principal(Credentials(request, token: token, among: principals), at: now)

@@ -28,6 +28,13 @@ struct Authorizer {
         _ operation: Operation, _ right: Policy.Right, for caller: Caller, in batch: inout Batch,
         encoder: inout AnyEncoder
     ) throws(Rejection) {
+        // A filtered catalog would look like an empty registry.
+        if caller.hasUnknownToken, rights.isEnforced {
+            audit.noteRefusal(
+                "a read refused: the token is unknown or has expired (from \(caller.address))",
+                .refusedReads, from: caller.source)
+            throw Rejection("ACL not found", refusal: .forbidden)
+        }
         switch right {
         case .nothing: break
         case .node: try requireNode(caller)

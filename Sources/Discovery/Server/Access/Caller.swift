@@ -14,6 +14,9 @@ struct Caller {
     /// Nil if there are no ACLs, or the caller is a node.
     var principal: Principals.Principal?
 
+    /// The protocol has found a token that is nobody's, or has expired.
+    var hasUnknownToken = false
+
     /// The principal whose ACLs apply; nil if none do.
     var restricted: Principals.Principal? { isAdmin ? nil : principal }
 

@@ -19,6 +19,8 @@ final class LargeResponses: Sendable {
     private let everything: EncodingLine
     /// For the dashboard, so that neither it nor the readers of everything wait for the other.
     private let inspections: EncodingLine
+    /// A catalog may take seconds, which consumers of single apps must not wait for.
+    private let catalogs: EncodingLine
     /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
     private let heavyJobs: WaitingRoom
     /// For renewals of large instances, in bytes.
@@ -35,6 +37,7 @@ final class LargeResponses: Sendable {
         heavyJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         renewalJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         apps = EncodingLine("discovery.applications", target, memory, sink)
+        catalogs = EncodingLine("discovery.catalogs", target, memory, sink)
         everything = EncodingLine("discovery.everything", target, memory, sink)
         inspections = EncodingLine("discovery.inspections", target, memory, sink)
     }
@@ -48,6 +51,7 @@ final class LargeResponses: Sendable {
             switch outcome {
             case .everything: everything
             case .inspection: inspections
+            case .catalog: catalogs
             default: apps
             }
         try line.add(outcome, encoder, gzip: gzip, ticket, from: source) { () throws(Rejection) in
