@@ -19,7 +19,7 @@ struct PortWatch {
     mutating func causeOfDelay(_ state: Probe.State) -> String? {
         if case .foreign = state {
             return exchange(&hasSeenStranger, with: true)
-                ? nil : "is another program's; if that is a proxy, give --shared-port"
+                ? nil : "is another program's; for a proxy or a daemon, give --shared-port"
         }
         earlyCount += 1
         return earlyCount == 100 ? "does not accept connections" : nil

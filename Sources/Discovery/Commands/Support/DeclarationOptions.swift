@@ -22,10 +22,10 @@ struct DeclarationOptions: ParsableArguments {
     /// Only HTTP has a form that is known here. Nodes split addresses at commas.
     private static func isMistyped(_ addresses: String) -> Bool {
         addresses.split(separator: ",").contains { address in
-            if address.contains(where: \.isWhitespace) { return true }
-            guard address.hasPrefix("http://") || address.hasPrefix("https://") else {
+            guard ["http://", "https://"].contains(where: address.lowercased().hasPrefix) else {
                 return false
             }
+            if address.contains(where: \.isWhitespace) { return true }
             let host = URLParts(Array(address.utf8)).map {
                 String(decoding: $0.host, as: UTF8.self)
             }
