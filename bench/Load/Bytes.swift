@@ -12,18 +12,11 @@ extension [UInt8] {
 
     /// Where `needle` begins, at `start` or later.
     func firstPosition(of needle: String, from start: Int = 0) -> Int? {
-        let wanted = Array(needle.utf8)
-        guard let first = wanted.first, count >= wanted.count else { return nil }
-        var position = start
-        while position + wanted.count <= count {
-            if self[position] == first,
-                self[position..<(position + wanted.count)].elementsEqual(wanted)
-            {
-                return position
-            }
-            position += 1
+        var needle = needle
+        let position = needle.withUTF8 {
+            unsafe bench_find(self, count, start, $0.baseAddress, $0.count)
         }
-        return nil
+        return position < 0 ? nil : position
     }
 
     /// Where `needle` begins for the last time.

@@ -20,7 +20,8 @@ struct RequestTemplate {
     init(_ text: String) {
         let source = Array(text.utf8)
         let marker = Array("{N".utf8)
-        var position = 0
+        var position = source.firstPosition(of: "{N") ?? source.count
+        bytes = Array(source[..<position])
         while position < source.count {
             guard source[position...].starts(with: marker),
                 let end = source[position...].firstIndex(of: UInt8(ascii: "}"))

@@ -304,3 +304,10 @@ int64_t bench_now(void) {
     clock_gettime(CLOCK_MONOTONIC, &time);
     return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
 }
+
+long bench_find(const uint8_t *bytes, size_t count, size_t start, const uint8_t *needle,
+                size_t needle_count) {
+    if (start >= count) return -1;
+    const uint8_t *found = memmem(bytes + start, count - start, needle, needle_count);
+    return found ? found - bytes : -1;
+}

@@ -35,10 +35,12 @@ final class Soak {
             + Array(repeating: 20, count: instances / 10 * 9 / 20)
         apps = sizes.enumerated().map(SoakApp.init)
         places = apps.enumerated().flatMap { app in app.element.hosts.map { (app.offset, $0) } }
-        for first in stride(from: 0, to: places.count, by: 200) {
-            let batch = places[first..<min(first + 200, places.count)]
+        for first in stride(from: 0, to: places.count, by: SoakCluster.writesMax) {
+            let batch = first..<min(first + SoakCluster.writesMax, places.count)
             try cluster.write(
-                batch.map { [apps] in apps[$0.app].request("register", host: $0.offset) })
+                batch.map { [apps, places] in
+                    (apps[places[$0].app].request("register", host: places[$0].offset), $0)
+                })
         }
         start = now()
         for index in 0..<count {
@@ -74,14 +76,18 @@ final class Soak {
 
     /// A host keeps its place among the renewals while the hosts around it are replaced.
     private func renew(upTo due: Int) throws {
-        for _ in 0..<min(50, max(0, due - renewals)) {
-            let index = renewals * Numbers.scattered % places.count
-            let (app, offset) = (apps[places[index].app], places[index].offset)
-            let size = app.hosts.count
-            let host = app.hosts.lowerBound + (offset + size - app.hosts.lowerBound % size) % size
-            try cluster.write(app.request("renew", host: host), as: index)
-            renewals += 1
-        }
+        // Late renewals would get instances evicted, which is no fault of the nodes.
+        guard due - renewals < places.count else { throw BenchError("the generator is too slow") }
+        let batch = renewals..<max(renewals, min(due, renewals + SoakCluster.writesMax))
+        try cluster.write(
+            batch.map { number in
+                let index = number * Numbers.scattered % places.count
+                let (app, offset) = (apps[places[index].app], places[index].offset)
+                let (first, size) = (app.hosts.lowerBound, app.hosts.count)
+                let host = first + (offset + size - first % size) % size
+                return (app.request("renew", host: host), index)
+            })
+        renewals = batch.upperBound
     }
 
     private func replaceHost() throws {
@@ -91,8 +97,8 @@ final class Soak {
             ? step / apps[0].hosts.count % largeCount
             : largeCount + (step / 20 * Self.laneCount + lane) % (apps.count - largeCount)
         let old = apps[app].hosts
-        try cluster.write(apps[app].request("register", host: old.upperBound), as: step)
-        try cluster.write(apps[app].request("cancel", host: old.lowerBound), as: step + 1)
+        try cluster.write([(apps[app].request("register", host: old.upperBound), step)])
+        try cluster.write([(apps[app].request("cancel", host: old.lowerBound), step + 1)])
         apps[app].hosts = old.lowerBound + 1..<old.upperBound + 1
         unsettled.append((now() + Self.grace, app, apps[app].hosts))
         replacements += 1

@@ -14,15 +14,17 @@ final class SoakCluster {
     private let folders: [TemporaryFolder]
     private(set) var nodes: [Server] = []
     private(set) var isUp: [Bool]
-    private let writers: [Control]
-    private var bulkWriters: [Control] = []
+    private var writers: [[Control]]
+
+    /// How many requests `write` takes at once.
+    static let writesMax = 200
 
     init(_ launcher: Launcher) throws {
         self.launcher = launcher
         ports = try (0..<Cluster.nodeCount).map { _ in try Connections.freePort() }
         folders = try ports.map { _ in try TemporaryFolder() }
         isUp = ports.map { _ in false }
-        writers = ports.map(Control.init)
+        writers = ports.map { _ in [] }
         nodes = try ports.indices.map(launch)
         try Waiters.wait("the nodes to listen") {
             lookForStarted()
@@ -38,7 +40,7 @@ final class SoakCluster {
 
     func kill(_ index: Int) {
         nodes[index].crash()
-        isUp[index] = false
+        (isUp[index], writers[index]) = (false, [])
     }
 
     func start(_ index: Int) throws { nodes[index] = try launch(index) }
@@ -55,22 +57,25 @@ final class SoakCluster {
         return isUp[home] ? home : (home + 1 + client / ports.count % 2) % ports.count
     }
 
-    /// Throws unless the node accepts the request. So an evicted instance ends the run.
-    func write(_ request: RequestTemplate, as client: Int) throws {
-        _ = try writers[node(for: client)].succeed(request)
-    }
-
-    /// Like `write`, with all requests under way at once.
-    func write(_ requests: [RequestTemplate]) throws {
-        while bulkWriters.count < requests.count {
-            bulkWriters.append(Control(port: ports[bulkWriters.count % ports.count]))
-            try bulkWriters[bulkWriters.count - 1].connect()
-        }
-        for (writer, request) in zip(bulkWriters, requests) { try writer.send(request) }
-        for writer in bulkWriters.prefix(requests.count) {
-            guard try writer.receive().body.starts(with: #"{"code":0,"#.utf8) else {
-                throw BenchError("a register was refused")
+    /// Sends all requests, each on a connection of its own, and then reads the responses. Throws
+    /// unless all are accepted, so an evicted instance ends the run.
+    func write(_ requests: [(request: RequestTemplate, client: Int)]) throws {
+        let used = try requests.map { request, client in
+            let node = node(for: client)
+            while writers[node].count < Self.writesMax {
+                writers[node].append(Control(port: ports[node]))
+                try writers[node].last?.connect()
             }
+            // Each connection has its turn, because nodes close idle ones.
+            let writer = writers[node].removeFirst()
+            writers[node].append(writer)
+            try writer.send(request)
+            return writer
+        }
+        for writer in used {
+            let body = try writer.receive().body
+            if body.starts(with: #"{"code":0,"#.utf8) { continue }
+            throw BenchError("a write got \(String(decoding: body.prefix(200), as: UTF8.self))")
         }
     }
 

@@ -67,6 +67,10 @@ int bench_tls_greet(int descriptor);
 /// TLS: finishes that handshake and sends `request`. No answer can be read. 0 after an error.
 int bench_tls_finish(int descriptor, const char *request);
 
+/// Where `needle` begins in `bytes`, at `start` or later; -1 if nowhere.
+long bench_find(const uint8_t *bytes, size_t count, size_t start, const uint8_t *needle,
+                size_t needle_count);
+
 /// CLOCK_MONOTONIC in nanoseconds.
 int64_t bench_now(void);
 
