@@ -1,4 +1,5 @@
 """Consul's clients. Each scenario runs against real Consul and against a node."""
+import itertools
 import json
 import subprocess
 import threading
@@ -107,9 +108,15 @@ def test_traefik_carries_traffic(registry, programs):
     def served():
         return {get(f"http://{front}/") for _ in range(4)}
 
+    def has_dropped_a():
+        # Traefik discards a change that comes while it reads the catalog, until the next one.
+        registry.add(f"other{next(numbers)}", "c", 81, {})
+        return served() == {"b"}
+
+    numbers = itertools.count()
     eventually(lambda: served() == {"a", "b"}, seconds=30)
     registry.remove("web", "a")
-    eventually(lambda: served() == {"b"}, seconds=30)
+    eventually(has_dropped_a, seconds=30)
 
 
 @needs("prometheus")
