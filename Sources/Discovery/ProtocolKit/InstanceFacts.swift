@@ -20,7 +20,7 @@ package struct InstanceFacts {
     package let hostname: String
     package let region: String
     package let version: String
-    /// Those that have a host and a port, in their order.
+    /// The addresses that have a host and a port, in their order.
     package let addresses: [Address]
     /// Sorted by key, without the keys that only nodes and commands use.
     package let metadata: [(key: String, value: String)]

@@ -8,7 +8,7 @@ enum Probe {
         case open(String)
         /// All of them refuse.
         case refused
-        /// It takes a connection, but not for the program; see `Listeners`.
+        /// The port takes a connection, but not for the program; see `Listeners`.
         case foreign
         case unknown
     }
