@@ -25,6 +25,18 @@ struct EventTests {
         #expect(kinds(node.why("")).count == 5)
     }
 
+    @Test func `a cancel that is alone in its turn does not keep the turn's buffer`() throws {
+        let node = TestNode()
+        _ = node.register("h1")
+        node.send { id, batch in
+            batch.bytes.reserveCapacity(8_192)
+            return .requested(id, .cancel(Cancellation(key: batch.store(key("h1").packed))))
+        }
+        let kept = node.node.cancels.keys + node.node.events.events(from: 1).map(\.key)
+        #expect(kept == [key("h1"), key("h1")])
+        #expect(kept.allSatisfy { $0.packed.capacity < 100 })
+    }
+
     @Test func `clients that are refused again and again displace no other event`() {
         let node = TestNode { $0.instanceBytesMax = 1 }
         _ = node.register("h1")

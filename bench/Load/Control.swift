@@ -70,10 +70,18 @@ final class Control {
 
     /// Appends what has arrived, and waits if nothing has.
     func read(into bytes: inout [UInt8]) throws {
+        var result = 0
         let chunk = unsafe [UInt8](unsafeUninitializedCapacity: 65_536) { buffer, count in
-            count = max(0, unsafe Glibc.read(descriptor, buffer.baseAddress, buffer.count))
+            // With a time-out, a read is interrupted even by a pause of the process.
+            repeat {
+                result = unsafe Glibc.read(descriptor, buffer.baseAddress, buffer.count)
+            } while result < 0 && errno == EINTR
+            count = max(0, result)
         }
-        guard !chunk.isEmpty else { throw BenchError("port \(port) answered nothing") }
+        guard result > 0 else {
+            let cause = result == 0 ? "it closed the connection" : "errno \(errno)"
+            throw BenchError("port \(port) answered nothing: \(cause)")
+        }
         bytes += chunk
     }
 

@@ -9,7 +9,7 @@ extension Node {
             effects.append(.answer(id, renew(key, renewal, at: now)))
         case .register(let registration): register(id, registration, at: now)
         case .cancel(let cancellation):
-            let key = InstanceKey(packed: Array(batch.bytes[cancellation.key.range]))
+            let key = InstanceKey(packed: batch.bytes.copy(cancellation.key))
             cancel(id, key, cancellation, at: now)
         case .set(let setting): sets.add(setting, for: id, of: batch)
         case .drain(let request): drain(id, request, at: now)

@@ -173,6 +173,15 @@ extension Bench {
     /// Nine periods. In each, one node is killed and is down for a tenth of the period.
     func soak() throws -> [Row] {
         let cluster = try SoakCluster(launcher)
+        do {
+            return try soak(cluster)
+        } catch {
+            let logs = cluster.nodes.map { "the node on port \($0.port):\n\($0.logTail)" }
+            throw BenchError("\(error)\n\(logs.joined(separator: "\n"))")
+        }
+    }
+
+    private func soak(_ cluster: SoakCluster) throws -> [Row] {
         let soak = try Soak(cluster, instances: options.scale, consumers: options.waiters)
         Console.progress("  all instances and consumers are in")
         let (period, periods) = options.smoke ? (1, 3) : (Double(options.minutes) * 60 / 9, 9)

@@ -56,7 +56,7 @@ package struct Changes: Equatable, Sendable {
     package init(isSameZone: Bool) { self.isSameZone = isSameZone }
 
     package func key(of renewal: Renewal) -> InstanceKey {
-        InstanceKey(packed: Array(bytes[renewal.key.range]))
+        InstanceKey(packed: bytes.copy(renewal.key))
     }
 }
 

@@ -47,6 +47,10 @@ extension Span<UInt8> {
 }
 
 extension Array<UInt8> {
+    /// The bytes in an allocation of their own size. For all that outlives a reused buffer:
+    /// `Array(buffer[range])` keeps the whole buffer if the range happens to cover its contents.
+    package func copy(_ place: ByteRange) -> [UInt8] { span.extracting(place.range).copied }
+
     package func holdsSame(as other: Span<UInt8>) -> Bool { span.holdsSame(as: other) }
 
     /// Like `lexicographicallyPrecedes`, without its generic overhead.

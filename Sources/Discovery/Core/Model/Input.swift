@@ -43,7 +43,7 @@ package struct Batch: Sendable {
         return askedApps.count - apps.count..<askedApps.count
     }
 
-    func appKey(_ range: ByteRange) -> AppKey { AppKey(packed: Array(bytes[range.range])) }
+    func appKey(_ range: ByteRange) -> AppKey { AppKey(packed: bytes.copy(range)) }
 
     package mutating func removeAll() {
         bytes.removeAll(keepingCapacity: true)

@@ -44,9 +44,9 @@ package enum Operation: Sendable {
         switch self {
         case .register(let registration): return [app(of: registration.key)]
         case .renew(let renewal):
-            return [app(of: InstanceKey(packed: Array(batch.bytes[renewal.key.range])))]
+            return [app(of: InstanceKey(packed: batch.bytes.copy(renewal.key)))]
         case .cancel(let cancellation):
-            return [app(of: InstanceKey(packed: Array(batch.bytes[cancellation.key.range])))]
+            return [app(of: InstanceKey(packed: batch.bytes.copy(cancellation.key)))]
         case .set(let setting):
             var seen: Set<AppKey> = []
             return setting.changes.map { app(of: $0.key) }.filter { seen.insert($0).inserted }

@@ -62,7 +62,7 @@ extension RequestReader {
         if items.count < 2 { return }
         var names: Set<[UInt8]> = []
         for index in items.indices {
-            let isNew = names.insert(Array(fields.bytes[items[index].range])).inserted
+            let isNew = names.insert(fields.bytes.copy(items[index])).inserted
             if !isNew { items[index] = .empty }
         }
     }

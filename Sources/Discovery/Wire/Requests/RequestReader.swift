@@ -113,5 +113,5 @@ package struct RequestReader: ~Copyable {
         return ByteRange(start: start, count: batch.bytes.count - start)
     }
 
-    func array(_ range: ByteRange) -> [UInt8] { Array(fields.bytes[range.range]) }
+    func array(_ range: ByteRange) -> [UInt8] { fields.bytes.copy(range) }
 }
