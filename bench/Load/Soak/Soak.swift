@@ -21,6 +21,8 @@ final class Soak {
     /// The last compressed list of each app, which most of its consumers get too.
     private var decoded: [Int: (body: [UInt8], reader: SoakConsumer)] = [:]
     private let start: Int64
+    /// When the last consumer sent its first poll. Its first list has `grace` too.
+    private var connected: Int64 = 0
     private var lastAudit: Int64 = 0
     private(set) var renewals = 0
     private(set) var replacements = 0
@@ -51,6 +53,7 @@ final class Soak {
             try connect(index)
             if index % 100 == 0 { try receive() }
         }
+        connected = now()
     }
 
     deinit { close(epoll) }
@@ -106,7 +109,7 @@ final class Soak {
 
     /// Finds consumers that have missed a change, which no response would show.
     private func audit() throws {
-        guard now() - start > Self.grace else { return }
+        guard now() - connected > Self.grace else { return }
         let part = Int(lastAudit / 500_000_000) % 10
         for index in stride(from: part, to: consumers.count, by: 10) {
             let consumer = consumers[index]
