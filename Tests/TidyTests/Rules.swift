@@ -20,6 +20,10 @@ enum Rules {
         "unsafe", "Hasher", "Float", "Double",
     ]
 
+    static let protocols = [
+        "Bilibili", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "Prometheus",
+    ]
+
     static func length(_ file: SourceFile) -> [Violation] {
         var violations: [Violation] = []
         for (index, line) in file.lines.enumerated() where line.count > columnsMax {
@@ -58,9 +62,7 @@ enum Rules {
             if module == "DiscoveryServer", !file.isUnder("Sources/Discovery/Program") {
                 return "only Sources/Discovery/Program may import the server: move it to Shared"
             }
-            if ["Bilibili", "Consul", "Dashboard", "Envoy", "Prometheus"].contains(where: {
-                module == "Discovery\($0)"
-            }),
+            if protocols.contains(where: { module == "Discovery\($0)" }),
                 !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift"
             {
                 return "only Server/Protocols.swift names a protocol: go through the gateway"
@@ -112,6 +114,9 @@ enum Rules {
                 }
                 if file.isUnder("Sources"), containsWord("print", in: code) {
                     return "print: log it, or write it to a StandardStream"
+                }
+                if code.contains("Mutex<(@" + "Sendable") {
+                    return "a function in a Mutex grows with each use: take a CallbackSlot"
                 }
                 if code.contains("fatalError()") {
                     return "fatalError() says nothing: give it a sentence"

@@ -1,6 +1,5 @@
 internal import CLibevent
 internal import Glibc
-internal import Synchronization
 
 /// The messages of the loops and of libevent. One log for the whole process, because libevent has
 /// only one.
@@ -22,12 +21,12 @@ package enum LoopLog {
     /// The version of the library in use, such as `2.1.12-stable`.
     package static var libeventVersion: String { unsafe String(cString: event_get_version()) }
 
-    private static let sink = Mutex<(@Sendable (Severity, String) -> Void)?>(nil)
+    private static let sink = CallbackSlot<@Sendable (Severity, String) -> Void>()
 
     /// Sends all messages to `sink`, on whichever thread they arise. Call it
     /// before the first loop starts.
     package static func redirect(to sink: @escaping @Sendable (Severity, String) -> Void) {
-        self.sink.withLock { $0 = sink }
+        self.sink.function = sink
         unsafe event_set_log_callback(logged)
         event_set_fatal_callback(died)
     }
@@ -38,7 +37,7 @@ package enum LoopLog {
     }
 
     static func write(_ severity: Severity, _ text: String) {
-        let sink = sink.withLock { $0 }
+        let sink = sink.function
         sink?(severity, text)
     }
 }

@@ -1,3 +1,4 @@
+internal import DiscoveryHTTP
 internal import Synchronization
 
 /// Files that an operator may change while the node runs.
@@ -25,7 +26,7 @@ final class FileWatcher<Source: WatchedSource>: Sendable {
     private let source: Mutex<Source>
     private let lastStatus: Mutex<Source.Status>
     /// Locked while it is called, so that `stop` waits for that. Nil: stopped, or not started.
-    private let handler = Mutex<Handler?>(nil)
+    private let handler = CallbackSlot<Handler>()
 
     init(_ source: Source) {
         lastStatus = Mutex(source.status)
@@ -37,22 +38,22 @@ final class FileWatcher<Source: WatchedSource>: Sendable {
 
     /// Polls at once, on the caller's thread, and then regularly.
     func start(onChange: @escaping Handler = { _ in }) {
-        handler.withLock { $0 = onChange }
+        handler.function = onChange
         update { $0.poll() }
         repeatEvery(milliseconds: Source.pollMilliseconds, "files") { [self] in
-            if handler.withLock({ $0 != nil }) { update { $0.poll() } }
+            if handler.function != nil { update { $0.poll() } }
         }
     }
 
     /// The handler is not called after this returns. Does not wait for a disk.
-    func stop() { handler.withLock { $0 = nil } }
+    func stop() { handler.function = nil }
 
     /// Changes the source between two polls, and reports the change that `modify` returns.
     func update(_ modify: (inout Source) -> Source.Change?) {
         source.withLock { source in
             let (change, status) = (modify(&source), source.status)
             lastStatus.withLock { $0 = status }
-            if let change { handler.withLock { $0?(change) } }
+            if let change { handler.use { $0(change) } }
             source.log()
         }
     }

@@ -267,25 +267,25 @@ struct Daemon {
 /// Opens the node's listeners as soon as the node has joined, unless it is stopped before.
 private final class Opening: Sendable {
     private let queue = DispatchQueue(label: "discovery.opening")
-    private let action = Mutex<(@Sendable () -> Bool)?>(nil)
+    private let action = CallbackSlot<@Sendable () -> Bool>()
     private static let pause = DispatchTimeInterval.seconds(1)
 
     /// Sets what `begin` does, again and again until it returns true. Call this before the node
     /// starts to join.
-    func prepare(_ action: @escaping @Sendable () -> Bool) { self.action.withLock { $0 = action } }
+    func prepare(_ action: @escaping @Sendable () -> Bool) { self.action.function = action }
 
     /// Does not wait for the action. This is called on the node's queue, and the action needs that
     /// queue and every loop.
     @Sendable func begin() {
         queue.async { [self] in
-            guard let action = action.withLock({ $0 }), !action() else { return }
+            guard let action = action.function, !action() else { return }
             queue.asyncAfter(deadline: .now() + Opening.pause) { [self] in begin() }
         }
     }
 
     /// No listener is opened after this returns.
     func cancel() {
-        action.withLock { $0 = nil }
+        action.function = nil
         queue.sync {}
     }
 }

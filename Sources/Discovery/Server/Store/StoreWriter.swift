@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
@@ -23,7 +24,7 @@ final class StoreWriter: Sendable {
     private let state: Mutex<State>
     private let health: StoreHealth
     private let queue = DispatchQueue(label: "discovery.store")
-    private let tell = Mutex<(@Sendable (Input) -> Void)?>(nil)
+    private let tell = CallbackSlot<@Sendable (Input) -> Void>()
     private let isStopping = Atomic(false)
 
     /// A full disk is tried again this often.
@@ -53,7 +54,7 @@ final class StoreWriter: Sendable {
     /// called on the caller's thread, and then on the queue.
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return }
-        self.tell.withLock { $0 = tell }
+        self.tell.function = tell
         do { try load() } catch { health.cannotStart(error) }
     }
 
@@ -105,7 +106,7 @@ final class StoreWriter: Sendable {
         }
     }
 
-    private func say(_ input: Input) { tell.withLock { $0 }?(input) }
+    private func say(_ input: Input) { tell.function?(input) }
 }
 
 /// How much time has passed, and for how much of it this thread and the others have run.
