@@ -14,6 +14,9 @@ FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
 SEEDS ?= 10000
 FROM ?= 1
+# Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
+# and leaves the package's own build out of date.
+EXAMPLE_BUILD ?= .build-example
 # The commit of the last release, 1.0.0, and where it is built.
 RELEASED := b72df83
 RELEASED_TREE := .build-released/$(RELEASED)
@@ -48,14 +51,14 @@ deps:
 	    echo "Swift 6.3 or newer is needed and '$(SWIFT)' is not in PATH:" \
 	        "install it from https://www.swift.org/install" >&2; exit 1; }
 	@if ! { [ -e /usr/include/event2/event.h ] && [ -e /usr/include/sqlite3.h ] && \
-	    [ -e /usr/include/zlib.h ] && \
+	    [ -e /usr/include/zlib.h ] && [ -e /usr/include/expat.h ] && \
 	    [ -e /usr/include/openssl/sha.h ] && [ -e /usr/include/toml++/toml.h ] && \
 	    ls /usr/lib/*/pkgconfig/libevent_extra.pc >/dev/null 2>&1 && \
 	    command -v git >/dev/null && command -v g++ >/dev/null && \
 	    command -v dpkg-shlibdeps >/dev/null; }; then \
 	    $(APT_INSTALL) \
-	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev g++ dpkg-dev \
-	        git ca-certificates; fi
+	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev libexpat1-dev \
+	        g++ dpkg-dev git ca-certificates; fi
 
 # Build the server for production.
 build: deps
@@ -94,7 +97,8 @@ test-interop: deps .build-interop/installed
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
 
 .build-interop/installed: Tests/Interop/install.sh
-	$(APT_INSTALL) haproxy iproute2 python3-dnspython python3-pip python3-pytest python3-yaml
+	$(APT_INSTALL) bind9-dnsutils haproxy iproute2 python3-dnspython python3-pip python3-pytest \
+	    python3-yaml
 	Tests/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
@@ -105,8 +109,8 @@ test-bench: deps
 
 # Test a web service that uses the libraries, in a package of its own.
 test-example: deps
-	DISCOVERY_STRICT= $(SWIFT) test $(TEST_FLAGS) \
-	    --package-path Tests/WebExample --scratch-path .build-example
+	DISCOVERY_STRICT= SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) test $(TEST_FLAGS) \
+	    --package-path Tests/WebExample --scratch-path $(EXAMPLE_BUILD)
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
