@@ -38,6 +38,7 @@ extension Node {
             return poll(id, apps, filter, wait, batch, at: now)
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query.wait, at: now)
+        case .changes(let env): return readChanges(of: env, at: now)
         case .everything:
             if protectedUntil != nil { return Node.notReady }
             fullCopy.waiting.append(.init(id: id))

@@ -50,20 +50,7 @@ extension AppView {
 extension Instance {
     /// The `weight` in the instance's metadata, or the usual one.
     package var weight: Int64 {
-        let content = self.content
-        let packed = content.packed.span
-        var reader = content.reader
-        _ = reader.field(of: packed)
-        _ = reader.field(of: packed)
-        for _ in 0..<reader.count(in: packed) { _ = reader.field(of: packed) }
-        let name = "weight".utf8.span
-        for _ in 0..<reader.count(in: packed) {
-            let key = reader.field(of: packed)
-            let value = reader.field(of: packed)
-            if packed.extracting(key.range).holdsSame(as: name) {
-                return Balancing.weight(packed.extracting(value.range))
-            }
-        }
-        return Balancing.weightUsual
+        guard let value = shown.value(for: "weight") else { return Balancing.weightUsual }
+        return Balancing.weight(value.span)
     }
 }

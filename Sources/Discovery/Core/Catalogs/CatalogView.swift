@@ -13,9 +13,15 @@ package final class CatalogView: Sendable {
     /// Roughly the memory of the instances.
     package let byteCount: Int
     package let attachment: (any ViewAttachment)?
+    /// Only for `Query.Scope.changes`.
+    package let changes: RecentChanges?
     private let unsorted: [App]
 
-    init(_ apps: [App], latest: Int64, attachment: (any ViewAttachment)?) {
+    init(
+        _ apps: [App], latest: Int64, changes: RecentChanges? = nil,
+        attachment: (any ViewAttachment)?
+    ) {
+        self.changes = changes
         unsorted = apps
         self.latest = latest
         self.attachment = attachment
@@ -32,6 +38,14 @@ package final class CatalogView: Sendable {
 
     /// The same view with some of its apps.
     package func filter(_ isIncluded: (AppKey) -> Bool) -> CatalogView {
-        CatalogView(unsorted.filter { isIncluded($0.key) }, latest: latest, attachment: nil)
+        var changes = changes
+        changes?.all.removeAll { !isIncluded($0.key.app) }
+        return CatalogView(
+            unsorted.filter { isIncluded($0.key) }, latest: latest, changes: changes,
+            attachment: nil)
+    }
+
+    func adding(_ changes: RecentChanges, attachment: (any ViewAttachment)?) -> CatalogView {
+        CatalogView(unsorted, latest: latest, changes: changes, attachment: attachment)
     }
 }

@@ -11,6 +11,9 @@ struct Catalogs {
         var timestamp = LatestTimestamp()
         /// Kept until the next change, or `viewsEnd`.
         var view: CatalogView?
+        var viewWithChanges: CatalogView?
+
+        mutating func dropViews() { (view, viewWithChanges) = (nil, nil) }
     }
 
     /// Where an app is listed, and with which content.
@@ -51,7 +54,7 @@ struct Catalogs {
         catalogs[index].content ^= exchange(&listing.content, with: application.content)
         catalogs[index].content ^= application.content
         catalogs[index].timestamp.change(version: version)
-        catalogs[index].view = nil
+        catalogs[index].dropViews()
         listings[Int(app)] = listing
         watchers.changed(listing.catalog, at: now)
         if application.instanceCount == 0 { unlist(app, listing) }
@@ -124,9 +127,20 @@ struct Catalogs {
         return view
     }
 
+    mutating func viewWithChanges(_ index: UInt32, of registry: borrowing Registry, at now: Int64)
+        -> CatalogView
+    {
+        if let view = catalogs[Int(index)].viewWithChanges { return view }
+        let changes = registry.changeLog.changes(in: catalogs[Int(index)].env)
+        let view = view(index, of: registry.applications, registry.makeAttachment, at: now)
+            .adding(changes, attachment: registry.makeAttachment?(changes.all.count))
+        catalogs[Int(index)].viewWithChanges = view
+        return view
+    }
+
     mutating func dropViews() {
         if viewsEnd.take() == nil { return }
-        for index in catalogs.indices { catalogs[index].view = nil }
+        for index in catalogs.indices { catalogs[index].dropViews() }
     }
 
     /// See `LatestTimestamp.clamp`.

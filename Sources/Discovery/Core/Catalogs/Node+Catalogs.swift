@@ -27,6 +27,13 @@ extension Node {
         return nil
     }
 
+    mutating func readChanges(of env: [UInt8], at now: Moment) -> Outcome {
+        if protectedUntil != nil { return Node.notReady }
+        let index = catalogs.ensure(env)
+        defer { catalogs.tidy(index) }
+        return .catalog(catalogs.viewWithChanges(index, of: registry, at: now.monotonic))
+    }
+
     /// Ends the waits whose catalog has changed or whose time is over, up to `wakesPerStepMax`.
     mutating func wakeCatalogWaiters(at now: Moment) {
         var budget = settings.wakesPerStepMax

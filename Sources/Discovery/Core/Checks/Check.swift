@@ -18,6 +18,13 @@ package struct Check: Equatable, Sendable {
     package var failures = 2
     package var successes = 1
     package var verifiesCertificate = true
+    package var method = "GET"
+    /// Whether a new instance is critical until its checks have passed.
+    package var startsCritical = false
+
+    /// Only methods that change nothing: a client could otherwise use a node to stop other
+    /// services.
+    package static let methods = ["GET", "HEAD", "OPTIONS"]
 
     package var sendsBytes: Bool { kind == .http || kind == .https }
     /// The value of a `Host` header.
@@ -28,7 +35,7 @@ package struct Check: Equatable, Sendable {
     }
 
     /// Names the check in evidence. The query is left out.
-    var subject: String {
+    package var subject: String {
         if kind == .ttl { return "ttl" }
         return String("\(kind.rawValue)://\(authority)\(path.prefix { $0 != "?" })".prefix(100))
     }
@@ -144,10 +151,21 @@ extension Check {
                 throw Malformed("verify must be true or false, and is only for https")
             }
             verifiesCertificate = flag
+        case "method":
+            guard sendsBytes, Self.methods.contains(text) else {
+                throw Malformed("method must be GET, HEAD or OPTIONS, and is not for tcp")
+            }
+            method = text
+        case "initial":
+            guard ["passing", "critical"].contains(text) else {
+                throw Malformed(
+                    "initial must be passing or critical, got \(Malformed.quote(value))")
+            }
+            startsCritical = text == "critical"
         default:
             throw Malformed(
                 "\(Malformed.quote(option)) is no option; there are interval, timeout, failures, "
-                    + "successes and verify")
+                    + "successes, verify, method and initial")
         }
     }
 }

@@ -17,6 +17,7 @@ package struct CheckRun: Sendable {
     package var check: Check
     /// The 16 bytes of the IPv6 address that the register came from; empty if that is not known.
     package var source: [UInt8]
+    package var headers: [CheckHeader] = []
 }
 
 /// Why the node may not make a check that was registered from `source`; nil if it may, or if only

@@ -19,9 +19,10 @@ struct CheckedInstance {
     let checks: [Check]
     var removeAfter: Int64?
     /// As in `Record.State`.
-    var source: [UInt8] = []
+    fileprivate(set) var source: [UInt8] = []
+    fileprivate(set) var headers: [CheckHeader] = []
     fileprivate(set) var health: Health?
-    /// When this node took the present state of `health`, monotonic.
+    /// When this node took the present state of `health`, or a later register, monotonic.
     fileprivate(set) var changed: Int64 = 0
     /// One for each check while this node is the owner; otherwise empty.
     var progress: [Progress] = []
@@ -53,6 +54,7 @@ struct CheckTable {
     /// Checks, not instances.
     private(set) var checkCount = 0
     private(set) var ownedCount = 0
+    private var headerBytes = 0
 
     init(socketsMax: Int, now: Int64) {
         wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 2_048, now: now)
@@ -61,7 +63,7 @@ struct CheckTable {
 
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
-    var byteCount: Int { checkCount * 600 }
+    var byteCount: Int { checkCount * 600 + headerBytes }
     var allIndices: [Int] { entries.indices.filter { entries[$0] != nil } }
 
     var nextDue: Int64? {
@@ -93,9 +95,20 @@ struct CheckTable {
         disown(index)
         count(index, by: -1)
         checkCount -= self[index].checks.count
+        headerBytes -= self[index].headers.byteCount
         (entries[index], indices[slot]) = (nil, nil)
         vacant.append(index)
     }
+
+    /// Takes what a register has brought besides its content.
+    mutating func setSource(from state: Record.State, of index: Int) {
+        headerBytes += state.checkHeaders.byteCount - self[index].headers.byteCount
+        self[index].source = state.source
+        self[index].headers = state.checkHeaders
+    }
+
+    /// A new process has all of `removeAfter` to come up.
+    mutating func restartClock(of index: Int, at now: Int64) { self[index].changed = now }
 
     mutating func set(_ health: Health, of index: Int, key: InstanceKey, at now: Int64) {
         count(index, by: -1)

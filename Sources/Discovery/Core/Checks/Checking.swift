@@ -36,8 +36,10 @@ extension Node {
         }
         let entry = checks[index]
         checks[index].progress[check].due = now
-        effects.append(
-            .check(CheckRun(id: id, check: entry.checks[check], source: address(in: entry.source))))
+        let run = CheckRun(
+            id: id, check: entry.checks[check], source: address(in: entry.source),
+            headers: entry.headers.filter { $0.check == check })
+        effects.append(.check(run))
     }
 
     mutating func checked(_ id: UInt64, _ result: CheckRun.Result, at now: Moment) {
@@ -114,7 +116,11 @@ extension Node {
             let state = worst.state
         else { return }
         let isComplete = entry.progress.allSatisfy { $0.state != nil }
-        if state > entry.state || (state < entry.state && isComplete) {
+        // The first evidence replaces the reason of a start, although the state stays.
+        let isFirst = entry.health?.reason.elementsEqual(Node.awaitingFirstPass.utf8) == true
+        if state > entry.state || (state < entry.state && isComplete)
+            || (isFirst && state == .critical)
+        {
             return report(state, of: index, because: worst.reason, at: now)
         }
         guard state == .critical, let limit = entry.removeAfter,

@@ -14,7 +14,7 @@ package struct Declarations: Equatable, Sendable {
     package static let checkKey = "discovery.check"
     package static let removeAfterKey = "discovery.remove_after"
     package static let permanent = "permanent"
-    static let checksMax = 8
+    package static let checksMax = 8
 
     /// The key under which the commands and the library declare their check at this position.
     package static func checkKey(at index: Int) -> String {

@@ -80,10 +80,12 @@ extension Node {
     }
 
     /// Called when a new version is stored. `isNewProcess`: it comes from a register.
-    mutating func noteSource(_ source: [UInt8], of slot: UInt32, isNewProcess: Bool, at now: Int64)
-    {
+    mutating func noteSource(
+        in state: Record.State, of slot: UInt32, isNewProcess: Bool, at now: Int64
+    ) {
         guard let index = checks.index(of: slot) else { return }
-        if !source.isEmpty { checks[index].source = source }
+        if !state.source.isEmpty { checks.setSource(from: state, of: index) }
+        if isNewProcess { checks.restartClock(of: index, at: now) }
         assign(index, due: now, at: now)
         if isNewProcess, checks[index].isOwned, checks[index].state != .passing {
             checks.own(index, due: now, now: now)
@@ -93,5 +95,24 @@ extension Node {
     /// The address that the instance was registered from, if it has checks.
     func source(of slot: UInt32) -> [UInt8] {
         checks.index(of: slot).map { checks[$0].source } ?? []
+    }
+
+    @inline(__always)
+    func checkHeaders(of slot: UInt32) -> [CheckHeader] {
+        checks.index(of: slot).map { checks[$0].headers } ?? []
+    }
+
+    /// The headers of those checks that new content has unchanged. Otherwise a `set` could send the
+    /// secrets of one check to the target of another.
+    func checkHeaders(of slot: UInt32, keptIn content: InstanceContent) -> [CheckHeader] {
+        guard let index = checks.index(of: slot), !checks[index].headers.isEmpty else { return [] }
+        let (old, new) = (checks[index].checks, Declarations(content).checks)
+        return checks[index].headers.compactMap { header in
+            guard header.check < old.count else { return nil }
+            if old == new { return header }
+            return new.firstIndex(of: old[header.check]).flatMap {
+                CheckHeader(check: $0, name: header.name, value: header.value)
+            }
+        }
     }
 }

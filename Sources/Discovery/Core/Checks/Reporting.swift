@@ -6,6 +6,7 @@
 extension Node {
     /// Texts in records have at most 255 bytes.
     private static let reasonBytesMax = 250
+    static let awaitingFirstPass = "its checks have not passed yet"
 
     /// Called by the owner when the state changes.
     mutating func report(
@@ -19,6 +20,17 @@ extension Node {
             since: version)
         hold(health, for: index, at: now)
         tell([registry.instance(at: checks[index].slot).key], from: .client, at: now.monotonic)
+    }
+
+    /// Called with a client's register. The state travels in the same record as the instance, so no
+    /// node lists the instance as up before; see `Check.startsCritical`.
+    /// `old`: the checks before. Those that have passed do not start anew.
+    mutating func awaitFirstPass(of slot: UInt32, after old: CheckedInstance?, at now: Moment) {
+        let passed = old?.state == .critical ? [] : old?.checks ?? []
+        guard let index = checks.index(of: slot), checks[index].health == nil,
+            checks[index].checks.contains(where: { $0.startsCritical && !passed.contains($0) })
+        else { return }
+        report(.critical, of: index, because: Node.awaitingFirstPass, at: now)
     }
 
     private mutating func hold(_ health: Health, for index: Int, at now: Moment) {
@@ -46,7 +58,7 @@ extension Node {
             Declarations(state.content).checks == checks[index].checks
         else { return .same }
         if checks[index].source.isEmpty, !state.source.isEmpty {
-            checks[index].source = state.source
+            checks.setSource(from: state, of: index)
             assign(index, due: now.monotonic, at: now.monotonic)
             registry.changes.append(registry.instance(at: slot).key)
         }

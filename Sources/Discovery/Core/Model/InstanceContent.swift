@@ -105,6 +105,22 @@ package struct InstanceContent: Equatable, Sendable {
         return true
     }
 
+    /// The value of a metadata key; nil if it is missing or empty. Allocates nothing.
+    package func value(for key: String) -> ArraySlice<UInt8>? {
+        let span = packed.span
+        let wanted = key.utf8.span
+        var reader = self.reader
+        for _ in 0..<2 { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) {
+            let (name, value) = (reader.field(of: span), reader.field(of: span))
+            if span.extracting(name.range).holdsSame(as: wanted) {
+                return value.isEmpty ? nil : packed[value.range]
+            }
+        }
+        return nil
+    }
+
     /// How many entries the metadata has, and the bytes of their keys and values.
     package var metadataSize: (entries: Int, bytes: Int) {
         let span = packed.span

@@ -65,6 +65,8 @@ package struct InstanceKey: Hashable, Sendable {
 
     private static let listingOrder = [1, 0, 2, 3]
 
+    package var app: AppKey { AppKey(packed: packed.copy(application)) }
+
     /// The key of its application, as a prefix of `packed`.
     package var application: ByteRange {
         ByteRange(start: 0, count: PackedKey.end(of: 2, in: packed.span))

@@ -38,18 +38,16 @@ package enum Operation: Sendable {
 
     /// The apps that the operation names. Those of a query are in the order of `Batch.askedApps`.
     package func apps(in batch: borrowing Batch) -> [AppKey] {
-        func app(of key: InstanceKey) -> AppKey {
-            AppKey(packed: Array(key.packed[key.application.range]))
-        }
         switch self {
-        case .register(let registration): return [app(of: registration.key)]
+        case .register(let registration):
+            return [registration.key.app] + (registration.replaces.map { [$0.app] } ?? [])
         case .renew(let renewal):
-            return [app(of: InstanceKey(packed: batch.bytes.copy(renewal.key)))]
+            return [InstanceKey(packed: batch.bytes.copy(renewal.key)).app]
         case .cancel(let cancellation):
-            return [app(of: InstanceKey(packed: batch.bytes.copy(cancellation.key)))]
+            return [InstanceKey(packed: batch.bytes.copy(cancellation.key)).app]
         case .set(let setting):
             var seen: Set<AppKey> = []
-            return setting.changes.map { app(of: $0.key) }.filter { seen.insert($0).inserted }
+            return setting.changes.map(\.key.app).filter { seen.insert($0).inserted }
         case .drain(let drain): return AppKey(env: drain.env, appid: drain.appid).map { [$0] } ?? []
         case .query(let query):
             guard case .apps(let indices, _) = query.scope else { return [] }

@@ -5,6 +5,8 @@ package struct Query: Sendable {
         case apps(Range<Int>, Filter = Filter())
         /// All apps of an env. `latest`: the timestamp that the client has, 0 if it has nothing.
         case catalog(env: [UInt8], latest: Int64 = 0)
+        /// The catalog of an env with its `RecentChanges`. Never waits.
+        case changes(env: [UInt8])
         /// All instances. Never waits.
         case everything
     }
@@ -18,6 +20,10 @@ package struct Query: Sendable {
         /// Whether the times of renewals may be `NodeSettings.fetchAge` old at most. Otherwise a
         /// view is used until its app changes. Ignored with a wait.
         package var needsRenewalTimes: Bool
+
+        package static var anyStatus: Filter {
+            Filter(statuses: InstanceStatus.up.mask | InstanceStatus.waiting.mask)
+        }
 
         package init(
             zone: ByteRange = .empty, statuses: UInt8 = InstanceStatus.up.mask,

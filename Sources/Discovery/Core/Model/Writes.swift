@@ -21,6 +21,13 @@ package struct Registration: Sendable {
     package var author: [UInt8] = []
     /// Nil unless a client sends this on a connection that can be watched.
     package var channel: Channel?
+    /// For the checks that `content` declares.
+    package var checkHeaders: [CheckHeader] = []
+    /// An instance that is cancelled if this one is accepted.
+    package var replaces: InstanceKey?
+    /// Set if this only amends the instance in that version, which keeps the source of its
+    /// register. Refused if the instance has changed since.
+    package var basis: Int64?
 
     package init(
         key: InstanceKey, content: InstanceContent, status: InstanceStatus,
@@ -82,6 +89,8 @@ package struct SetRequest: Sendable {
         package var key: InstanceKey
         package var status: InstanceStatus?
         package var metadata: Metadata
+        /// The version that the change was computed from, if any. Refused if there is another.
+        package var basis: Int64?
 
         package init(
             key: InstanceKey, status: InstanceStatus? = nil, metadata: Metadata = .unchanged
@@ -98,6 +107,8 @@ package struct SetRequest: Sendable {
     package var version: Int64
     /// The address of the client; empty if another node tells.
     package var author: [UInt8] = []
+    /// Whether the provider itself sends this as a heartbeat, so that it counts as a renewal.
+    package var renews = false
 
     package init(changes: [Change], sender: Sender = .client, version: Int64 = 0) {
         self.changes = changes

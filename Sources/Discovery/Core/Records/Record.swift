@@ -33,6 +33,8 @@ package struct Record: Equatable, Sendable {
         /// them. The source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
+        /// They count only with a source.
+        package var checkHeaders: [CheckHeader] = []
 
         /// The status that a Go node is told.
         package var statusForGoNodes: InstanceStatus { drainedContent == nil ? status : .waiting }
@@ -87,6 +89,7 @@ package struct Record: Equatable, Sendable {
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
             + (state?.health.map { $0.reason.count + $0.observer.count + 32 } ?? 0)
+            + (state?.checkHeaders.byteCount ?? 0)
     }
 }
 
@@ -103,7 +106,10 @@ extension Record {
             state.drainedContent =
                 instance.isCritical ? state.content : instance.shown.removing(Health.markKey)
         }
-        if let checked { (state.source, state.health) = (checked.source, checked.health) }
+        if let checked {
+            (state.source, state.health) = (checked.source, checked.health)
+            state.checkHeaders = checked.headers
+        }
         self.init(
             key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
             silence: silence)

@@ -16,17 +16,17 @@ package enum ProbeOutcome: Equatable, Sendable {
     case notTried(reason: String)
 }
 
-/// A GET of which only the status matters.
+/// A request of which only the status matters.
 package struct ProbeRequest: Sendable {
     let bytes: [UInt8]
     let tls: (authorities: TrustedAuthorities, host: String)?
 
     /// Traps if a text would break the request apart. `tls`: nil for plain HTTP.
     package init(
-        target: String, headers: [(name: String, value: String)],
+        method: String = "GET", target: String, headers: [(name: String, value: String)],
         tls: (authorities: TrustedAuthorities, host: String)?
     ) {
-        var text = "GET \(target) HTTP/1.1\r\n"
+        var text = "\(method) \(target) HTTP/1.1\r\n"
         for header in headers { text += "\(header.name): \(header.value)\r\n" }
         bytes = Array((text + "Connection: close\r\n\r\n").utf8)
         let controls = bytes.count { $0 < 0x20 || $0 == 0x7F }

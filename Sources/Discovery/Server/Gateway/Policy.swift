@@ -86,7 +86,7 @@ extension Policy.Right {
         self =
             switch scope {
             case .apps: .readApps
-            case .catalog: .readCatalog
+            case .catalog, .changes: .readCatalog
             case .everything: .readAll
             }
     }

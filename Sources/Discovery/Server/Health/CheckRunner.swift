@@ -52,23 +52,28 @@ final class CheckRunner {
             return finish(run, .skipped(objections.compactMap(\.self).first ?? "it has no address"))
         }
         do throws(TLSProblem) {
-            call(allowed.prefix(Self.addressesMax), run, try request(of: run.check))
+            call(allowed.prefix(Self.addressesMax), run, try request(of: run.check, run.headers))
         } catch {
             finish(run, .skipped("the node cannot set up TLS"))
         }
     }
 
-    private func request(of check: Check) throws(TLSProblem) -> ProbeRequest? {
+    private func request(of check: Check, _ given: [CheckHeader]) throws(TLSProblem)
+        -> ProbeRequest?
+    {
         guard check.sendsBytes else { return nil }
         let verifies = check.verifiesCertificate
         if check.kind == .https, authorities[verifies] == nil {
             authorities[verifies] = verifies ? try TrustedAuthorities(file: nil) : try .anyone()
         }
+        let usual = [
+            ("Host", check.authority), ("User-Agent", "discovery-check"), ("Accept", "*/*"),
+        ]
+        let names = Set(given.map { $0.name.lowercased() })
         return ProbeRequest(
-            target: check.path,
-            headers: [
-                ("Host", check.authority), ("User-Agent", "discovery-check"), ("Accept", "*/*"),
-            ],
+            method: check.method, target: check.path,
+            headers: usual.filter { !names.contains($0.0.lowercased()) }
+                + given.map { ($0.name, $0.value) },
             tls: check.kind == .https ? authorities[verifies].map { ($0, check.host) } : nil)
     }
 

@@ -79,7 +79,7 @@ enum RecordReader {
     ) throws(Rejection) -> Record.State? {
         var message = message
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
-        var health: Health?
+        var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince): (Int64, Int64) = (0, 0)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
@@ -89,6 +89,9 @@ enum RecordReader {
             case .content: packed = try value.range()
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
+            case .checkHeaders:
+                headers.append(try header(value.reader(), bytes))
+                if headers.byteCount > CheckHeader.bytesMax { return nil }
             }
         }
         guard let status = InstanceStatus(rawValue: number), !packed.isEmpty,
@@ -99,8 +102,25 @@ enum RecordReader {
         if (16...16 + PackedKey.fieldBytesMax).contains(source.count) {
             state.source = bytes.copy(source)
         }
-        state.health = health
+        (state.health, state.checkHeaders) = (health, headers)
         return state
+    }
+
+    private static func header(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> CheckHeader {
+        var (message, check, name, text) = (message, 0, "", "")
+        while let (field, value) = try message.next(Schema.CheckHeader.self, bytes) {
+            switch field {
+            case .check: check = try value.varint(Int.self)
+            case .name: name = String(decoding: bytes.copy(try value.range()), as: UTF8.self)
+            case .value: text = String(decoding: bytes.copy(try value.range()), as: UTF8.self)
+            }
+        }
+        guard let header = CheckHeader(check: check, name: name, value: text) else {
+            throw Rejection("a header of a check is malformed")
+        }
+        return header
     }
 
     /// Nil if a later release has added this state.

@@ -41,6 +41,13 @@ enum RecordWriter {
         out.append(Field.content, bytes: state.content.packed)
         if !state.source.isEmpty { out.append(Field.source, bytes: state.source) }
         if let health = state.health { out.append(Field.health) { append(health, to: &$0) } }
+        for header in state.checkHeaders {
+            out.append(Field.checkHeaders) { out in
+                out.append(Schema.CheckHeader.check, varint: UInt64(header.check))
+                out.append(Schema.CheckHeader.name, bytes: header.name.utf8)
+                out.append(Schema.CheckHeader.value, bytes: header.value.utf8)
+            }
+        }
     }
 
     private static func append(_ health: Health, to out: inout [UInt8]) {

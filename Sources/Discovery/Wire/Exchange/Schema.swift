@@ -105,6 +105,13 @@ enum Schema {
         case content = 4
         case source = 5
         case health = 6
+        case checkHeaders = 7
+    }
+
+    enum CheckHeader: UInt8, ProtobufField {
+        case check = 1
+        case name = 2
+        case value = 3
     }
 
     enum Health: UInt8, ProtobufField {

@@ -1,0 +1,82 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// What a register can give its checks besides a target.
+@Suite struct CheckStartTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
+
+    @Test func `an instance that starts critical is up at no node until it has passed`() {
+        rig.register("a", "/ initial=critical")
+        #expect(rig.states("a") == [.critical, .critical, .critical])
+        rig.run(seconds: 1)
+        #expect(rig.states("a") == [.passing, .passing, .passing])
+        rig.register("a", "/ initial=critical", at: "d2")
+        #expect(rig.states("a") == [.passing, .passing, .passing])
+        rig.register("a", "/ initial=critical", "tcp")
+        #expect(rig.states("a") == [.passing, .passing, .passing])
+        rig.register("a", "/ initial=critical", "http://b/ initial=critical")
+        #expect(rig.states("a") == [.critical, .critical, .critical])
+        rig.results["b"] = .status(500)
+        rig.run(seconds: 1)
+        #expect(rig.mark("a")?.contains("http://b/ answers 500") == true)
+    }
+
+    @Test func `a new process has the whole time before its removal`() {
+        rig.results["a"] = .status(503)
+        for _ in 0..<2 {
+            rig.register("a", "/ interval=1s", more: [(Declarations.removeAfterKey, "10s")])
+            rig.run(seconds: 7)
+            #expect(rig.states("a") == [.critical, .critical, .critical])
+        }
+        rig.run(seconds: 6)
+        #expect(rig.states("a") == [nil, nil, nil])
+    }
+
+    @Test func `headers reach the owner and outlast a set, but not one that changes the check`()
+        throws
+    {
+        let header = try #require(CheckHeader(check: 0, name: "Authorization", value: "secret"))
+        var registration = Registration(
+            key: key("a"),
+            content: content(metadata: [("discovery.check", "http://a/ interval=1s")]),
+            status: .up)
+        (registration.channel, registration.checkHeaders) = (
+            Channel(id: 1, source: (0, 7)), [header]
+        )
+        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+        func sent(after name: String, _ value: String) -> [CheckHeader]? {
+            let entry = InstanceContent.Entry(key: Array(name.utf8), value: Array(value.utf8))
+            rig.cluster.settle()
+            _ = rig["d2"].set([.init(key: key("a"), metadata: .merged([entry]))])
+            var last: CheckRun?
+            rig.answer = { _, run in
+                last = run
+                return .status(200)
+            }
+            rig.run(seconds: 3)
+            return last?.headers
+        }
+        #expect(sent(after: "discovery.check.2", "ttl=1h") == [header])
+        #expect(sent(after: "discovery.check", "http://b/ interval=1s") == [])
+    }
+
+    @Test(arguments: [
+        ("", "x"), ("a b", "x"), ("a:", "x"), ("A", "x\r\nB: y"), ("content-length", "1"),
+    ])
+    func `a header cannot break the request`(name: String, value: String) {
+        #expect(CheckHeader(check: 0, name: name, value: value) == nil)
+    }
+
+    @Test func `a set that is a heartbeat revives a TTL, and another does not`() {
+        rig.register("a", "ttl=2s")
+        rig.run(seconds: 6)
+        for renews in [false, true] {
+            var setting = SetRequest(changes: [.init(key: key("a"), status: .up)])
+            setting.renews = renews
+            rig["d2"].send { id, _ in .requested(id, .set(setting)) }
+            rig.run(seconds: 1.5)
+            #expect(Set(rig.states("a")) == [renews ? .passing : .critical])
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import Testing
+
+@testable import DiscoveryCore
+
+@Suite struct LookupTests {
+    private let node = TestNode()
+
+    private func register(
+        _ host: String, app: String = "a.b", zone: String = "sh001", hosts: String
+    ) {
+        node.wait(Duration.millisecond)
+        let metadata = [(ExternalIDs.idsKey, "web\nttl"), (ExternalIDs.hostsKey, hosts)]
+        #expect(node.register(host, app: app, zone: zone, metadata: metadata)?.code == 0)
+    }
+
+    /// `ZONE/HOST`, "several" or "none".
+    private func find(
+        _ id: String = "web", from host: String, isExact: Bool = false, hidden: String = ""
+    ) -> String {
+        let lookup = Lookup.id(
+            env: Array("dev".utf8), id: Array(id.utf8), host: Array(host.utf8),
+            reach: isExact ? .firstHost : .anyHost)
+        let found = node.node.lookUp(lookup) { $0 != appKey(hidden) }
+        guard let key = found.instance?.key else { return found.isAmbiguous ? "several" : "none" }
+        return String(decoding: key.packed[key.zone.range], as: UTF8.self) + "/" + key.host
+    }
+
+    @Test func `an ID means the instance for the caller, then from it, then the only one`() {
+        register("a", hosts: "10.0.0.1\n10.0.0.9")
+        #expect(find(from: "10.0.0.7") == "sh001/a" && find("other", from: "10.0.0.1") == "none")
+        #expect(find(from: "10.0.0.9", isExact: true) == "none")
+        register("b", hosts: "10.0.0.2")
+        #expect(find("ttl", from: "10.0.0.2") == "sh001/b" && find(from: "10.0.0.9") == "sh001/a")
+        #expect(find(from: "10.0.0.7") == "several")
+        register("c", hosts: "10.0.0.9")
+        register("d", hosts: "10.0.0.4\n10.0.0.2")
+        #expect(find(from: "10.0.0.9") == "sh001/c" && find(from: "10.0.0.2") == "sh001/b")
+    }
+
+    @Test func `a dead predecessor at the caller's address does not hide its successor`() {
+        for host in ["old", "new"] {
+            let metadata = [
+                (ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "\(host)\n10.0.0.1"),
+                (Declarations.checkKey, "ttl=5s"),
+            ]
+            node.announce("d1")
+            node.wait(10 * Duration.second)
+            _ = node.register(host, metadata: metadata)
+        }
+        #expect(find(from: "10.0.0.1") == "sh001/new")
+    }
+
+    @Test func `a write that rests on an older version is refused`() throws {
+        _ = node.register("a")
+        let basis = try #require(node.held("a")).version
+        var change = SetRequest.Change(key: key("a"), status: .waiting)
+        change.basis = basis
+        #expect(node.set([change])?.code == 0 && node.set([change])?.code == -503)
+        var registration = Registration(key: key("a"), content: content(), status: .up)
+        registration.basis = basis
+        _ = node.cancel("a")
+        #expect(
+            node.take(node.send { id, _ in .requested(id, .register(registration)) })?.code == -503)
+    }
+
+    @Test func `a caller whose instance has gone does not get another replica`() {
+        register("a", hosts: "10.0.0.1")
+        register("b", hosts: "10.0.0.2")
+        node.wait(Duration.millisecond)
+        #expect(node.cancel("a")?.code == 0)
+        #expect(find(from: "10.0.0.1") == "none" && find(from: "10.0.0.7") == "sh001/b")
+    }
+
+    @Test func `of two registers for one host the later counts, among the apps admitted`() {
+        register("a", hosts: "10.0.0.1")
+        register("a", zone: "sh002", hosts: "10.0.0.1")
+        register("thief", app: "c.d", hosts: "10.0.0.1")
+        #expect(find(from: "10.0.0.1", hidden: "c.d") == "sh002/a")
+        let byHost = node.node.lookUp(.host(appKey("a.b"), hostname: Array("a".utf8))) { _ in true }
+        #expect(byHost.instance?.key == key("a", zone: "sh002"))
+    }
+
+    @Test func `the index follows the metadata, and is empty at the end`() {
+        register("a", hosts: "10.0.0.1")
+        register("a", hosts: "10.0.0.2")
+        #expect(find(from: "10.0.0.1", isExact: true) == "none")
+        #expect(find(from: "10.0.0.2", isExact: true) == "sh001/a")
+        _ = node.register("a")
+        #expect(find(from: "10.0.0.2") == "none" && node.node.externalIDs.byteCount == 0)
+    }
+
+    @Test func `an app is found in its own spelling first, and then in any case`() {
+        func spelling(_ names: String..., hidden: String = "") -> AppKey? {
+            node.node.lookUp(.app(names.map { appKey($0) })) { $0 != appKey(hidden) }.app
+        }
+        _ = node.register("h", app: "Shop")
+        #expect(
+            spelling("none", "sHOP") == appKey("Shop") && spelling("shop", hidden: "Shop") == nil)
+        _ = node.register("h", app: "shop")
+        #expect(spelling("Shop") == appKey("Shop") && spelling("SHOP") == appKey("shop"))
+        for app in ["Shop", "shop"] { _ = node.cancel("h", app: app) }
+        #expect(spelling("shop") == nil)
+    }
+
+    @Test func `a register cancels the instance that it replaces, unless it is refused`() {
+        func register(_ metadata: [(String, String)]) -> Int? {
+            var registration = Registration(
+                key: key("a", app: "c.d"), content: content(metadata: metadata), status: .up)
+            registration.replaces = key("a")
+            return node.take(node.send { id, _ in .requested(id, .register(registration)) })?.code
+        }
+        _ = node.register("a")
+        #expect(register([(Declarations.leaseKey, "soon")]) == -400 && node.hosts() == ["a"])
+        #expect(register([]) == 0 && node.hosts() == [] && node.hosts(app: "c.d") == ["a"])
+    }
+}
