@@ -17,6 +17,8 @@ internal import Glibc
     let isReserved: Bool
     /// The certificate for new connections; nil: they are not encrypted.
     var certificate: Certificate?
+    /// Takes the accepted sockets, unless they are for HTTP.
+    var onAccept: ((Int32, SocketAddress) -> Void)?
     private var isListening = false
 
     /// Binds; connections are refused until `listen`.
@@ -101,7 +103,11 @@ internal import Glibc
                 if [EMFILE, ENFILE, ENOMEM, ENOBUFS].contains(code) { pause() }
                 return
             }
-            loop.accepted(accepted, by: self, from: client)
+            if let onAccept {
+                onAccept(accepted, client)
+            } else {
+                loop.accepted(accepted, by: self, from: client)
+            }
         }
     }
 

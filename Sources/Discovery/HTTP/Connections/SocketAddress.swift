@@ -84,3 +84,10 @@ struct SocketAddress: Sendable {
         return String(terminated: text)
     }
 }
+
+extension SocketAddress {
+    /// `address` may hold a sockaddr_in too.
+    init(_ address: sockaddr_in6) {
+        self.init(bytes: unsafe withUnsafeBytes(of: address) { unsafe Array($0) })
+    }
+}

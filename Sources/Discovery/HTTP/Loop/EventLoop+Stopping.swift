@@ -5,7 +5,8 @@ extension EventLoop {
     func shutDown() {
         hasStopped = true
         for listener in listeners { listener.release() }
-        listeners = []
+        for port in messagePorts { port.close() }
+        (listeners, messagePorts) = ([], [])
         for connection in callPool.values.joined() { connection.fail(.stopped) }
         for probe in probes.values { probe.finish(.notTried(reason: "the node stops")) }
         runDeferred()

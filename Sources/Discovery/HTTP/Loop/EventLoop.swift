@@ -27,6 +27,7 @@ internal import Glibc
 
     var delegate: (any LoopDelegate)?
     var listeners: [Listener] = []
+    var messagePorts: [MessagePort] = []
     /// Open connections, at the index of their descriptor.
     var connections: [Connection?] = []
     /// Connections whose request arrived in this turn.
@@ -88,6 +89,12 @@ internal import Glibc
         var ports = addresses.map(\.port)
         for (position, address) in addresses.enumerated() where index == 0 || group.shares(address)
         {
+            if address.takesMessages {
+                let port = try MessagePort.open(self, address, position: position)
+                messagePorts.append(port)
+                ports[position] = port.port
+                continue
+            }
             let listener = try Listener(self, address, position: position)
             listeners.append(listener)
             if !address.opensLater { try listener.listen() }

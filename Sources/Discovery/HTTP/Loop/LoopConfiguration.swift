@@ -23,6 +23,8 @@ package struct ListenerConfiguration: Sendable {
     /// Whether connections are refused until `LoopHandle.openListeners`. The port is bound at start
     /// all the same, so a taken port is an error at once, and a chosen one is known.
     package var opensLater = false
+    /// Whether the port takes messages over UDP and TCP instead of HTTP; see `MessagePort`.
+    package var takesMessages = false
     /// Set: clients connect over TLS, and are shown this certificate.
     package var certificate: Certificate?
 

@@ -6,6 +6,10 @@ package protocol LoopDelegate: AnyObject {
     /// ticket.
     func received(_ request: borrowing Request)
 
+    /// A message has arrived on a port that `takesMessages`. Give the sender to `EventLoop.reply`
+    /// or `EventLoop.ignore` before this turn ends.
+    func received(_ message: Span<UInt8>, from sender: MessageSender)
+
     /// The client of an unanswered request hung up, or the loop had to answer the request itself.
     /// The ticket is stale already: replying to it does nothing.
     func clientLeft(_ ticket: Ticket)
@@ -24,4 +28,5 @@ package protocol LoopDelegate: AnyObject {
 
 extension LoopDelegate {
     package func connectionEnded(_ id: UInt32, byClient: Bool) {}
+    package func received(_ message: Span<UInt8>, from sender: MessageSender) {}
 }

@@ -101,6 +101,6 @@ final class GroupState: Sendable {
     /// Whether all loops listen at the address, and the kernel chooses one of them for each new
     /// connection (SO_REUSEPORT). Otherwise only the first loop listens.
     func shares(_ listener: ListenerConfiguration) -> Bool {
-        handles.count > 1 && !listener.isReserved
+        handles.count > 1 && !listener.isReserved && !listener.takesMessages
     }
 }

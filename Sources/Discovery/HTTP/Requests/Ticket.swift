@@ -15,6 +15,14 @@ package struct Ticket: Hashable, Sendable {
         rawValue = UInt64(loop) << 56 | UInt64(descriptor) << 32 | UInt64(number)
     }
 
+    /// For a message, which has no descriptor of its own. The delegate chooses the number.
+    package init(loop: Int, message: Int) {
+        self.init(loop: loop, descriptor: Self.descriptorMax, number: UInt32(message))
+    }
+
+    /// Nil for the ticket of a request.
+    package var message: Int? { slot == Self.descriptorMax ? Int(number) : nil }
+
     /// Index of the loop that holds the request.
     package var loop: Int { Int(rawValue >> 56) }
 
