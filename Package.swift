@@ -30,8 +30,10 @@ let protocols: [Target] = [
 func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
     .target(
         name: "Discovery\(folder)",
-        dependencies: ["DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire"]
-            + uses,
+        dependencies: [
+            "DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP", "DiscoveryShared",
+            "DiscoveryWire",
+        ] + uses,
         path: "Sources/Discovery/Protocols/\(folder)", exclude: exclude, swiftSettings: strict)
 }
 

@@ -17,6 +17,11 @@ package struct HTTPRoute {
     package let encoder: AnyEncoder
     /// Finds a token where the protocol has it. Without one, the usual headers count.
     package var token: ((borrowing Request) -> [UInt8]?)?
+    /// Whether a token that is nobody's is refused. Otherwise the caller counts as one without, and
+    /// a client that reads whole lists would take the hidden apps for gone.
+    package var refusesUnknownToken = false
+    /// Whether a request that is refused as invalid is logged, because clients keep quiet about it.
+    package var logsRefusals = false
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
 
     package init(
@@ -44,9 +49,47 @@ package struct HTTPRoute {
 package enum Decoded {
     /// With the encoder for its outcome; nil: that of the route.
     case operation(Operation, AnyEncoder? = nil)
-    /// A response that is the same for all callers and needs no registry, such as a file.
+    /// The gateway looks the name up among the apps that the caller may mean, and decoding goes on
+    /// with the result. What is found reaches the caller only through an operation.
+    case lookup(Lookup, then: (LookupResult, inout Batch) throws(Rejection) -> Decoded)
+    /// A response that shows nothing of the registry, such as a file.
     case response(Response)
     /// The protocol's refusal of what this registry does not do. Clients may swallow it, so the
     /// message is logged. It holds nothing that a client has chosen.
     case unsupported(String, Response)
+}
+
+extension Decoded {
+    package static func text(_ status: Int, _ text: String) -> Decoded {
+        .response(Response(status: status, text: text))
+    }
+
+    /// Cancels the instance.
+    package static func cancel(_ instance: Instance, in batch: inout Batch) -> Decoded {
+        .operation(.cancel(Cancellation(key: batch.store(instance.key.packed))))
+    }
+
+    /// Renews the instance.
+    package static func renew(_ instance: Instance, in batch: inout Batch) -> Decoded {
+        .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
+    }
+}
+
+extension LookupResult {
+    /// Throws if nothing was found although it may exist.
+    package func checkComplete() throws(Rejection) {
+        guard !isComplete, app == nil else { return }
+        throw Rejection(
+            "this node started a moment ago and does not know all instances yet", refusal: .notReady
+        )
+    }
+}
+
+extension Request {
+    /// The client's IP address as others know it, also where IPv4 arrives on an IPv6 socket.
+    package var clientAddress: String {
+        let address = remoteAddress
+        return address.hasPrefix("::ffff:") && address.contains(".")
+            ? String(address.dropFirst(7)) : address
+    }
 }

@@ -25,6 +25,33 @@ package struct InstanceFacts {
     /// Sorted by key, without the keys that only nodes and commands use.
     package let metadata: [(key: String, value: String)]
 
+    /// The first address, if it is a host alone: that of a service without a port.
+    package let bareHost: String?
+    private let content: InstanceContent
+
+    /// The metadata key for tags, as a JSON list.
+    package static let tagsKey = "discovery.tags"
+
+    /// The instance's own tags, or else its metadata as `key=value`, and its version.
+    package var tags: [String] {
+        if let own = content.decoded([String].self, for: Self.tagsKey) { return own }
+        let tags = metadata.map { $1.isEmpty ? $0 : "\($0)=\($1)" }
+        return version.isEmpty || metadata.contains { $0.key == "version" }
+            ? tags : tags + ["version=\(version)"]
+    }
+
+    /// A URL without a path. `host` has no brackets.
+    package static func url(scheme: String, host: String, port: UInt16) -> String {
+        "\(scheme)://\(host.contains(":") ? "[\(host)]" : host):\(port)"
+    }
+
+    /// Whether the text is an IP address or could be a host name, and so fits into a URL.
+    package static func isHost(_ text: String) -> Bool {
+        if text.contains(":") { return !text.contains("%") && IPAddress(text) != nil }
+        return (1...253).contains(text.utf8.count)
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
+    }
+
     package init(_ instance: Instance) {
         func text(_ bytes: some Collection<UInt8>) -> String {
             String(decoding: bytes, as: UTF8.self)
@@ -42,5 +69,21 @@ package struct InstanceFacts {
         }
         metadata = content.metadata.map { (text($0.key), text($0.value)) }
             .filter { !$0.0.hasPrefix("discovery.") }
+        let first = text(content.addrs.first ?? [])
+        bareHost = addresses.isEmpty && Self.isHost(first) ? first : nil
+        self.content = instance.shown
+    }
+}
+
+extension InstanceContent {
+    /// The value of a metadata key; nil if it is missing or empty.
+    package func text(for key: String) -> String? {
+        value(for: key).map { String(decoding: $0, as: UTF8.self) }
+    }
+}
+
+extension InstanceContent.Entry {
+    package init(_ key: String, _ value: String) {
+        self.init(key: Array(key.utf8), value: Array(value.utf8))
     }
 }

@@ -1,4 +1,5 @@
 package import DiscoveryCore
+package import DiscoveryShared
 package import DiscoveryWire
 
 /// An API of the registry: routes that decode requests into operations, and encoders for their
@@ -9,6 +10,9 @@ package protocol RegistryProtocol: Equatable, Sendable {
 
     /// Headers of the gateway's own responses on that listener, 404 and 405. By default none.
     static var routingErrorHeaders: [HTTPHeader] { get }
+
+    /// A port that serves this protocol alone, from `SettingsReader.listener`. By default none.
+    var listen: Endpoint? { get }
 
     /// Called at the start and at each reload.
     init(reading settings: inout some SettingsReader)
@@ -21,6 +25,7 @@ package protocol RegistryProtocol: Equatable, Sendable {
 extension RegistryProtocol {
     package static var listener: ListenerRole { .clients }
     package static var routingErrorHeaders: [HTTPHeader] { [] }
+    package var listen: Endpoint? { nil }
 }
 
 package enum ListenerRole: Sendable {
@@ -42,6 +47,30 @@ package protocol SettingsReader {
     mutating func choice<Choice: RawRepresentable & CaseIterable>(
         _ key: String, default standard: Choice
     ) -> Choice where Choice.RawValue == String
+
+    /// An address to listen on; nil: none. Unlike other settings, it takes effect at a restart.
+    mutating func listener(_ key: String) -> Endpoint?
+
+    /// Whether a switch that an earlier protocol has read is on.
+    func isOn(_ key: String) -> Bool
+
+    /// Reports a value that breaks a rule of the protocol. `allowed` completes "it must be".
+    mutating func reject(_ key: String, found: String, allowed: String)
+}
+
+/// `enabled` and `listen` of a foreign protocol over HTTP.
+package struct ProtocolSwitch: Equatable, Sendable {
+    package let isEnabled: Bool
+    package let listen: Endpoint?
+
+    package init(_ table: String, reading settings: inout some SettingsReader) {
+        isEnabled = settings.boolean("\(table).enabled", default: false)
+        listen = settings.listener("\(table).listen")
+        guard let listen, !isEnabled else { return }
+        settings.reject(
+            "\(table).listen", found: "\"\(listen)\"",
+            allowed: "\"\" while \(table).enabled is false")
+    }
 }
 
 /// What all protocols know of their node.
@@ -51,8 +80,11 @@ package struct ProtocolContext: Sendable {
     package let node: NodeSettings
     /// The limits of requests, and the longest wait, as of the last reload.
     package var wire: WireSettings
+    /// The name or address at which other machines reach this one; nil if it has only loopback.
+    package let host: String?
 
-    package init(id: NodeID, node: NodeSettings, wire: WireSettings) {
+    package init(id: NodeID, node: NodeSettings, wire: WireSettings, host: String? = nil) {
+        self.host = host
         self.id = id
         self.node = node
         self.wire = wire
@@ -68,6 +100,12 @@ package struct ProtocolContext: Sendable {
         guard let content else {
             throw Rejection(
                 "the instance has no address, too many addresses, or too long or invalid texts")
+        }
+        // Later changes are `set`s, which need room below their limit.
+        let (size, sizeMax) = (content.metadataSize.bytes, node.metadataBytesMax / 5 * 4)
+        guard size <= sizeMax else {
+            throw Rejection(
+                "tags, metadata and checks may have \(sizeMax) bytes together, got \(size)")
         }
         return content
     }

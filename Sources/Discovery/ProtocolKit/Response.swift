@@ -14,6 +14,12 @@ package struct Response: Sendable {
         self.body = body
     }
 
+    package init(status: Int, text: String) {
+        self.init(
+            ResponseHead(status: status, contentType: ResponseHead.text),
+            SharedBody(Array(text.utf8)))
+    }
+
     /// A smaller body fits into a few packets, and is never compressed.
     package static let gzipBytesMin = 16 * 1024
 

@@ -4,6 +4,7 @@ internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
 internal import DiscoveryPrometheus
 package import DiscoveryProtocolKit
+internal import DiscoveryShared
 
 /// The protocols of a node, with their settings.
 package struct Protocols: Equatable, Sendable {
@@ -16,14 +17,14 @@ package struct Protocols: Equatable, Sendable {
     ]
 
     /// A trial node has the protocols on that an existing configuration has off.
-    static let trial = ["consul", "envoy"].map {
+    static let trial = ["consul", "envoy", "eureka"].map {
         SettingEntry(
             origin: SettingReader.builtIn, spelling: "\($0).enabled", table: $0, key: "enabled",
             value: .boolean(true))
     }
 
     private(set) var all: [any RegistryProtocol] = []
-    /// The keys of their settings. All of them take effect at a reload.
+    /// The keys of their settings that take effect at a reload: all but the addresses.
     private(set) var keys: Set<String> = []
 
     init() {}
@@ -31,24 +32,53 @@ package struct Protocols: Equatable, Sendable {
     init(_ types: [any RegistryProtocol.Type], reading reader: inout SettingReader) {
         let others = reader.knownKeys.count
         all = types.map { $0.init(reading: &reader) }
-        keys = Set(reader.knownKeys[others...])
+        keys = Set(reader.knownKeys[others...].filter { !$0.hasSuffix(".listen") })
     }
 
     package static func == (one: Protocols, other: Protocols) -> Bool {
         one.all.elementsEqual(other.all) { $0.isEqual(to: $1) }
     }
 
-    /// For one loop.
-    func routers(in context: ProtocolContext, counts: RequestCounts) -> (Router, Router) {
-        func router(_ listener: ListenerRole) -> Router {
-            let served = all.filter { type(of: $0).listener == listener }
+    /// The ports of single protocols over HTTP. `index` is a position in `all`.
+    var ownListeners: [(index: Int, endpoint: Endpoint)] {
+        all.enumerated().compactMap { index, served in
+            served is any MessageProtocol ? nil : served.listen.map { (index, $0) }
+        }
+    }
+
+    /// A node has at most one.
+    var messageProtocol: (any MessageProtocol)? {
+        all.lazy.compactMap { $0 as? any MessageProtocol }.first
+    }
+
+    /// For one loop: a router for each listener.
+    func routers(for listeners: [Audience], in context: ProtocolContext, counts: RequestCounts)
+        -> [Router]
+    {
+        let routes = all.map { $0.routes(in: context) }
+        return listeners.map { audience in
+            let served = all.indices.filter {
+                audience == .protocol($0) || audience == .role(type(of: all[$0]).listener)
+            }
             return Router(
-                served.flatMap { $0.routes(in: context) },
-                errorHeaders: served.flatMap { type(of: $0).routingErrorHeaders },
+                served.flatMap { routes[$0] },
+                errorHeaders: served.flatMap { type(of: all[$0]).routingErrorHeaders },
                 row: counts.row)
         }
-        return (router(.clients), router(.admin))
     }
 }
 
-extension SettingReader: SettingsReader {}
+/// Which protocols a listener serves.
+enum Audience: Equatable, Sendable {
+    case role(ListenerRole)
+    /// A position in `Protocols.all`.
+    case `protocol`(Int)
+}
+
+extension SettingReader: SettingsReader {
+    mutating func listener(_ key: String) -> Endpoint? { optionalEndpoint(key, default: nil) }
+
+    func isOn(_ key: String) -> Bool {
+        effective.contains(EffectiveSetting(key: key, value: "true"))
+    }
+}

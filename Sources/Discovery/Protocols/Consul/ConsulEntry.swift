@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
-/// An instance as `health/service` lists it: a node, a service on it, and one check.
+/// An instance as `health/service` lists it: a node, a service on it, and its checks.
 struct ConsulEntry: Encodable {
     struct Machine: Encodable {
         let id: String
@@ -21,7 +21,7 @@ struct ConsulEntry: Encodable {
         }
     }
 
-    struct TaggedAddress: Encodable {
+    struct TaggedAddress: Codable {
         let address: String
         let port: UInt16
 
@@ -41,7 +41,7 @@ struct ConsulEntry: Encodable {
         let weights: [String: Int64]
         /// Each address under its scheme, which is where kratos looks for endpoints.
         let taggedAddresses: [String: TaggedAddress]
-        let enableTagOverride = false
+        let enableTagOverride: Bool
 
         enum CodingKeys: String, CodingKey {
             case id = "ID"
@@ -61,7 +61,7 @@ struct ConsulEntry: Encodable {
         let id: String
         let name: String
         let status: String
-        let notes = ""
+        let notes: String
         let output: String
         let serviceID: String
         let serviceName: String
@@ -90,35 +90,84 @@ struct ConsulEntry: Encodable {
         case checks = "Checks"
     }
 
-    var check: Check { checks[0] }
+    var isPassing: Bool { checks.allSatisfy { $0.status == Health.State.passing.name } }
 
-    /// The instance must have an address.
-    init(_ instance: Instance, _ facts: InstanceFacts, tags: [String], weight: Int64) {
-        let first = facts.addresses[0]
+    /// Nil for an instance without host and port, unless Consul's client has registered it so.
+    init?(_ instance: Instance, _ facts: InstanceFacts, weight: Int64) {
         var meta = Dictionary(facts.metadata) { $1 }
+        if let record = ConsulRecord.of(instance) {
+            if record.addsWeight == true { meta["weight"] = nil }
+            node = Self.machine(record.address, at: record.address, in: facts.zone)
+            service = Service(
+                id: record.id, name: facts.appid, tags: facts.tags, address: record.address,
+                port: record.port, meta: meta,
+                weights: ["Passing": weight, "Warning": record.warningWeight ?? weight],
+                taggedAddresses: record.taggedAddresses ?? [:],
+                enableTagOverride: record.enableTagOverride ?? false)
+            checks = Self.checks(of: instance, ConsulChecks(of: instance), node, service)
+            return
+        }
+        guard let first = facts.addresses.first else { return nil }
         // Spring calls an instance over TLS if it has this key.
         if first.scheme == "https", meta["secure"] == nil { meta["secure"] = "true" }
         let tagged = facts.addresses.filter { !$0.scheme.isEmpty }
             .map { ($0.scheme, TaggedAddress(address: $0.url, port: $0.port)) }
-        node = Machine(
-            id: Self.uuid(of: "\(facts.zone)\n\(facts.hostname)"), name: facts.hostname,
-            address: first.host, datacenter: facts.zone)
+        node = Self.machine(facts.hostname, at: first.host, in: facts.zone)
         service = Service(
-            id: "\(facts.appid):\(facts.hostname)", name: facts.appid, tags: tags,
+            id: "\(facts.appid):\(facts.hostname)", name: facts.appid, tags: facts.tags,
             address: first.host, port: first.port, meta: meta,
             weights: ["Passing": weight, "Warning": weight],
-            taggedAddresses: Dictionary(tagged) { first, _ in first })
-        let mark = instance.shown.unpacked.metadata.first {
-            $0.key.elementsEqual(Health.markKey.utf8)
-        }
-        checks = [
+            taggedAddresses: Dictionary(tagged) { first, _ in first }, enableTagOverride: false)
+        var own = ConsulChecks()
+        own.all = [ConsulCheck(id: "service:\(service.id)")]
+        checks = Self.checks(of: instance, own, node, service)
+    }
+
+    /// The node knows one state for all checks that it runs. That goes to the check that the
+    /// evidence names, or else to all.
+    private static func checks(
+        of instance: Instance, _ own: ConsulChecks, _ node: Machine, _ service: Service
+    ) -> [Check] {
+        func check(_ check: ConsulCheck, _ status: String, _ output: String) -> Check {
             Check(
-                node: node.name, id: "service:\(service.id)",
-                name: "Service '\(service.name)' check",
-                status: instance.health.name,
-                output: String(decoding: mark?.value ?? [], as: UTF8.self), serviceID: service.id,
-                serviceName: service.name, serviceTags: tags)
-        ]
+                node: node.name, id: check.id,
+                name: check.name ?? "Service '\(service.name)' check",
+                status: status, notes: check.notes ?? "", output: output, serviceID: service.id,
+                serviceName: service.name, serviceTags: service.tags)
+        }
+        let evidence = instance.shown.text(for: Health.markKey) ?? ""
+        // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
+        // only status 429 is a warning.
+        let isDoubt = instance.health == .warning && !evidence.contains(" answers 429,")
+        let health = isDoubt ? .passing : instance.health
+        let declared = health == .passing ? [] : Declarations(instance.shown).checks
+        let named = declared.indices.filter {
+            evidence.hasPrefix("\(health.name): \(declared[$0].subject) ")
+        }
+        let all =
+            own.all.isEmpty && health != .passing
+            ? [ConsulCheck(id: "service:\(service.id)")] : own.all
+        var checks = all.enumerated().map { index, each in
+            let isNamed = named.isEmpty || all.count != declared.count || named.contains(index)
+            let state = isNamed ? health : .passing
+            if let report = each.report,
+                report.status == Health.State.critical.name || state != .critical
+            {
+                return check(each, report.status, report.output)
+            }
+            return check(each, state.name, isNamed ? evidence : "")
+        }
+        if let reason = own.maintenance {
+            let maintenance = ConsulCheck(
+                id: "_service_maintenance:\(service.id)", name: "Service Maintenance Mode",
+                notes: reason)
+            checks.append(check(maintenance, Health.State.critical.name, ""))
+        }
+        return checks
+    }
+
+    private static func machine(_ name: String, at address: String, in zone: String) -> Machine {
+        Machine(id: uuid(of: "\(zone)\n\(name)"), name: name, address: address, datacenter: zone)
     }
 
     /// The same on all nodes.

@@ -14,7 +14,7 @@ struct ConsulList: ResponseEncoder {
     let isOnlyZone: Bool
     /// In lower case. An instance needs all of them.
     let tags: Set<String>
-    /// Nil: any.
+    /// Nil: any. For `health`, only passing.
     let state: String?
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
@@ -38,10 +38,13 @@ struct ConsulList: ResponseEncoder {
     private func chosen(from view: AppView) -> [(Instance, Int64)] {
         let all = view.zones.flatMap(\.rows).map(\.instance)
         if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.weight) } }
-        let used = view.balanced(for: zone) { !InstanceFacts($0).addresses.isEmpty }.rows
+        let used = view.balanced(for: zone) {
+            $0.isFromConsul || !InstanceFacts($0).addresses.isEmpty
+        }
+        .rows
         let zones = Set(used.map(\.instance.zone) + [zone])
         return used.map { ($0.instance, $0.weight) }
-            + all.filter { $0.isCritical && zones.contains($0.zone) }.map { ($0, $0.weight) }
+            + all.filter { $0.status != .up && zones.contains($0.zone) }.map { ($0, $0.weight) }
     }
 
     private func write(_ instances: [(Instance, Int64)], to body: inout ResponseBody)
@@ -50,8 +53,10 @@ struct ConsulList: ResponseEncoder {
         // Unlike a lazy collection, a lazy sequence makes each entry only once.
         let entries = AnySequence(instances).lazy.compactMap(entry)
         switch kind {
-        case .health: try body.append(jsonList: entries)
-        case .checks, .state: try body.append(jsonList: entries.map(\.check))
+        case .health: try body.append(jsonList: entries.filter { state == nil || $0.isPassing })
+        case .checks, .state:
+            try body.append(
+                jsonList: entries.flatMap(\.checks).filter { $0.status == state ?? $0.status })
         case .catalog: try body.append(jsonList: entries.map(ConsulCatalogEntry.init))
         case .nodes:
             let nodes = Dictionary(entries.map { ($0.node.id, $0.node) }) { first, _ in first }
@@ -60,8 +65,9 @@ struct ConsulList: ResponseEncoder {
             var tags: [String: Set<String>] = [:]
             for (instance, _) in instances {
                 let facts = InstanceFacts(instance)
-                guard let own = wantedTags(of: instance, facts) else { continue }
-                tags[facts.appid, default: []].formUnion(own)
+                if isListed(instance, facts) {
+                    tags[facts.appid, default: []].formUnion(facts.tags)
+                }
             }
             body.append(json: tags.mapValues { $0.sorted() })
         case .keys: break
@@ -70,22 +76,16 @@ struct ConsulList: ResponseEncoder {
 
     private func entry(_ instance: Instance, _ weight: Int64) -> ConsulEntry? {
         let facts = InstanceFacts(instance)
-        return wantedTags(of: instance, facts).map {
-            ConsulEntry(instance, facts, tags: $0, weight: weight)
-        }
+        return isListed(instance, facts) ? ConsulEntry(instance, facts, weight: weight) : nil
     }
 
-    /// Nil for an instance that is not listed. Waiting and drained ones never are, because some
-    /// clients call critical instances.
-    private func wantedTags(of instance: Instance, _ facts: InstanceFacts) -> [String]? {
-        guard instance.ownStatus == .up, !instance.isDrained, !facts.addresses.isEmpty,
-            state == nil || state == instance.health.name
-        else { return nil }
-        var own = facts.metadata.map { $1.isEmpty ? $0 : "\($0)=\($1)" }
-        if !facts.version.isEmpty, !facts.metadata.contains(where: { $0.key == "version" }) {
-            own.append("version=\(facts.version)")
-        }
-        return tags.isEmpty || tags.isSubset(of: own.map { $0.lowercased() }) ? own : nil
+    /// Drained instances never are, and waiting ones only where Consul's own state makes them wait:
+    /// some clients call critical instances.
+    private func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
+        guard !instance.isDrained, instance.isFromConsul || !facts.addresses.isEmpty,
+            instance.ownStatus == .up || ConsulChecks(of: instance).status == .waiting
+        else { return false }
+        return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
 
     /// Go's client reads the index only if the other two headers are there.
@@ -100,5 +100,6 @@ struct ConsulList: ResponseEncoder {
 }
 
 extension Instance {
-    fileprivate var zone: [UInt8] { Array(key.packed[key.zone.range]) }
+    var zone: [UInt8] { Array(key.packed[key.zone.range]) }
+    fileprivate var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 }

@@ -1,34 +1,38 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
+package import DiscoveryShared
 internal import DiscoveryWire
 
-/// The reads of Consul's HTTP API. A data centre is a zone, a namespace an env, a service an app.
+/// Consul's HTTP API for services. A data centre is a zone, a namespace an env, a service an app.
 package struct ConsulProtocol: RegistryProtocol {
-    private let isEnabled: Bool
+    private let settings: ProtocolSwitch
+
+    package var listen: Endpoint? { settings.listen }
 
     package init(reading settings: inout some SettingsReader) {
-        isEnabled = settings.boolean("consul.enabled", default: false)
+        self.settings = ProtocolSwitch("consul", reading: &settings)
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
-        guard isEnabled else { return [] }
+        guard settings.isEnabled else { return [] }
         let lists: [(ConsulList.Kind, String)] = [
             (.health, "health/service/{name...}"), (.checks, "health/checks/{name...}"),
             (.catalog, "catalog/service/{name...}"), (.state, "health/state/{state}"),
             (.services, "catalog/services"), (.nodes, "catalog/nodes"), (.keys, "kv/{key...}"),
         ]
         let routes =
-            lists.map { list($0, at: $1, context) } + ConsulCluster.allCases.map(cluster)
-            + [agent(context.node), unsupported]
+            lists.map { list($0, at: $1, context) } + writes(context) + agentReads(context)
+            + ConsulCluster.allCases.map(cluster) + [agent(context.node), unsupported]
         return routes.map { route in
             var route = route
-            route.token = Self.token
+            (route.token, route.refusesUnknownToken) = (Self.token, true)
             return route
         }
     }
 
     private static let errors = AnyEncoder(StatusEncoder())
+    private static let written = AnyEncoder(ConsulWriteEncoder())
 
     /// The route's name in metrics is its path without the parameter.
     private func route(
@@ -36,16 +40,76 @@ package struct ConsulProtocol: RegistryProtocol {
         decode: @escaping (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
     ) -> HTTPRoute {
         let name = path.split(separator: "/").filter { !$0.hasPrefix("{") }.joined(separator: "/")
-        return HTTPRoute(
-            "consul/\(name)", [.get], "/v1/\(path)", kind, encoder: Self.errors, decode: decode)
+        let isWrite = kind != .query && kind != .nodes
+        var route = HTTPRoute(
+            "consul/\(name)", [isWrite ? .put : .get], "/v1/\(path)", kind,
+            encoder: isWrite ? Self.written : Self.errors, decode: decode)
+        route.logsRefusals = isWrite
+        return route
+    }
+
+    private func writes(_ context: ProtocolContext) -> [HTTPRoute] {
+        func write(
+            _ path: String, _ kind: Operation.Kind,
+            _ decode:
+                @escaping (ConsulAgent, _ id: String, borrowing Request) throws(Rejection) ->
+                Decoded
+        ) -> HTTPRoute {
+            let hasID = !path.hasSuffix("/register")
+            return route("agent/\(path)\(hasID ? "/{id...}" : "")", kind) {
+                request, path, _ throws(Rejection) in
+                if hasID, path.text("id") == nil { throw Rejection("Missing ID") }
+                return try decode(ConsulAgent(request, context), path.text("id") ?? "", request)
+            }
+        }
+        let reports: [(String, Health.State)] = [
+            ("pass", .passing), ("warn", .warning), ("fail", .critical),
+        ]
+        return reports.map { word, state in
+            write("check/\(word)", .renew) { agent, id, _ throws(Rejection) in
+                try agent.report(state, of: id, output: nil)
+            }
+        } + [
+            write("check/update", .renew) { agent, id, request throws(Rejection) in
+                try agent.update(check: id, request.consulBody)
+            },
+            write("check/register", .register) { agent, _, request throws(Rejection) in
+                try agent.register(check: request.consulBody)
+            },
+            write("check/deregister", .register) { agent, id, _ throws(Rejection) in
+                try agent.deregister(check: id)
+            },
+            write("service/register", .register) { agent, _, request throws(Rejection) in
+                try agent.register(request.consulBody)
+            },
+            write("service/deregister", .cancel) { agent, id, _ throws(Rejection) in
+                try agent.deregister(service: id)
+            },
+            write("service/maintenance", .set) { agent, id, _ throws(Rejection) in
+                try agent.setMaintenance(of: id)
+            },
+        ]
+    }
+
+    private func agentReads(_ context: ProtocolContext) -> [HTTPRoute] {
+        [
+            route("agent/services") { request, _, _ throws(Rejection) in
+                try ConsulAgent(request, context).list(AgentList.services)
+            },
+            route("agent/checks") { request, _, _ throws(Rejection) in
+                try ConsulAgent(request, context).list(AgentList.checks)
+            },
+            route("agent/service/{id...}") { request, path, _ throws(Rejection) in
+                try ConsulAgent(request, context).read(service: path.text("id") ?? "")
+            },
+        ]
     }
 
     private func list(_ kind: ConsulList.Kind, at path: String, _ context: ProtocolContext)
         -> HTTPRoute
     {
-        route(path) { request, path, batch throws(Rejection) in
-            let read = try ConsulRead(kind, path, Parameters(queryOf: request), context.node)
-            return .operation(.query(read.query(in: &batch)), AnyEncoder(read.list))
+        route(path) { request, path, _ throws(Rejection) in
+            try ConsulRead(kind, path, Parameters(queryOf: request), context.node).decoded
         }
     }
 
@@ -78,12 +142,9 @@ package struct ConsulProtocol: RegistryProtocol {
             let first = path.text("rest")?.prefix { $0 != "/" }
             let area = areas.first { $0[...] == first }.map { "\($0)/" } ?? ""
             let message = "\(request.method.rawValue.uppercased()) /v1/\(area)... of Consul's API"
-            let body = "not supported: this registry serves only Consul's reads of services\n"
-            return .unsupported(
-                message,
-                Response(
-                    ResponseHead(status: 501, contentType: ResponseHead.text),
-                    SharedBody(Array(body.utf8))))
+            let body =
+                "not supported: this registry serves only Consul's services and their checks\n"
+            return .unsupported(message, Response(status: 501, text: body))
         }
     }
 
@@ -94,6 +155,15 @@ package struct ConsulProtocol: RegistryProtocol {
         }
         if !header.isEmpty { return header }
         return Parameters(queryOf: request).text("token").map { Array($0.utf8) }
+    }
+}
+
+extension Request {
+    /// The body is JSON whatever its content type says.
+    fileprivate var consulBody: ConsulObject {
+        get throws(Rejection) {
+            try withBody { body throws(Rejection) in try ConsulObject(body: body) }
+        }
     }
 }
 

@@ -18,14 +18,9 @@ struct ConsulRead {
     init(_ kind: ConsulList.Kind, _ path: Parameters, _ query: Parameters, _ node: NodeSettings)
         throws(Rejection)
     {
-        if let name = Self.refused.first(where: { query.text($0) != nil }) {
-            throw Rejection("the parameter \(name) is not supported; tag and passing are")
-        }
-        let (namespace, datacenter) = (try query.name("ns"), try query.name("dc"))
-        guard !namespace.elementsEqual("*".utf8), query.text("partition") ?? "default" == "default"
-        else { throw Rejection("ns=* and partitions are not supported") }
-        let isOwnEnv = namespace.isEmpty || namespace.elementsEqual("default".utf8)
-        env = isOwnEnv ? Array(node.env.utf8) : namespace
+        try Self.refuseFilters(query)
+        let datacenter = try query.name("dc")
+        env = try Self.env(try query.name("ns"), node)
         let name = try path.name("name")
         switch kind {
         case .state, .services, .nodes: app = nil
@@ -44,26 +39,41 @@ struct ConsulRead {
         (index, hold) = (try Self.index(query), try Self.hold(query))
     }
 
+    static func refuseFilters(_ query: Parameters) throws(Rejection) {
+        if let name = refused.first(where: { query.text($0) != nil }) {
+            throw Rejection("the parameter \(name) is not supported; tag and passing are")
+        }
+        guard query.text("partition") ?? "default" == "default" else {
+            throw Rejection("partitions are not supported")
+        }
+    }
+
+    static func env(_ namespace: [UInt8], _ node: NodeSettings) throws(Rejection) -> [UInt8] {
+        if namespace.elementsEqual("*".utf8) { throw Rejection("ns=* is not supported") }
+        let isOwn = namespace.isEmpty || namespace.elementsEqual("default".utf8)
+        return isOwn ? Array(node.env.utf8) : namespace
+    }
+
     /// A read without an index is a wait that ends at once. So even an unknown service has an
     /// index.
-    func query(in batch: inout Batch) -> Query {
+    var decoded: Decoded {
         let wait = Query.Wait(hold: hold, options: [.emptyIsChange, .endsWithList])
-        guard let app else { return Query(.catalog(env: env, latest: index), wait: wait) }
-        let all = InstanceStatus.up.mask | InstanceStatus.waiting.mask
-        let apps = batch.store(apps: [(app, index)])
-        return Query(.apps(apps, Query.Filter(statuses: all)), wait: wait)
+        guard let app else {
+            return .operation(
+                .query(Query(.catalog(env: env, latest: index), wait: wait)), AnyEncoder(list))
+        }
+        return .lookup(.app([app])) { found, batch in
+            let apps = batch.store(apps: [(found.app ?? app, index)])
+            return .operation(.query(Query(.apps(apps, .anyStatus), wait: wait)), AnyEncoder(list))
+        }
     }
 
     private static func state(_ kind: ConsulList.Kind, _ path: Parameters, _ query: Parameters)
         throws(Rejection) -> String?
     {
         if kind == .state { return path.text("state").flatMap { $0 == "any" ? nil : $0 } }
-        guard kind == .health, query.contains("passing") else { return nil }
-        switch query.text("passing")?.lowercased() {
-        case nil, "1", "t", "true": return Health.State.passing.name
-        case "0", "f", "false": return nil
-        default: throw Rejection("Invalid value for ?passing")
-        }
+        guard kind == .health, try query.flag("passing") else { return nil }
+        return Health.State.passing.name
     }
 
     /// Clients begin with 0 or 1. Neither names a list.
@@ -74,21 +84,22 @@ struct ConsulRead {
         return index == 1 ? 0 : Int64(clamping: index)
     }
 
-    /// Go's durations may have fractions. The node's `polls.hold_seconds` is the limit.
+    /// The node's `polls.hold_seconds` is the limit.
     private static func hold(_ query: Parameters) throws(Rejection) -> Int64 {
-        guard var rest = query.text("wait")?[...], rest != "0" else { return .max }
-        let units: [Substring: Double] = [
-            "ns": 1, "us": 1e3, "µs": 1e3, "ms": 1e6, "s": 1e9, "m": 6e10, "h": 36e11,
-        ]
-        var nanoseconds = 0.0
-        while !rest.isEmpty {
-            let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-            let unit = rest[number.endIndex...].prefix { !$0.isNumber && $0 != "." }
-            guard let count = Double(number), let scale = units[unit] else {
-                throw Rejection("Invalid wait time")
-            }
-            (nanoseconds, rest) = (nanoseconds + count * scale, rest[unit.endIndex...])
+        guard let text = query.text("wait") else { return .max }
+        guard let wait = GoDuration.nanoseconds(text) else { throw Rejection("Invalid wait time") }
+        return wait > 0 ? wait : .max
+    }
+}
+
+extension Parameters {
+    /// As Go reads a boolean. A parameter without a value is true.
+    func flag(_ key: String) throws(Rejection) -> Bool {
+        switch text(key)?.lowercased() {
+        case nil: contains(key)
+        case "1", "t", "true": true
+        case "0", "f", "false": false
+        default: throw Rejection("Invalid value for ?\(key)")
         }
-        return nanoseconds > 0 && nanoseconds < 1e18 ? Int64(nanoseconds) : .max
     }
 }

@@ -1,17 +1,20 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
+package import DiscoveryShared
 internal import DiscoveryWire
 
 /// Envoy's endpoint discovery (EDS) over REST, as a long poll.
 package struct EnvoyProtocol: RegistryProtocol {
-    private let isEnabled: Bool
+    private let settings: ProtocolSwitch
+
+    package var listen: Endpoint? { settings.listen }
 
     /// Envoy lists its extensions in each request, some 3,000 values.
     private static let valuesMax = 20_000
 
     package init(reading settings: inout some SettingsReader) {
-        isEnabled = settings.boolean("envoy.enabled", default: false)
+        self.settings = ProtocolSwitch("envoy", reading: &settings)
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
@@ -21,7 +24,7 @@ package struct EnvoyProtocol: RegistryProtocol {
         ) { request, _, batch throws(Rejection) in
             try Self.decode(request, context.node, &batch)
         }
-        return isEnabled ? [route] : []
+        return settings.isEnabled ? [route] : []
     }
 
     private static func decode(

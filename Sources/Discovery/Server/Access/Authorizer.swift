@@ -30,9 +30,11 @@ struct Authorizer {
     ) throws(Rejection) {
         // A filtered catalog would look like an empty registry.
         if caller.hasUnknownToken, rights.isEnforced {
+            let isWrite = right == .writeApps
             audit.noteRefusal(
-                "a read refused: the token is unknown or has expired (from \(caller.address))",
-                .refusedReads, from: caller.source)
+                "a \(isWrite ? "write" : "read") refused: the token is unknown or has expired "
+                    + "(from \(caller.address))", isWrite ? .refusedWrites : .refusedReads,
+                from: caller.source)
             throw Rejection("ACL not found", refusal: .forbidden)
         }
         switch right {
@@ -49,6 +51,31 @@ struct Authorizer {
             guard let principal = caller.restricted, principal.read != nil else { return }
             if let rejection = rights.refuse(principal, .read, nil, to: caller) { throw rejection }
         }
+    }
+
+    /// Looks among the caller's own apps, so that nobody can take over another team's ID, or find a
+    /// hidden app. Throws for a write to an ID that only other apps have: the caller would
+    /// otherwise take its instance for gone.
+    func lookUp(_ lookup: Lookup, for caller: Caller?, _ policy: Policy, in queue: NodeQueue)
+        throws(Rejection) -> LookupResult
+    {
+        guard let caller, let principal = caller.restricted, rights.isEnforced else {
+            return queue.look { $0.lookUp(lookup) { _ in true } }
+        }
+        let isRead = policy.access == .read
+        let own = queue.look {
+            $0.lookUp(lookup) { isRead ? principal.mayRead($0) : principal.mayWrite($0.packed) }
+        }
+        guard case .id(let env, let id, let host, .anyHost) = lookup, !isRead, own.app == nil,
+            !own.isAmbiguous
+        else { return own }
+        // A renewal needs no right, so a host keeps its instances alive when its token has expired.
+        let isFree = policy.right == .nothing
+        let wider = Lookup.id(env: env, id: id, host: host, reach: isFree ? .secondHost : .anyHost)
+        let other = queue.look { $0.lookUp(wider) { _ in true } }
+        guard !isFree, let app = other.app, rights.refuse(principal, .write, app, to: caller) != nil
+        else { return other }
+        throw Rejection("Permission denied", refusal: .forbidden)
     }
 
     private func requireNode(_ caller: Caller) throws(Rejection) {

@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 extension Configuration {
@@ -17,7 +18,22 @@ extension Configuration {
             listener.certificate = certificate
             listeners.append(listener)
         }
+        for (_, endpoint) in protocols.ownListeners {
+            listeners.append(ListenerConfiguration(host: endpoint.host, port: endpoint.port))
+            listeners[listeners.count - 1].opensLater = true
+        }
+        if let endpoint = protocols.messageProtocol?.listen {
+            listeners.append(ListenerConfiguration(host: endpoint.host, port: endpoint.port))
+            listeners[listeners.count - 1].takesMessages = true
+        }
         return LoopConfiguration(listeners: listeners, limits: http)
+    }
+
+    /// For each listener of `loopConfiguration` that speaks HTTP.
+    var audiences: [Audience] {
+        [.role(.clients)] + (admin == nil ? [] : [.role(.admin)])
+            + (tls.listen == nil ? [] : [.role(.clients)])
+            + protocols.ownListeners.map { .protocol($0.index) }
     }
 
     /// Positions in `loopConfiguration`; nil: there is no such listener.

@@ -14,7 +14,8 @@ final class Gateway {
     private let counts: RequestCounts
     private let rates: ClientRates
     private let audit: PendingAudit
-    private var routers: (clients: Router, admin: Router)
+    /// By the position of the listener.
+    private var routers: [Router]
     private var authenticator = Authenticator()
     private var authorizer: Authorizer
     private var pending = PendingRequests()
@@ -28,7 +29,8 @@ final class Gateway {
         counts = context.counts[loop.index]
         rates = context.rates[loop.index]
         audit = PendingAudit(context.audit)
-        routers = context.protocols.routers(in: context.protocolContext, counts: counts)
+        routers = context.protocols.routers(
+            for: context.audiences, in: context.protocolContext, counts: counts)
         authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
         responder = Responder(memory: context.memory)
     }
@@ -39,7 +41,8 @@ final class Gateway {
         var changed = context.protocolContext
         changed.wire.pollHold = configuration.wire.pollHold
         changed.wire.limits.appsMax = configuration.wire.limits.appsMax
-        routers = configuration.protocols.routers(in: changed, counts: counts)
+        routers = configuration.protocols.routers(
+            for: context.audiences, in: changed, counts: counts)
     }
 
     // MARK: Entry
@@ -48,7 +51,7 @@ final class Gateway {
     func receive(_ request: borrowing Request, into batch: inout Batch) {
         let isAdmin = request.listener == context.adminListener
         if isAdmin, context.admin.refuseForeignHost(request, on: loop) { return }
-        let (router, method) = (isAdmin ? routers.admin : routers.clients, request.method)
+        let (router, method) = (routers[request.listener], request.method)
         let (ticket, now) = (request.ticket, loop.monotonicNanoseconds)
         switch request.withTarget({ path, _ in router.find(method, path) }) {
         case .failed where isAdmin: context.admin.answer(request, on: loop)
@@ -60,6 +63,7 @@ final class Gateway {
                 ticket: ticket, row: entry.row, source: request.source,
                 start: request.wasPostponed ? pending.start(inSlotOf: ticket) ?? now : now,
                 encoder: entry.route.encoder)
+            entered.logsRefusal = entry.route.logsRefusals
             let mark = batch.mark
             do throws(Rejection) {
                 switch try admit(request, entry, parameters, &entered, &batch) {
@@ -85,7 +89,12 @@ final class Gateway {
     ) throws(Rejection) -> Admission {
         let declared = entry.route.kind
         if try isHeldBack(request, Policy(of: declared)) { return .postponed }
-        switch try entry.route.decode(request, parameters, &batch) {
+        var decoded = try entry.route.decode(request, parameters, &batch)
+        while case .lookup(let lookup, let then) = decoded {
+            decoded = try then(lookUp(lookup, for: request, entry), &batch)
+        }
+        switch decoded {
+        case .lookup: preconditionFailure("all lookups are done")
         case .response(let response): return .served(response)
         case .unsupported(let message, let response):
             context.audit.noteRefusal(
@@ -111,6 +120,14 @@ final class Gateway {
             batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))
             return .submitted
         }
+    }
+
+    private func lookUp(_ lookup: Lookup, for request: borrowing Request, _ entry: Router.Entry)
+        throws(Rejection) -> LookupResult
+    {
+        try authorizer.lookUp(
+            lookup, for: context.rights.isOn ? authenticate(request, entry) : nil,
+            Policy(of: entry.route.kind), in: context.queue)
     }
 
     /// Returns true if the request was postponed, and throws if it is refused unread.
@@ -158,8 +175,10 @@ final class Gateway {
     }
 
     private func authenticate(_ request: borrowing Request, _ entry: Router.Entry) -> Caller {
-        authenticator.caller(
-            of: request, token: entry.route.token?(request),
+        var token = entry.route.token?(request)
+        if token == nil, entry.route.refusesUnknownToken { token = Token.sent(with: request) }
+        return authenticator.caller(
+            of: request, token: token,
             isAdmin: request.listener == context.adminListener,
             peers: authorizer.peers, principals: context.rights.principals,
             at: Int(loop.wallNanoseconds / 1_000_000_000))
@@ -219,6 +238,11 @@ final class Gateway {
         if !audit.isEmpty { audit.end(request.ticket, .finished(outcome)) }
         if case .refused(.overloaded, let message) = outcome {
             LoopLog.limitReached(message, by: request.source)
+        }
+        if request.logsRefusal, case .refused(.invalid, let message) = outcome {
+            context.audit.noteRefusal(
+                "a write refused: \(message) (from \(request.source))", .refusedWrites,
+                from: request.source)
         }
         switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
         case .inBuffer(let head):

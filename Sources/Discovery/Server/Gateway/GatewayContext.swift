@@ -5,6 +5,10 @@ internal import DiscoveryProtocolKit
 struct GatewayContext: Sendable {
     let protocols: Protocols
     let protocolContext: ProtocolContext
+    /// By the position of the listener.
+    let audiences: [Audience]
+    /// Only for lookups. Operations go into the batch of the turn.
+    let queue: NodeQueue
     /// Serves the requests on the admin listener that no protocol has a route for.
     let admin: AdminPages
     /// Its position in the loops' configuration; nil: there is none.

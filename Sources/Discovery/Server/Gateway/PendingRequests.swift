@@ -14,6 +14,7 @@ struct PendingRequest {
     /// comes in a later turn, the query was held, and is not timed.
     var waitStart: UInt64?
     var acceptsGzip = false
+    var logsRefusal = false
 }
 
 /// The pending requests of one loop.

@@ -9,15 +9,42 @@ final class Router {
         let route: HTTPRoute
         /// The route's row in the loop's `RequestCounts`.
         let row: Int
+        /// Up to the first parameter.
         fileprivate let path: [UInt8]
-        fileprivate let segments: [Substring]
-        fileprivate let takesRest: Bool
+        /// From there on.
+        private let segments: [(text: [UInt8], parameter: String?)]
+        private let takesRest: Bool
 
         fileprivate init(_ route: HTTPRoute, row: Int) {
             self.route = route
             self.row = row
-            (path, takesRest) = (Array(route.path.utf8), route.path.hasSuffix("...}"))
-            segments = route.path.split(separator: "/", omittingEmptySubsequences: false)
+            let fixed = route.path.prefix { $0 != "{" }
+            (path, takesRest) = (Array(fixed.utf8), route.path.hasSuffix("...}"))
+            segments = route.path[fixed.endIndex...].split(separator: "/").map { segment in
+                let name = String(segment.dropFirst().prefix { $0 != "." && $0 != "}" })
+                return (Array(segment.utf8), segment.hasPrefix("{") ? name : nil)
+            }
+        }
+
+        /// Nil if the path is not of this route. Segments are decoded after the path is split, so a
+        /// parameter may hold an escaped slash.
+        fileprivate func parameters(in asked: Span<UInt8>) -> Parameters? {
+            guard path.holdsSame(as: asked.extracting(first: path.count)) else { return nil }
+            var (start, pairs) = (path.count, [(name: String, value: String)]())
+            for (index, segment) in segments.enumerated() {
+                guard start <= asked.count else { return nil }
+                let isRest = takesRest && index == segments.count - 1
+                var end = isRest ? asked.count : start
+                while end < asked.count, asked[end] != UInt8(ascii: "/") { end += 1 }
+                let text = asked.extracting(start..<end)
+                if let name = segment.parameter, isRest || !text.isEmpty {
+                    pairs.append((name, String(decoding: Percent.decoded(text), as: UTF8.self)))
+                } else if !segment.text.holdsSame(as: text) {
+                    return nil
+                }
+                start = end + 1
+            }
+            return start > asked.count ? Parameters(pairs) : nil
         }
     }
 
@@ -38,7 +65,8 @@ final class Router {
     /// `row` gives the row for the name of a route. Traps if two routes have one method and path.
     init(_ routes: [HTTPRoute], errorHeaders: [HTTPHeader], row: (String) -> Int) {
         let requests = routes.flatMap { route in
-            let shape = route.path.split(separator: "/").map { $0.hasPrefix("{") ? "{}" : $0 }
+            let shape = route.path.split(separator: "/", omittingEmptySubsequences: false)
+                .map { $0.hasPrefix("{") ? "{}" : $0 }
             return route.methods.map { "\($0) \(shape)" }
         }
         precondition(Set(requests).count == requests.count, "two routes take the same requests")
@@ -61,7 +89,12 @@ final class Router {
         where entry.path.holdsSame(as: path) && entry.route.methods.contains(method) {
             return .found(entry, Parameters())
         }
-        var matches = self.matches(path)
+        var matches = literals(path)
+        for entry in patterns {
+            guard let parameters = entry.parameters(in: path) else { continue }
+            if entry.route.methods.contains(method) { return .found(entry, parameters) }
+            matches.append((entry, parameters))
+        }
         if matches.isEmpty {
             let cleaned = PathText.cleaned(path)
             matches = literals(cleaned.span)
@@ -81,29 +114,6 @@ final class Router {
         var found: [(Entry, Parameters)] = []
         for entry in buckets[Self.bucket(path)] where entry.path.holdsSame(as: path) {
             found.append((entry, Parameters()))
-        }
-        return found
-    }
-
-    /// Segments are decoded after the path is split, so a parameter may hold an escaped slash.
-    private func matches(_ path: Span<UInt8>) -> [(entry: Entry, parameters: Parameters)] {
-        var found = literals(path)
-        let raw = path.copied.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        let fitting = patterns.filter {
-            $0.takesRest ? $0.segments.count <= raw.count : $0.segments.count == raw.count
-        }
-        if fitting.isEmpty { return found }
-        let segments = raw.map { String(decoding: Percent.decoded($0.span), as: UTF8.self) }
-        for entry in fitting {
-            let pairs = Array(zip(entry.segments, segments).dropLast(entry.takesRest ? 1 : 0))
-            guard pairs.allSatisfy({ $0.hasPrefix("{") ? !$1.isEmpty : $0 == $1 }) else { continue }
-            var values = pairs.filter { $0.0.hasPrefix("{") }
-                .map { (String($0.dropFirst().dropLast()), $1) }
-            if entry.takesRest {
-                let name = entry.segments[pairs.count].dropFirst().dropLast("...}".count)
-                values.append((String(name), segments[pairs.count...].joined(separator: "/")))
-            }
-            found.append((entry, Parameters(values)))
         }
         return found
     }

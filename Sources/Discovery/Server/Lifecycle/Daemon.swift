@@ -104,7 +104,10 @@ struct Daemon {
         }
         let gateway = GatewayContext(
             protocols: configuration.protocols,
-            protocolContext: ProtocolContext(id: id, node: settings, wire: configuration.wire),
+            protocolContext: ProtocolContext(
+                id: id, node: settings, wire: configuration.wire,
+                host: configuration.advertise.isLoopback ? nil : configuration.advertise.host),
+            audiences: configuration.audiences, queue: queue,
             admin: AdminPages(
                 metrics: metrics,
                 backup: BackupPage(queue: queue, store: services.store, memory: memory),
@@ -202,6 +205,7 @@ struct Daemon {
             secure = Endpoint(host: advertise.host, port: listen.port)
             logger.notice("TLS on \(listen)")
         }
+        logProtocolPorts(group.ports)
         tellNode(.announced(address: advertise.description, secure: secure?.description), context)
         logger.notice(
             "listening on \(listen)",
@@ -212,6 +216,18 @@ struct Daemon {
         manager.tellReady()
         showLife(context)
         return true
+    }
+
+    /// The ports of single protocols are the last ones.
+    private func logProtocolPorts(_ ports: [UInt16]) {
+        let protocols = configuration.protocols
+        let served =
+            protocols.ownListeners.map { protocols.all[$0.index] }
+            + (protocols.messageProtocol.map { $0.listen == nil ? [] : [$0] } ?? [])
+        for (served, port) in zip(served, ports.suffix(served.count)) {
+            let name = "\(type(of: served))".dropLast("Protocol".count)
+            logger.notice("\(name) on \(Endpoint(host: served.listen?.host ?? "", port: port))")
+        }
     }
 
     // MARK: The end

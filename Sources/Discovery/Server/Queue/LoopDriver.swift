@@ -18,6 +18,7 @@ final class LoopDriver: LoopDelegate {
     static let callingLoop = 0
 
     let gateway: Gateway
+    private let messages: MessageGateway?
     /// Only `callingLoop` has these three.
     let caller: PeerCaller?
     private let prober: Prober?
@@ -35,6 +36,7 @@ final class LoopDriver: LoopDelegate {
         self.loop = loop
         self.context = context
         gateway = Gateway(loop: loop, context: context.gateway)
+        messages = loop.index == 0 ? MessageGateway(loop: loop, context: context.gateway) : nil
         caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
         prober = loop.index == Self.callingLoop ? Prober(loop: loop) : nil
         turn = Turn(loop: loop.index, loopCount: context.loops.count)
@@ -43,6 +45,10 @@ final class LoopDriver: LoopDelegate {
     // MARK: LoopDelegate
 
     func received(_ request: borrowing Request) { gateway.receive(request, into: &turn.batch) }
+
+    func received(_ message: Span<UInt8>, from sender: MessageSender) {
+        messages?.receive(message, from: sender, into: &turn.batch)
+    }
 
     func clientLeft(_ ticket: Ticket) {
         gateway.clientLeft(ticket)
@@ -78,6 +84,7 @@ final class LoopDriver: LoopDelegate {
         if !turn.batch.inputs.isEmpty { runTurn(at: now) }
         turn.removeAll()
         gateway.turnEnded()
+        messages?.turnEnded()
     }
 
     private func runTurn(at now: Moment) {
@@ -93,7 +100,13 @@ final class LoopDriver: LoopDelegate {
     // MARK: For other threads, through `LoopHandle.tell`
 
     func deliver(_ deliveries: [Turn.Delivery]) {
-        for delivery in deliveries { gateway.deliver(delivery.outcome, to: delivery.ticket) }
+        for delivery in deliveries {
+            if let number = delivery.ticket.message {
+                messages?.deliver(delivery.outcome, toMessage: number)
+            } else {
+                gateway.deliver(delivery.outcome, to: delivery.ticket)
+            }
+        }
     }
 
     /// Starts the errands, or hands them to the loop that does.
@@ -124,6 +137,7 @@ final class LoopDriver: LoopDelegate {
     /// Takes the settings that can change while the node runs.
     func take(_ configuration: Configuration) {
         gateway.reconfigure(configuration)
+        messages?.reconfigure(configuration)
         // The first loop also changes what all loops share.
         caller?.reconfigure(configuration)
     }

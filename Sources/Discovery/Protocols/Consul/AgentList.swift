@@ -1,0 +1,47 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+
+/// The agent's view of the services that were registered through it.
+enum AgentList: ResponseEncoder {
+    case service(InstanceKey)
+    case services(host: String)
+    case checks(host: String)
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        switch (self, outcome) {
+        case (.service(let key), .apps(let views, _)):
+            let instances = views.flatMap(\.zones).flatMap(\.rows).map(\.instance)
+            guard let entry = Self.entries(instances.filter { $0.key == key }).first else {
+                return StatusEncoder().encode(.notFound(), into: &body)
+            }
+            body.append(json: entry.service)
+        case (.services(let host), .catalog(let view)):
+            let services = Self.entries(of: host, in: view).map(\.service)
+            body.append(json: Dictionary(services.map { ($0.id, $0) }) { $1 })
+        case (.checks(let host), .catalog(let view)):
+            let checks = Self.entries(of: host, in: view).flatMap(\.checks)
+            body.append(json: Dictionary(checks.map { ($0.id, $0) }) { $1 })
+        default: return StatusEncoder().encode(outcome, into: &body)
+        }
+        return ResponseHead(status: 200, contentType: ConsulList.contentType)
+    }
+
+    private static func entries(of host: String, in view: CatalogView) -> [ConsulEntry] {
+        entries(
+            view.apps.flatMap(\.instances).filter {
+                $0.isRegistered(at: host)
+            })
+    }
+
+    private static func entries(_ instances: [Instance]) -> [ConsulEntry] {
+        instances.compactMap { ConsulEntry($0, InstanceFacts($0), weight: $0.weight) }
+    }
+}
+
+extension Instance {
+    /// Whether a client of Consul has registered it for this host, or from it.
+    func isRegistered(at host: String) -> Bool {
+        shown.value(for: ExternalIDs.hostsKey)?.split(separator: UInt8(ascii: "\n"))
+            .contains { $0.elementsEqual(host.utf8) } ?? false
+    }
+}
