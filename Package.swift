@@ -24,6 +24,7 @@ let protocols: [Target] = [
     api("Consul"),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
     api("Envoy"),
+    api("Eureka", uses: ["CExpat"]),
     api("Prometheus"),
 ]
 
@@ -88,6 +89,8 @@ let package = Package(
         .systemLibrary(
             name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        // Reads the XML of Eureka's clients. XMLCoder would bring all of Foundation.
+        .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
         // HTTP over libevent: the only target that may import CLibevent. Knows no registry word.
         .target(
             name: "DiscoveryHTTP", dependencies: ["CLibevent", "COpenSSL", "CZlib"],

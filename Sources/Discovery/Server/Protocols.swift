@@ -2,6 +2,7 @@ internal import DiscoveryBilibili
 internal import DiscoveryConsul
 internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
+internal import DiscoveryEureka
 internal import DiscoveryPrometheus
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
@@ -13,6 +14,7 @@ package struct Protocols: Equatable, Sendable {
         ConsulProtocol.self,
         DashboardProtocol.self,
         EnvoyProtocol.self,
+        EurekaProtocol.self,
         PrometheusProtocol.self,
     ]
 

@@ -1,0 +1,144 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+package import DiscoveryProtocolKit
+package import DiscoveryShared
+internal import DiscoveryWire
+
+/// Eureka's REST API, in the node's env. An app's name is its appid in capitals.
+package struct EurekaProtocol: RegistryProtocol {
+    private let settings: ProtocolSwitch
+
+    package var listen: Endpoint? { settings.listen }
+
+    package init(reading settings: inout some SettingsReader) {
+        self.settings = ProtocolSwitch("eureka", reading: &settings)
+    }
+
+    package func routes(in context: ProtocolContext) -> [HTTPRoute] {
+        guard settings.isEnabled else { return [] }
+        let routes = ["/eureka/", "/eureka/v2/"].flatMap { base in
+            let routes = EurekaRoutes(base: base, context: context)
+            return routes.writes + routes.reads
+        }
+        return (routes + [unsupported]).map { route in
+            var route = route
+            route.refusesUnknownToken = true
+            return route
+        }
+    }
+
+    private var unsupported: HTTPRoute {
+        HTTPRoute(
+            "eureka/unsupported", [.get, .put, .post, .delete], "/eureka/{rest...}", .query,
+            encoder: AnyEncoder(StatusEncoder())
+        ) { request, path, _ in
+            let segments = path.text("rest")?.split(separator: "/") ?? []
+            let area = ["peerreplication", "asg", "apps"].first { segments.contains($0[...]) }
+            let place = "/eureka/\(area.map { "\($0)/" } ?? "")..."
+            return .unsupported(
+                "\(request.method.rawValue.uppercased()) \(place) of Eureka's API",
+                Response(
+                    status: 501, text: "not supported: this registry serves only Eureka's clients\n"
+                ))
+        }
+    }
+}
+
+private struct EurekaRoutes {
+    let base: String
+    let context: ProtocolContext
+
+    private var decoder: EurekaWrites { EurekaWrites(context: context) }
+
+    var writes: [HTTPRoute] {
+        let instance = "apps/{app}/{id}"
+        return [
+            write("heartbeat", .put, instance, .renew) { request, path throws(Rejection) in
+                try decoder.renew(path, Parameters(queryOf: request))
+            },
+            write("register", .post, "apps/{app}", .register) { request, path throws(Rejection) in
+                try request.withBody { body throws(Rejection) in
+                    try decoder.register(path, body: body)
+                }
+            },
+            write("cancel", .delete, instance, .cancel) { _, path throws(Rejection) in
+                try decoder.cancel(path)
+            },
+            write("status", .put, "\(instance)/status", .set) { request, path throws(Rejection) in
+                try decoder.setOverride(path, Parameters(queryOf: request))
+            },
+            write("status", .delete, "\(instance)/status", .set) { _, path throws(Rejection) in
+                try decoder.removeOverride(path)
+            },
+            write("metadata", .put, "\(instance)/metadata", .set) {
+                request, path throws(Rejection) in
+                try decoder.mergeMetadata(path, request.withTarget { QueryText.pairs($1) })
+            },
+        ]
+    }
+
+    var reads: [HTTPRoute] {
+        [
+            catalog("apps", "apps") { _ in .all }, catalog("apps", "apps/") { _ in .all },
+            catalog("delta", "apps/delta") { _ in .delta },
+            catalog("vips", "vips/{vip}") { .vip($0.text("vip") ?? "", isSecure: false) },
+            catalog("vips", "svips/{vip}") { .vip($0.text("vip") ?? "", isSecure: true) },
+            catalog("instance", "instances/{id}", Self.instance),
+            app("app", "apps/{app}") { _ in .app },
+            app("instance", "apps/{app}/{id}", Self.instance),
+        ]
+    }
+
+    private static func instance(_ path: Parameters) -> EurekaList.Kind {
+        .instance(id: Array((path.text("id") ?? "").utf8))
+    }
+
+    private func write(
+        _ name: String, _ method: Method, _ path: String, _ kind: Operation.Kind,
+        decode: @escaping (borrowing Request, Parameters) throws(Rejection) -> Decoded
+    ) -> HTTPRoute {
+        let encoder = AnyEncoder(EurekaWriteEncoder(success: kind == .register ? 204 : 200))
+        var route = HTTPRoute("eureka/\(name)", [method], base + path, kind, encoder: encoder) {
+            request, path, _ throws(Rejection) in try decode(request, path)
+        }
+        route.logsRefusals = true
+        return route
+    }
+
+    private func catalog(
+        _ name: String, _ path: String, _ kind: @escaping (Parameters) -> EurekaList.Kind
+    ) -> HTTPRoute {
+        let env = Array(context.node.env.utf8)
+        return HTTPRoute(
+            "eureka/\(name)", [.get], base + path, .query, encoder: AnyEncoder(StatusEncoder())
+        ) { request, path, _ in
+            let list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
+            return .operation(.query(Query(scope)), AnyEncoder(list))
+        }
+    }
+
+    private func app(
+        _ name: String, _ path: String, _ kind: @escaping (Parameters) -> EurekaList.Kind
+    ) -> HTTPRoute {
+        HTTPRoute(
+            "eureka/\(name)", [.get], base + path, .query, encoder: AnyEncoder(StatusEncoder())
+        ) {
+            request, path, _ throws(Rejection) in
+            let app = try decoder.app(path)
+            let list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            return .lookup(.app([app])) { found, batch in
+                let apps = batch.store(apps: [(found.app ?? app, 0)])
+                return .operation(.query(Query(.apps(apps, .anyStatus))), AnyEncoder(list))
+            }
+        }
+    }
+
+    /// XML unless the client asks for JSON.
+    private static func format(of request: borrowing Request) -> EurekaFormat {
+        request.withHeader("Accept") { value in
+            guard let value else { return .xml }
+            return String(decoding: value.copied, as: UTF8.self).contains("json") ? .json : .xml
+        }
+    }
+}

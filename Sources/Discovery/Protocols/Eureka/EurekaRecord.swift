@@ -1,0 +1,92 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+
+enum EurekaStatus: String, Codable, CaseIterable {
+    case up = "UP"
+    case down = "DOWN"
+    case starting = "STARTING"
+    case outOfService = "OUT_OF_SERVICE"
+    case unknown = "UNKNOWN"
+
+    static let overrideKey = "discovery.eureka.override"
+
+    /// At a register, an override does not put an instance into service that cannot serve.
+    func overridden(by override: EurekaStatus?) -> EurekaStatus {
+        self == .up || self == .outOfService ? override ?? self : self
+    }
+
+    /// Only UP takes traffic.
+    var native: InstanceStatus { self == .up ? .up : .waiting }
+
+    static func override(of instance: Instance) -> EurekaStatus? {
+        instance.shown.text(for: overrideKey).flatMap(EurekaStatus.init)
+    }
+
+    /// What the client itself has said.
+    static func own(of instance: Instance) -> EurekaStatus {
+        instance.shown.text(for: EurekaRecord.statusKey).flatMap(EurekaStatus.init) ?? .up
+    }
+
+    /// What readers get, whichever protocol has registered, drained or checked the instance.
+    init(of instance: Instance) {
+        if instance.status == .up {
+            self = .up
+        } else if instance.ownStatus == .up {
+            self = instance.isCritical ? .down : .outOfService
+        } else {
+            let said = Self.own(of: instance).overridden(by: Self.override(of: instance))
+            self = said == .up ? .outOfService : said
+        }
+    }
+}
+
+/// What only Eureka's clients need of an instance.
+struct EurekaRecord: Codable {
+    struct Port: Codable {
+        var number: UInt16
+        var isEnabled: Bool
+    }
+
+    var hostName: String
+    var ipAddr: String
+    var port = Port(number: 80, isEnabled: false)
+    var securePort = Port(number: 443, isEnabled: false)
+    /// Those of `textKeys` that the client has sent.
+    var texts: [String: String] = [:]
+    var dataCenter = "MyOwn"
+    var dataCenterMetadata: [String: String]?
+    var countryId: Int32 = 1
+    var renewalSeconds: Int32 = 30
+    var leaseSeconds: Int32 = 90
+
+    static let key = "discovery.eureka"
+    /// Heartbeats and counts read these two, so they are outside the JSON.
+    static let statusKey = "discovery.eureka.status"
+    static let dirtyKey = "discovery.eureka.dirty"
+    static let textKeys = [
+        "appGroupName", "asgName", "homePageUrl", "statusPageUrl", "healthCheckUrl",
+        "secureHealthCheckUrl", "vipAddress", "secureVipAddress",
+    ]
+
+    /// The client's `lastDirtyTimestamp`, by its own clock.
+    static func dirtyTime(of instance: Instance) -> Int64? {
+        instance.shown.text(for: dirtyKey).flatMap { Int64($0) }
+    }
+}
+
+extension EurekaRecord {
+    /// For an instance of another protocol. Clients call `hostName`, and find an app by its VIP.
+    init(_ facts: InstanceFacts) {
+        let web = facts.addresses.filter { $0.scheme == "http" || $0.scheme == "https" }
+        let host = (web.first ?? facts.addresses.first)?.host ?? facts.bareHost ?? facts.hostname
+        self.init(hostName: host, ipAddr: host)
+        let own = (web.isEmpty ? facts.addresses : web).filter { $0.host == host }
+        if let plain = own.first(where: { $0.scheme != "https" }) {
+            port = Port(number: plain.port, isEnabled: true)
+        }
+        if let secure = own.first(where: { $0.scheme == "https" }) {
+            securePort = Port(number: secure.port, isEnabled: true)
+        }
+        texts = ["vipAddress": facts.appid, "secureVipAddress": facts.appid]
+    }
+}

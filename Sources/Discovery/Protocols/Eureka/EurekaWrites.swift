@@ -1,0 +1,111 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// Decodes Eureka's writes. They name no zone, so an instance stays in that of the node where it
+/// registered first.
+struct EurekaWrites {
+    let context: ProtocolContext
+
+    /// The app that the parameter `app` names.
+    func app(_ path: Parameters) throws(Rejection) -> AppKey {
+        try Parameters([("env", context.node.env), ("appid", path.text("app")?.lowercased() ?? "")])
+            .app()
+    }
+
+    func register(_ path: Parameters, body: Span<UInt8>) throws(Rejection) -> Decoded {
+        let app = try app(path)
+        let sent = try EurekaRegistration(body: body, app: path.text("app")?.lowercased() ?? "")
+        return .lookup(.host(app, hostname: sent.id)) { found, batch throws(Rejection) in
+            let old = found.instance
+            // A register that was overtaken by a later one.
+            if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
+                return .renew(old, in: &batch)
+            }
+            let new = InstanceKey(
+                env: Array(context.node.env.utf8), appid: Array(app.packed[app.appid.range]),
+                zone: Array(context.node.zone.utf8), hostname: sent.id)
+            guard let key = old?.key ?? new else { throw Rejection("the instanceId is too long") }
+            let override = old.map(EurekaStatus.override) ?? sent.override
+            let registration = Registration(
+                key: key, content: try sent.content(override: override, context),
+                status: sent.status.overridden(by: override).native)
+            return .operation(.register(registration))
+        }
+    }
+
+    /// A client whose data is newer is told 404, on which it registers.
+    func renew(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
+        let dirtyTime = try query.number("lastDirtyTimestamp")
+        return try find(path, waitsUntilReady: false) { instance, batch in
+            let isNewer = dirtyTime > EurekaRecord.dirtyTime(of: instance) ?? .max
+            return isNewer ? .text(404, "") : .renew(instance, in: &batch)
+        }
+    }
+
+    func cancel(_ path: Parameters) throws(Rejection) -> Decoded {
+        try find(path) { instance, batch in .cancel(instance, in: &batch) }
+    }
+
+    func setOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
+        guard let override = query.text("value").flatMap(EurekaStatus.init) else {
+            let names = EurekaStatus.allCases.map(\.rawValue).joined(separator: ", ")
+            throw Rejection("value must be one of \(names)")
+        }
+        return try find(path) { instance, _ in Self.overriding(instance, with: override) }
+    }
+
+    /// The instance goes back to the status that its client has given it.
+    func removeOverride(_ path: Parameters) throws(Rejection) -> Decoded {
+        try find(path) { instance, _ in
+            EurekaStatus.override(of: instance) == nil
+                ? .text(200, "") : Self.overriding(instance, with: nil)
+        }
+    }
+
+    func mergeMetadata(_ path: Parameters, _ pairs: [(name: String, value: String)])
+        throws(Rejection) -> Decoded
+    {
+        try EurekaRegistration.refuseReserved(pairs.map(\.name))
+        return try find(path) { instance, _ in
+            let entries = pairs.map { InstanceContent.Entry($0, $1) }
+            return .operation(
+                .set(SetRequest(changes: [.init(key: instance.key, metadata: .merged(entries))])))
+        }
+    }
+
+    private static func overriding(_ instance: Instance, with override: EurekaStatus?) -> Decoded {
+        var change = SetRequest.Change(
+            key: instance.key,
+            status: (override ?? EurekaStatus.own(of: instance)).native,
+            metadata: .merged([.init(EurekaStatus.overrideKey, override?.rawValue ?? "")]))
+        change.basis = instance.version
+        return .operation(.set(SetRequest(changes: [change])))
+    }
+
+    /// A heartbeat does not wait until the node is ready: its 404 is what fills the node.
+    private func find(
+        _ path: Parameters, waitsUntilReady: Bool = true,
+        then step: @escaping (Instance, inout Batch) -> Decoded
+    ) throws(Rejection) -> Decoded {
+        .lookup(.host(try app(path), hostname: try path.name("id"))) {
+            found, batch throws(Rejection) in
+            if let instance = found.instance { return step(instance, &batch) }
+            if waitsUntilReady { try found.checkComplete() }
+            return .text(404, "")
+        }
+    }
+}
+
+/// Clients take exactly one status for a success: 204 for a register, otherwise 200. A body behind
+/// a heartbeat would be read as an instance.
+struct EurekaWriteEncoder: ResponseEncoder {
+    let success: Int
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        switch outcome {
+        case .done, .renewed: ResponseHead(status: success, contentType: ResponseHead.text)
+        default: StatusEncoder().encode(outcome, into: &body)
+        }
+    }
+}
