@@ -23,6 +23,7 @@ let protocols: [Target] = [
     api("Bilibili"),
     api("Consul"),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
+    api("DNS"),
     api("Envoy"),
     api("Eureka", uses: ["CExpat"]),
     api("Prometheus"),

@@ -1,5 +1,6 @@
 internal import DiscoveryBilibili
 internal import DiscoveryConsul
+internal import DiscoveryDNS
 internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
 internal import DiscoveryEureka
@@ -13,6 +14,7 @@ package struct Protocols: Equatable, Sendable {
         BilibiliProtocol.self,
         ConsulProtocol.self,
         DashboardProtocol.self,
+        DNSProtocol.self,
         EnvoyProtocol.self,
         EurekaProtocol.self,
         PrometheusProtocol.self,

@@ -1,0 +1,149 @@
+internal import DiscoveryCore
+internal import DiscoveryShared
+
+/// Which instances of an app a name stands for.
+struct DNSSelection: Equatable, Sendable {
+    /// In lower case, like all of these. Nil: the node's zone.
+    var zone: [UInt8]?
+    /// Of the address. Nil: the first address.
+    var scheme: String?
+    var tags: [String] = []
+    /// Whether Consul's rules apply: a zone that is named is the only one, weights are not scaled,
+    /// and a name without instances does not exist.
+    var isConsul = false
+}
+
+/// What a name below one of the node's domains means. Names are read from the right, so that appids
+/// may have dots.
+enum DNSName {
+    /// The domain itself.
+    case apex
+    /// A name that has only other names below it. It exists, or resolvers that ask label by label
+    /// would give up there.
+    case branch
+    case unknown
+    /// The target of an SRV record, which spells its address.
+    case address(IPAddress)
+    /// The most likely reading first.
+    case apps([(key: AppKey, selection: DNSSelection)])
+
+    typealias Labels = ArraySlice<[UInt8]>
+
+    /// `[_SCHEME._tcp.]APPID.app[.ZONE.zone][.ENV.env]`, or `HEX.addr`.
+    init(native labels: Labels, env: [UInt8]) {
+        var (rest, env, selection) = (labels, env, DNSSelection())
+        if rest.count <= 1 {
+            let isBranch = ["app", "addr", "zone", "env"].contains { rest.ends(with: $0) }
+            self = rest.isEmpty ? .apex : isBranch ? .branch : .unknown
+            return
+        }
+        if rest.ends(with: "addr") {
+            self = Self.address(rest.dropLast())
+            return
+        }
+        if rest.drop("env") { env = rest.popLast() ?? env }
+        if rest.drop("zone") { selection.zone = rest.popLast() }
+        guard rest.isEmpty || rest.drop("app") else {
+            self = .unknown
+            return
+        }
+        if rest.isEmpty || rest.first?.isTransport == true {
+            self = .branch
+            return
+        }
+        if rest.count > 2, rest.dropFirst().first?.isTransport == true {
+            selection.scheme = rest.first?.withoutUnderscore
+            rest = rest.dropFirst(2)
+        }
+        self = Self.apps([(rest, selection)], in: env)
+    }
+
+    /// `[TAG.]NAME.service[.DC]`, `_NAME._TAG[.service][.DC]`, or `HEX.addr[.DC]`.
+    init(consul labels: Labels, env: [UInt8]) {
+        var (rest, selection) = (labels, DNSSelection(isConsul: true))
+        if rest.count <= 1 {
+            self = rest.isEmpty ? .apex : .branch
+            return
+        }
+        // Newer versions of Consul also spell it `DC.dc`.
+        func endsWithKind(_ labels: Labels) -> Bool {
+            labels.ends(with: "service") || labels.ends(with: "addr")
+                || labels.last?.first == UInt8(ascii: "_")
+        }
+        if !endsWithKind(rest.dropLast()) && rest.drop("dc") || !endsWithKind(rest) {
+            selection.zone = rest.popLast()
+        }
+        if rest.drop("addr") {
+            self = rest.isEmpty ? .branch : Self.address(rest)
+            return
+        }
+        let isService = rest.isEmpty || rest.drop("service")
+        if rest.count == 2, let name = rest.first?.withoutUnderscore,
+            let tag = rest.last?.withoutUnderscore
+        {
+            selection.tags = tag == "tcp" ? [] : [tag]
+            self = Self.apps([([Array(name.utf8)], selection)], in: env)
+        } else if !isService {
+            self = .unknown
+        } else if rest.isEmpty || rest.count == 1 && rest.first?.withoutUnderscore != nil {
+            self = .branch
+        } else {
+            self = Self.service(rest, selection, in: env)
+        }
+    }
+
+    /// To Consul all before the last label is one tag. Appids have dots, so the whole comes first,
+    /// and then the name without its first label.
+    private static func service(_ labels: Labels, _ selection: DNSSelection, in env: [UInt8])
+        -> DNSName
+    {
+        let tagLengths = labels.count > 2 ? [0, 1, labels.count - 1] : Array(0..<labels.count)
+        let readings = tagLengths.map { length in
+            var selection = selection
+            let tag = labels.prefix(length).joined(separator: ".".utf8)
+            selection.tags = length == 0 ? [] : [String(decoding: Array(tag), as: UTF8.self)]
+            return (labels.dropFirst(length), selection)
+        }
+        return apps(readings, in: env)
+    }
+
+    private static func apps(_ readings: [(Labels, DNSSelection)], in env: [UInt8]) -> DNSName {
+        .apps(
+            readings.compactMap { labels, selection in
+                var appid: [UInt8] = []
+                for label in labels {
+                    if !appid.isEmpty { appid.append(UInt8(ascii: ".")) }
+                    appid += label
+                }
+                return AppKey(env: env, appid: appid).map { ($0, selection) }
+            })
+    }
+
+    private static func address(_ labels: Labels) -> DNSName {
+        guard labels.count == 1, let digits = labels.first, digits.count == 8 || digits.count == 32,
+            digits[0] > UInt8(ascii: "-"),
+            let bits = UInt128(String(decoding: digits, as: UTF8.self), radix: 16)
+        else { return .unknown }
+        return .address(IPAddress(ipv6: digits.count == 8 ? 0xFFFF << 32 | bits : bits))
+    }
+}
+
+extension ArraySlice<[UInt8]> {
+    fileprivate func ends(with label: String) -> Bool {
+        last?.holdsSame(as: label.utf8.span) ?? false
+    }
+
+    /// Removes the last label if it is this one.
+    fileprivate mutating func drop(_ label: String) -> Bool {
+        ends(with: label) && popLast() != nil
+    }
+}
+
+extension [UInt8] {
+    fileprivate var isTransport: Bool { elementsEqual("_tcp".utf8) || elementsEqual("_udp".utf8) }
+
+    /// Nil unless the label begins with one.
+    fileprivate var withoutUnderscore: String? {
+        first == UInt8(ascii: "_") ? String(decoding: dropFirst(), as: UTF8.self) : nil
+    }
+}
