@@ -8,6 +8,7 @@ import socketserver
 import subprocess
 import threading
 import time
+import urllib.error
 import urllib.parse
 import urllib.request
 from pathlib import Path
@@ -50,6 +51,25 @@ def free_port():
 def get(url):
     with HTTP.open(url, timeout=5) as response:
         return response.read().decode()
+
+
+def status_of(method, url, body=None):
+    data = None if body is None else json.dumps(body).encode()
+    request = urllib.request.Request(url, data, method=method)
+    try:
+        with HTTP.open(request, timeout=5) as response:
+            return response.status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def dig(port, *words, server="127.0.0.1"):
+    """The data of the records, sorted."""
+    command = ["dig", f"@{server}", "-p", str(port), "+short", "+tries=1", *words]
+    result = subprocess.run(command, capture_output=True, text=True)
+    if result.returncode != 0 or ";;" in result.stdout:
+        raise OSError(result.stdout)
+    return sorted(result.stdout.splitlines())
 
 
 def post(node, route, **form):

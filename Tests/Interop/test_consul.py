@@ -8,14 +8,19 @@ import time
 import consul
 import pytest
 
-from support import eventually, free_port, get, needs, post, register, start_backend, start_node
+from support import (
+    dig, eventually, free_port, get, needs, post, register, start_backend, start_node, status_of)
 
 
 class Node:
     """Instances register natively, and have their metadata as tags."""
 
     def __init__(self, programs, folder):
-        self.address = start_node(programs, folder, "[consul]\nenabled = true")
+        self.dns = free_port()
+        self.address = start_node(programs, folder, f"""
+            consul.enabled = true
+            dns.listen = "127.0.0.1:{self.dns}"
+            checks.allow = ["127.0.0.1"]""")
 
     def add(self, name, host, port, meta):
         register(self.address, name, host, f"http://127.0.0.1:{port}", "dev", "sh001", meta)
@@ -26,12 +31,13 @@ class Node:
 
 class RealConsul:
     def __init__(self, programs, folder):
-        port = free_port()
+        port, self.dns = free_port(), free_port()
         self.address, self.client = f"127.0.0.1:{port}", consul.Consul(port=port)
         programs.start(
-            "consul", "agent", "-dev", "-datacenter", "sh001", "-http-port", port, "-dns-port", -1,
-            "-grpc-port", -1, "-serf-wan-port", -1, "-serf-lan-port", free_port(),
-            "-server-port", free_port(), "-log-level", "err", "-hcl", "disable_update_check = true")
+            "consul", "agent", "-dev", "-datacenter", "sh001", "-http-port", port,
+            "-dns-port", self.dns, "-grpc-port", -1, "-serf-wan-port", -1,
+            "-serf-lan-port", free_port(), "-server-port", free_port(), "-log-level", "err",
+            "-hcl", "disable_update_check = true")
         eventually(lambda: "consul" in get(f"http://{self.address}/v1/catalog/services"))
 
     def add(self, name, host, port, meta):
@@ -77,6 +83,86 @@ def test_py_consul_reads_and_blocks(registry):
         registry.remove("web", host)
     eventually(lambda: client.health.service("web")[1] == [])
     assert int(client.health.service("web")[0]) > int(index)
+
+
+def states(client, name="web"):
+    """The status of each check of a service, by its ID."""
+    return {check["CheckID"]: check["Status"] for check in client.health.checks(name)[1]}
+
+
+def test_py_consul_registers_with_checks(registry):
+    client = consul.Consul(port=int(registry.address.split(":")[1]))
+    agent, backend = client.agent, start_backend("")
+    port = int(backend.split(":")[2])
+    sent = {"Tags": ["b", "a=1", "b"], "Meta": {"a": "2"}, "Weights": {"Passing": 3, "Warning": 1}}
+
+    def register_web(check=None):
+        assert agent.service.register(
+            "web", "w:1", "127.0.0.1", port, sent["Tags"], check, meta=sent["Meta"],
+            weights=sent["Weights"])
+
+    register_web(consul.Check.ttl("1h"))
+    eventually(lambda: states(client) == {"service:w:1": "critical"})
+    assert {key: agent.services()["w:1"][key] for key in sent} == sent
+    assert dig(registry.dns, "web.service.consul") == []
+    agent.check.ttl_warn("service:w:1", "hot")
+    eventually(lambda: states(client) == {"service:w:1": "warning"})
+    assert agent.checks()["service:w:1"]["Output"] == "hot"
+    assert client.health.service("web", passing=True)[1] == []
+    assert dig(registry.dns, "B.web.service.sh001.consul") == ["127.0.0.1"]
+    agent.check.ttl_pass("service:w:1")
+    for name, check in [("http", consul.Check.http(backend, "1s")),
+                        ("tcp", consul.Check.tcp("127.0.0.1", free_port(), "1s"))]:
+        agent.check.register(name, check, service_id="w:1")
+    register_web()
+    eventually(lambda: states(client) == {
+        "service:w:1": "passing", "http": "passing", "tcp": "critical"})
+    agent.check.deregister("tcp")
+    eventually(lambda: client.health.service("WEB", passing=True)[1])
+    [record] = dig(registry.dns, "_web._tcp.consul", "SRV")
+    assert record.split()[:3] == ["1", "3", str(port)]
+    assert dig(registry.dns, record.split()[3]) == ["127.0.0.1"]
+    agent.service.register("moved", "w:1", "127.0.0.1", port)
+    eventually(lambda: client.catalog.service("moved")[1] and not client.catalog.service("web")[1])
+    assert agent.service.deregister("w:1")
+    eventually(lambda: "moved" not in client.catalog.services()[1])
+
+
+def test_wrong_writes_get_the_same_status(registry):
+    def put(path, body=None):
+        return status_of("PUT", f"http://{registry.address}/v1/agent/{path}", body)
+
+    services = [
+        {}, {"Name": "a", "Port": "1"}, {"Name": "a", "Address": "0.0.0.0"},
+        {"Name": "a", "Weights": {"Passing": 0}}, {"Name": "a", "Meta": {"a.b": "c"}},
+        {"Name": "a", "Check": {"HTTP": "http://127.0.0.1:1/"}},
+        {"Name": "a", "Check": {"TTL": "1s", "Interval": "1s"}}]
+    assert [put("service/register", service) for service in services] == [400] * len(services)
+    paths = [
+        "service/deregister/none", "check/deregister/none", "check/pass/none",
+        "service/maintenance/none?enable=true", "service/maintenance/none"]
+    assert [put(path) for path in paths] == [200, 200, 500, 404, 400]
+    assert put("check/update/none", {"Status": "fine"}) == 400
+
+
+@needs("consul")
+def test_the_command_registers_and_maintains(registry):
+    def run(first, *words):
+        command = ["consul", *first.split(), f"-http-addr={registry.address}", *words]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+    def addresses():
+        return dig(registry.dns, "v1.web.service.consul")
+
+    run("services register", "-name=web", "-port=81", "-tag=v1", "-meta=a=b")
+    eventually(lambda: addresses() == ["127.0.0.1"])
+    run("maint", "-enable", "-service=web", "-reason=new disk")
+    assert "new disk" in run("maint")
+    eventually(lambda: addresses() == [])
+    run("maint", "-disable", "-service=web")
+    eventually(addresses)
+    run("services deregister", "-id=web")
+    eventually(lambda: "web" not in run("catalog services"))
 
 
 @needs("consul")

@@ -32,6 +32,16 @@ package enum LoopbackSocket {
         return descriptor
     }
 
+    /// A UDP socket that talks to this port alone.
+    package static func datagrams(to port: UInt16, from source: String) throws -> Int32 {
+        let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
+        _ = try bind(descriptor, host: source)
+        guard connect(descriptor, to: address(port: port)) == 0 else {
+            throw Failure("errno \(errno)")
+        }
+        return descriptor
+    }
+
     /// Negative if nobody waits.
     package static func accept(_ listener: Int32) -> Int32 {
         let descriptor = Glibc.accept(listener, nil, nil)

@@ -105,7 +105,7 @@ extension SideBySideTests {
             #expect(reply.status == 400 && reply.text.contains(cause))
         }
 
-        @Test func `no key exists, and writes are refused, logged and counted`() throws {
+        @Test func `no key exists, and writes of keys are refused, logged and counted`() throws {
             let node = try NodeProcess(Self.settings)
             let keys = try node.get("/v1/kv/config/a/?recurse")
             #expect(keys.status == 404 && keys.body.isEmpty)
@@ -113,9 +113,9 @@ extension SideBySideTests {
             let time = try seconds { _ = try node.get(query) }
             #expect(time >= 0.2)
             let put =
-                HTTPRequest.head("PUT", "/v1/agent/service/register?token=secret", []) + "\r\n"
+                HTTPRequest.head("PUT", "/v1/kv/a?token=secret", []) + "\r\n"
             #expect(try node.connect().exchange(put).status == 501)
-            #expect(eventually { node.child.errors.text.contains("not supported: PUT /v1/agent/") })
+            #expect(eventually { node.child.errors.text.contains("not supported: PUT /v1/kv/") })
             #expect(!node.child.errors.text.contains("secret"))
             #expect(try node.metric("discovery_requests_total", ["code": "-501"]) == 1)
         }

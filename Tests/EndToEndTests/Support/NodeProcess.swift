@@ -64,7 +64,7 @@ final class NodeProcess {
     }
 
     /// The port at the end of the address that a log line names behind the message.
-    private static func port(_ message: String, _ child: ChildProcess) -> UInt16? {
+    static func port(_ message: String, _ child: ChildProcess) -> UInt16? {
         child.errors.wait(within: 20) { lines in
             for line in lines {
                 guard let place = line.firstRange(of: "\(message) ") else { continue }
