@@ -74,7 +74,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness, tls, crash, checks, deploy, floods, queue, consul, soak
+    case fairness, tls, crash, checks, deploy, floods, queue, consul, dns, soak
 }
 
 extension Bench {
@@ -96,6 +96,7 @@ extension Bench {
         case .floods: return try floods()
         case .queue: return try queue()
         case .consul: return try consul()
+        case .dns: return try dns()
         case .soak: return try soak()
         case .store: return try store()
         case .rights: return try rights()

@@ -55,6 +55,7 @@ struct Options {
           checks     what HTTP checks and crash detection cost a node
           deploy     bytes and CPU while a large app changes: plain, gzip, deltas, and etcd
           consul     heartbeats and reads against Consul, if it is in PATH
+          dns        queries against CoreDNS, if it and dnsperf are in PATH
           floods     the worst renewal beside thousands of costly requests
           queue      the share of the serial queue in a renewal and a wake-up
           soak       three nodes in production for half an hour; not part of all

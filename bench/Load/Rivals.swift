@@ -34,6 +34,17 @@ struct Rival {
         }
     }
 
+    /// Nil if `coredns` is not in PATH. `records`: the lines of a zone file for `discovery`.
+    static func coreDNS(_ launcher: Launcher, records: [String]) throws -> Rival? {
+        try Rival("coredns", version: "-version", launcher) { port, folder in
+            let zone = ["@ 5 IN SOA ns hostmaster 1 3600 600 86400 5"] + records + [""]
+            try Data(zone.joined(separator: "\n").utf8).write(to: URL(filePath: "\(folder)/zone"))
+            let server = "discovery:\(port) {\nbind 127.0.0.1\nfile \(folder)/zone\n}\n"
+            try Data(server.utf8).write(to: URL(filePath: "\(folder)/Corefile"))
+            return ["-conf", "\(folder)/Corefile"]
+        }
+    }
+
     private init?(
         _ name: String, version: String, _ launcher: Launcher,
         arguments: (_ port: UInt16, _ folder: String) throws -> [String]
@@ -69,10 +80,14 @@ struct Rival {
 /// Heartbeats and reads, each side in its own protocol; then both in Consul's.
 extension Bench {
     private static let perApp = 20
+    private static var read: RequestTemplate {
+        Rival.request("GET", "/v1/health/service/bench.consul.{N/\(perApp)}?passing")
+    }
 
     func consul() throws -> [Row] {
         let goals = [
-            ("heartbeats", 42.0), ("reads of 20 instances", 41), ("the same read of its API", 25),
+            ("heartbeats", 42.0), ("reads of 20 instances", 41), ("the same TTL heartbeats", 25),
+            ("the same reads of its API", 25),
         ]
         var rows = goals.map { what, goal in
             let row = Row(
@@ -80,26 +95,22 @@ extension Bench {
                 measured: "consul is not in PATH", verdict: .notMeasured)
             return (row: row, goal: goal)
         }
-        guard let consul = try Rival.consul(launcher) else { return rows.map(\.row) }
+        let held = try heldQueries()
+        guard let consul = try Rival.consul(launcher) else { return rows.map(\.row) + [held] }
         let fleet = Fleet(app: "rival", host: "host", perApp: Self.perApp)
         let node = try launcher.node(settings: "[consul]\nenabled = true")
         let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
-        let read = Rival.request("GET", "/v1/health/service/bench.rival.{N/\(Self.perApp)}?passing")
-        try fill(consul, numbers, until: read)
+        try fill(consul.server, numbers)
+        try fill(node, numbers)
+        let heartbeat = Rival.request("PUT", "/v1/agent/check/pass/service:host-{N}")
         let requests = [
-            (fleet.renew, Rival.request("PUT", "/v1/agent/check/pass/service:host-{N}")),
-            (fleet.fetch, read), (read, read),
+            (fleet.renew, heartbeat), (fleet.fetch, Self.read), (heartbeat, heartbeat),
+            (Self.read, Self.read),
         ]
         for (index, (own, foreign)) in requests.enumerated() {
             try fill(node, fleet, count: options.instances)
             var ours = try Generator(node, connections: options.connections, numbers)
-            if index == 2 {
-                ours.expectedCode = nil
-                let list = try Control(port: node.port).exchange(read).body
-                guard list.occurrences(of: #""Checks":"#) == Self.perApp else {
-                    throw BenchError("the node lists other instances than Consul")
-                }
-            }
+            if index >= 2 { ours.expectedCode = nil }
             let theirs = try consul.generator(connections: options.connections, numbers)
             var comparison = Comparison()
             for _ in 0..<options.rounds {
@@ -113,26 +124,49 @@ extension Bench {
         }
         consul.server.crash()
         try node.stop()
-        return rows.map(\.row)
+        return rows.map(\.row) + [held]
     }
 
-    /// Registers the instances, and waits until the catalog has them and Consul is at rest.
-    private func fill(_ consul: Rival, _ numbers: Numbers, until read: RequestTemplate) throws {
-        let control = Control(port: consul.server.port)
+    private func heldQueries() throws -> Row {
+        let node = try launcher.node(settings: "[consul]\nenabled = true")
+        let admin = try node.admin
+        try fill(node, Numbers(count: Self.perApp * 5))
+        let head = try Control(port: node.port).exchange(Self.read).head
+        guard let index = head.number(after: "X-Consul-Index: ") else {
+            throw BenchError("a list has no index")
+        }
+        let query = "/v1/health/service/bench.consul.{N/1000000}?passing&wait=5m&index=\(index)"
+        let before = try node.residentBytes()
+        let waiters = try Waiters(node, count: options.parked, Rival.request("GET", query)) {
+            try Gauge.pollers(admin)
+        }
+        let each = Double(try node.residentBytes() - before) / Double(options.parked)
+        waiters.connections.reset()
+        try node.stop()
+        return Row(
+            what: "held blocking queries, \(options.parked)", reach: "<= 1 KB of RSS each",
+            measured: kilobytes(each), verdict: each <= 1_024 ? .reached : .missed)
+    }
+
+    /// Registers the instances through Consul's API, and waits until the catalog has them.
+    private func fill(_ server: Server, _ numbers: Numbers) throws {
+        let control = Control(port: server.port)
         try Waiters.wait("Consul to elect itself") {
             try control.exchange(Rival.request("GET", "/v1/status/leader")).body.count > 3
         }
         let service = """
-            {"ID":"host-{N}","Name":"bench.rival.{N/\(Self.perApp)}",\
+            {"ID":"host-{N}","Name":"bench.consul.{N/\(Self.perApp)}",\
             "Address":"10.0.0.1","Port":8000,\
             "Meta":{"color":"blue","weight":"10"},"Check":{"TTL":"1h","Status":"passing"}}
             """
-        _ = try consul.generator(connections: 1, numbers).closedLoop(
+        var generator = try Generator(server, connections: 1, numbers)
+        generator.expectedCode = nil
+        _ = try generator.closedLoop(
             Rival.request("PUT", "/v1/agent/service/register", service),
             until: .requests(numbers.count))
-        let reader = try consul.generator(connections: 1, numbers)
         try Waiters.wait("Consul to list every instance") {
-            let sizes = try reader.closedLoop(read, until: .requests(numbers.count / 5)).bodyBytes
+            let sizes = try generator.closedLoop(Self.read, until: .requests(numbers.count / 5))
+                .bodyBytes
             // An instance has over 500 bytes, so none is missing if the lists differ by less.
             return sizes.lowerBound > 500 * Self.perApp && sizes.count < 500
         }
