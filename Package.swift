@@ -20,7 +20,7 @@ let strict: [SwiftSetting] =
 
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
-    api("Bilibili"),
+    api("Bilibili", uses: ["OpenAPIFile"], exclude: ["Files"]),
     api("Consul"),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
     api("DNS"),
@@ -112,6 +112,10 @@ let package = Package(
         .target(
             name: "DashboardFiles", path: "Sources/Discovery/Protocols/Dashboard/Files",
             exclude: ["site"]),
+        // The OpenAPI file of the native API, as bytes of the program.
+        .target(
+            name: "OpenAPIFile", path: "Sources/Discovery/Protocols/Bilibili/Files",
+            exclude: ["openapi.json"]),
         // A node: configuration, the gateway, the serial queue, log and metrics.
         .target(
             name: "DiscoveryServer",

@@ -2,6 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 package import DiscoveryWire
+internal import OpenAPIFile
 
 /// The API of bilibili/discovery, with this project's additions and the exchange between nodes.
 /// Its bytes are read and written in `Wire`, because peers, commands and the library use them too.
@@ -21,6 +22,18 @@ package struct BilibiliProtocol: RegistryProtocol {
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
         let decoder = BilibiliDecoder(context, shape: shape)
-        return Route.allCases.map { decoder.route($0, at: $0.path) }
+        let file = HTTPRoute(
+            "openapi", [.get], "/discovery/openapi.json", .query,
+            encoder: AnyEncoder(StatusEncoder())
+        ) { _, _, _ in .response(Self.openAPI) }
+        return Route.allCases.map { decoder.route($0, at: $0.path) } + [file]
+    }
+
+    private static let openAPI = makeOpenAPI()
+
+    private static func makeOpenAPI() -> Response {
+        let text = unsafe String(cString: openapi_json())
+        let head = ResponseHead(status: 200, contentType: ResponseHead.json)
+        return Response(head, SharedBody(Array(text.utf8)))
     }
 }
