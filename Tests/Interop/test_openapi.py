@@ -1,0 +1,148 @@
+"""The OpenAPI file that a node serves, checked against that node with schemathesis."""
+import json
+import re
+import subprocess
+
+import pytest
+import schemathesis
+from schemathesis.specs.openapi.checks import (
+    content_type_conformance, response_schema_conformance, status_code_conformance)
+
+from support import DISCOVERY, ROOT, eventually, get, register, start_node
+
+# The other checks expect a refusal to have an HTTP status of its own.
+CHECKS = [status_code_conformance, content_type_conformance, response_schema_conformance]
+FORM = "application/x-www-form-urlencoded"
+APP = {"env": "dev", "appid": "demo.hello"}
+KEY = {**APP, "zone": "sh001", "hostname": "host-1"}
+INSTANCE = {**KEY, "status": 1, "addrs": ["http://10.0.0.1:8080"]}
+
+
+def strict(part):
+    """The file allows for later members and for other statuses than 200. This copy does not."""
+    if isinstance(part, list):
+        return [strict(each) for each in part]
+    if not isinstance(part, dict):
+        return part
+    copy = {name: strict(each) for name, each in part.items()}
+    if "properties" in copy:
+        copy["additionalProperties"] = False
+    if "200" in copy:
+        del copy["default"]
+    return copy
+
+
+class API:
+    def __init__(self, programs, folder, shape="object"):
+        # With these limits, even the largest generated request reaches the registry.
+        self.node = start_node(programs, folder, f"""
+            checks.detect_crashes = false
+            polls.hold_seconds = 1
+            limits.head_bytes_max = 1048576
+            limits.body_bytes_max = 16777216
+            log.level = "warning"
+            store.folder = "{folder}/store"
+            scheduler.folder = "{ROOT}/config/schedulers"
+            scheduler.shape = "{shape}"\n""")
+        self.file = strict(json.loads(get(f"http://{self.node}/discovery/openapi.json")))
+        self.schema = schemathesis.openapi.from_dict(self.file)
+
+    def call(self, route, code, values, media_type=FORM):
+        """Checks the response against the file, and returns its data."""
+        path = f"/discovery/{route}"
+        [method] = self.file["paths"][path]
+        parts = {"query": values} if method == "get" else {"body": values, "media_type": media_type}
+        case = self.schema[path][method].Case(**parts)
+        response = case.call_and_validate(base_url=f"http://{self.node}", checks=CHECKS).json()
+        assert response["code"] == code, (route, values, response)
+        return response.get("data")
+
+    def resolve(self, part):
+        if "$ref" not in part:
+            return part
+        kind, name = part["$ref"].split("/")[-2:]
+        return self.file["components"][kind][name]
+
+    def required(self, route):
+        [operation] = self.file["paths"][f"/discovery/{route}"].values()
+        if "requestBody" in operation:
+            body = self.resolve(operation["requestBody"])
+            return self.resolve(body["content"][FORM]["schema"])["required"]
+        parameters = map(self.resolve, operation.get("parameters", []))
+        return [each["name"] for each in parameters if each.get("required")]
+
+
+@pytest.fixture
+def api(programs, tmp_path):
+    return API(programs, tmp_path)
+
+
+def test_the_file_has_the_release_and_the_routes_of_the_code(api):
+    version = subprocess.check_output([DISCOVERY, "--version"], text=True).split()[1]
+    assert api.file["info"]["version"] == version
+    api.schema.validate()
+    source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
+    routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
+    assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
+
+
+@pytest.mark.parametrize("media_type", [FORM, "application/json"])
+def test_the_required_parameters_are_needed_and_enough(api, media_type):
+    values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy"}
+    api.call("register", 0, {**INSTANCE, "hostname": "host-2"})
+    routes = [path.removeprefix("/discovery/") for path in api.file["paths"]]
+    for route in sorted(routes, key=lambda route: (route != "register", route == "cancel")):
+        required = {name: values[name] for name in api.required(route)}
+        api.call(route, 0, required, media_type)
+        for missing in required:
+            others = {name: value for name, value in required.items() if name != missing}
+            api.call(route, -400, others, media_type)
+
+
+@pytest.mark.parametrize("shape", ["object", "array"])
+def test_lists_in_every_form(programs, tmp_path, shape):
+    api = API(programs, tmp_path, shape)
+    api.call("register", 0, {**INSTANCE, "metadata": '{"weight":10}'})
+    api.call("register", 0, {**INSTANCE, "hostname": "host-2"})
+    for form in [{"status": 3}, {"status": 3, "format": "array"}]:
+        assert api.call("fetch", 0, {**APP, **form})["scheduler"]
+        assert api.call("fetchs", 0, {**APP, **form})
+        assert api.call("fetch", -404, {**APP, **form, "zone": "nope"})
+    assert api.call("balance", 0, {**APP, "zone": "sh001"})["basis"] == "scheduler"
+
+    first = {"env": "dev", "appid": ["demo.hello", "nope"], "latest_timestamp": [0, 0]}
+    app = api.call("polls", 0, {**first, "cursor": ["0", "0"]})["demo.hello"]
+    api.call("cancel", 0, KEY)
+    api.call("register", 0, {**INSTANCE, "hostname": "host-3"})
+    later = {**APP, "latest_timestamp": app["latest_timestamp"], "cursor": app["cursor"]}
+    delta = api.call("polls", 0, later)["demo.hello"]
+    assert delta["changed"] and delta["removed"]
+
+
+def test_what_is_missing_unchanged_drained_or_critical(api):
+    for route in ["renew", "cancel", "undrain", "fetch", "poll", "balance"]:
+        assert api.call(route, -404, {**KEY, "status": 1}) is None
+    declared = {"discovery.check": "ttl=1s"}
+    api.call("register", 0, {**INSTANCE, "appid": "checked", "metadata": json.dumps(declared)})
+    api.call("register", 0, {**INSTANCE, "metadata": '{"discovery.lease":"permanent"}'})
+    assert api.call("renew", -404, {**KEY, "hostname": "nope"})["addrs"] is None
+    latest = api.call("poll", 0, APP)["latest_timestamp"]
+    for route in ["poll", "polls"]:
+        api.call(route, -304, {**APP, "latest_timestamp": latest})
+    assert api.call("drain", 0, {**KEY, "seconds": 60, "reason": "deploy", "force": True})["stored"]
+    assert api.call("drains", 0, {})
+    assert api.call("why", 0, KEY)["instances"][0]["permanent"]
+    checked = {**KEY, "appid": "checked"}
+    eventually(lambda: "critical" in api.call("why", 0, checked)["instances"][0])
+
+
+def test_generated_requests(api, tmp_path):
+    register(api.node, "demo.hello", "host-1", "http://10.0.0.1:8080", "dev", "sh001")
+    (tmp_path / "openapi.json").write_text(json.dumps(api.file))
+    subprocess.run([
+        "schemathesis", "run", "openapi.json", "--url", f"http://{api.node}",
+        "--checks", ",".join(check.__name__ for check in CHECKS),
+        "--phases", "examples,coverage,fuzzing", "--max-examples", "10", "--seed", "1",
+        "--generation-database", "none", "--generation-with-security-parameters", "false",
+        "--header", "x1-bmspy-timeout: 1", "--request-timeout", "5", "--no-color",
+    ], cwd=tmp_path, check=True, timeout=120)
