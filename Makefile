@@ -97,8 +97,8 @@ test-interop: deps .build-interop/installed
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
 
 .build-interop/installed: Tests/Interop/install.sh
-	$(APT_INSTALL) bind9-dnsutils haproxy iproute2 python3-dnspython python3-pip python3-pytest \
-	    python3-yaml
+	$(APT_INSTALL) bind9-dnsutils curl haproxy iproute2 python3-dnspython python3-pip \
+	    python3-pytest python3-yaml
 	Tests/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.

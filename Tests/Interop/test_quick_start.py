@@ -1,0 +1,53 @@
+"""The quick start of README.md, as it is written there."""
+import os
+import re
+import subprocess
+
+from support import DISCOVERY, ROOT, eventually, get
+
+
+def timeless(text):
+    return re.sub(r"\d\d:\d\d:\d\d", "TIME", text).splitlines()
+
+
+def split(session):
+    """The commands of a console block, and the output that it shows."""
+    command = re.compile(r"^\$ ((?:.*\\\n)*.*\n)", re.M)
+    # Without a typist's pauses, `watch` could get two changes as one.
+    return "sleep 0.5\n".join(command.findall(session)), timeless(command.sub("", session))
+
+
+def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
+    readme = (ROOT / "README.md").read_text()
+    section = re.search(r"^## Quick start\n(.*?)^## ", readme, re.S | re.M)[1]
+    watch, register, changes, crash = re.findall(r"^```\w*\n(.*?)^```", section, re.S | re.M)
+    (tmp_path / ".build/release").mkdir(parents=True)
+    (tmp_path / ".build/release/discovery").symlink_to(DISCOVERY)
+
+    def terminal(name, commands):
+        """Has job control and aliases. Its namespace ends all jobs when the shell is killed."""
+        with open(tmp_path / name, "w") as screen:
+            shell = programs.start(
+                "unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-c",
+                f"set -em; shopt -s expand_aliases\n{commands}", cwd=tmp_path,
+                env={"PATH": os.environ["PATH"]}, stdin=subprocess.DEVNULL, stdout=screen,
+                stderr=screen, start_new_session=True)
+        return shell, lambda: timeless((tmp_path / name).read_text())
+
+    start = re.search(r"^make run\b", readme, re.M)[0]
+    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old build")
+    eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
+    assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", section)[1])
+
+    commands, greeting = split(watch)
+    _, second = terminal("second", commands)
+    eventually(lambda: second() == greeting)
+
+    commands, shown = split(register + crash)
+    shell, third = terminal("third", commands)
+    assert shell.wait(timeout=20) == 0, third()
+    # The README leaves out what the job in the background prints.
+    assert [line for line in third() if line in shown] == shown, third()
+    # The last change is the eviction after 90 s.
+    expected = greeting + timeless(changes)[:-1]
+    assert second()[:len(expected)] == expected
