@@ -198,7 +198,7 @@ install: build
 	put 0644 .build/share/zsh share/zsh/site-functions/_discovery && \
 	put 0644 .build/share/fish share/fish/vendor_completions.d/discovery.fish
 
-# Build a Debian package, for machines without the Swift toolchain.
+# Build a Debian package and a tarball, with checksums, for machines without the Swift toolchain.
 package: deps
 	config/debian/package.sh
 

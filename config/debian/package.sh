@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds a Debian package in .build. It has the Swift libraries inside the program, so the machine
-# that installs it needs no toolchain. DEBFULLNAME and DEBEMAIL say who maintains the package.
+# Builds a Debian package, a tarball and their checksums in .build. The Swift libraries are inside
+# the program, so the machine that installs it needs no toolchain. DEBFULLNAME and DEBEMAIL say who
+# maintains the package. The last line of the output is its path.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 root=$(mktemp -d)
@@ -40,4 +41,10 @@ sed -e "s/@version@/$version/" -e "s/@maintainer@/$maintainer/" \
 
 package=.build/discovery_${version}_$architecture.deb
 dpkg-deb --root-owner-group --build "$root" "$package"
-echo "$package"
+
+# The package's /usr, for any prefix.
+tarball=.build/discovery_${version}_linux_$architecture.tar.gz
+tar --sort=name --owner=0 --group=0 --numeric-owner --transform "s/^usr/discovery-$version/" \
+    -C "$root" -czf "$tarball" usr
+(cd .build && sha256sum "${package##*/}" "${tarball##*/}" >SHA256SUMS)
+printf '%s\n' .build/SHA256SUMS "$tarball" "$package"
