@@ -7,6 +7,11 @@ SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := $(SUDO) apt-get update && \
     $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
 SWIFT_SOURCES := Package.swift Sources Tests bench
+# The linters cover all scripts but those that release 1.0.0 had already.
+OLD_SCRIPTS := Tests/install.sh Tests/package.sh Tests/Mutations/mutate.sh config/cluster/run.sh \
+    config/debian/package.sh config/oci/image.sh %/site/app.js %/site/parts.js
+scripts = $(filter-out $(OLD_SCRIPTS), \
+    $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
 # Warnings are errors; see Package.swift.
 export DISCOVERY_STRICT ?= 1
 # The time one fuzz run may take, in seconds.
@@ -128,7 +133,10 @@ lint:
 	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null || \
 	    { $(APT_INSTALL) flake8 shellcheck; }
 	flake8 --max-line-length 100 Tests/Interop
-	shellcheck Tests/Interop/*.sh
+	shellcheck $(call scripts,sh)
+	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
+	    command -v eslint >/dev/null || { $(APT_INSTALL) eslint; }; \
+	    NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/eslint.json -f unix $$files
 	$(SWIFT) format lint --strict --recursive $(SWIFT_SOURCES)
 
 # Format the sources.
