@@ -8,7 +8,16 @@ import ServiceLifecycle
 struct Shop: Service {
     let registry: RegistryClient
 
-    static func main() async throws {
+    static func main() async {
+        do {
+            try await serve()
+        } catch {
+            FileHandle.standardError.write(Data("shop: \(error)\n".utf8))
+            exit(1)
+        }
+    }
+
+    static func serve() async throws {
         let logger = Logger(label: "shop")
         var configuration = try ClientConfiguration(
             environment: ProcessInfo.processInfo.environment)
