@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. The job that scrapes the nodes is called discovery. The thresholds are
-# suggestions. docs/reference/metrics.md explains each metric.
+# suggestions. docs/reference/metrics.md lists the metrics.
 groups:
   - name: discovery
     rules:
