@@ -61,6 +61,23 @@ import Testing
         #expect(sent(after: "discovery.check", "http://b/ interval=1s") == [])
     }
 
+    @Test func `headers that a register keeps do not follow localhost to another source`() throws {
+        let header = try #require(CheckHeader(check: 0, name: "Key", value: "secret"))
+        let held = [(7, [header]), (7, []), (8, [])].map {
+            (source: UInt64, headers: [CheckHeader]) in
+            var registration = Registration(
+                key: key("a"),
+                content: content(metadata: [("discovery.check", "http://localhost/")]), status: .up)
+            registration.channel = Channel(id: 1, source: (0, source))
+            (registration.checkHeaders, registration.keptChecks) = (
+                headers, headers.isEmpty ? [0] : []
+            )
+            rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+            return rig["d1"].node.checks[0].headers
+        }
+        #expect(held == [[header], [header], []])
+    }
+
     @Test(arguments: [
         ("", "x"), ("a b", "x"), ("a:", "x"), ("A", "x\r\nB: y"), ("content-length", "1"),
     ])

@@ -15,11 +15,12 @@ import Testing
 
     /// `ZONE/HOST`, "several" or "none".
     private func find(
-        _ id: String = "web", from host: String, isExact: Bool = false, hidden: String = ""
+        _ id: String = "web", from host: String, isExact: Bool = false, hidden: String = "",
+        isHeartbeat: Bool = false
     ) -> String {
         let lookup = Lookup.id(
             env: Array("dev".utf8), id: Array(id.utf8), host: Array(host.utf8),
-            reach: isExact ? .firstHost : .anyHost)
+            reach: isExact ? .firstHost : .anyHost, isHeartbeat: isHeartbeat)
         let found = node.node.lookUp(lookup) { $0 != appKey(hidden) }
         guard let key = found.instance?.key else { return found.isAmbiguous ? "several" : "none" }
         return String(decoding: key.packed[key.zone.range], as: UTF8.self) + "/" + key.host
@@ -47,7 +48,8 @@ import Testing
             node.wait(10 * Duration.second)
             _ = node.register(host, metadata: metadata)
         }
-        #expect(find(from: "10.0.0.1") == "sh001/new")
+        #expect(find(from: "10.0.0.1", isHeartbeat: true) == "sh001/new")
+        #expect(find(from: "10.0.0.1") == "several")
     }
 
     @Test func `a write that rests on an older version is refused`() throws {
@@ -93,6 +95,7 @@ import Testing
         func spelling(_ names: String..., hidden: String = "") -> AppKey? {
             node.node.lookUp(.app(names.map { appKey($0) })) { $0 != appKey(hidden) }.app
         }
+        _ = node.register("h", app: "none", env: "DEV")
         _ = node.register("h", app: "Shop")
         #expect(
             spelling("none", "sHOP") == appKey("Shop") && spelling("shop", hidden: "Shop") == nil)

@@ -162,6 +162,24 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `a critical service is removed after the longest time that its checks name`()
+            throws
+        {
+            for (times, expected) in [
+                (["1s"], "60s"), (["90s", "4m30s"], "270s"), (["1m", ""], "24h"),
+            ] {
+                let checks = times.map {
+                    #"{"TTL":"1h","DeregisterCriticalServiceAfter":"\#($0)"}"#
+                }
+                try register(
+                    #"{"Name":"web","Checks":[\#(checks.joined(separator: ","))]}"#,
+                    query: "?replace-existing-checks")
+                #expect(
+                    try node.get(NodeProcess.fetch("web")).text.contains(
+                        #""discovery.remove_after":"\#(expected)""#))
+            }
+        }
+
         @Test func `a wrong service is refused with its cause, logged, and changes nothing`() throws
         {
             let cases = [
@@ -221,6 +239,14 @@ extension SideBySideTests {
             #expect(try node.hostnames("web").count == 1)
             #expect(try node.agent("service/deregister/web", "", token).status == 200)
             #expect(try node.hostnames("web") == [] && node.hostnames("x").count == 1)
+            // Eureka's clients send `x:abc` from their URL.
+            let (status, basic) = (
+                "/eureka/apps/WEB/none/status", ["Authorization: Basic eDphYmM="]
+            )
+            #expect(
+                try node.eureka("e", app: "WEB").status == 403
+                    && node.send("DELETE", status).status == 403)
+            #expect(try node.send("DELETE", status, "", basic).status == 404)
         }
 
         @Test func `a client on the node's machine has the address that others know`() throws {

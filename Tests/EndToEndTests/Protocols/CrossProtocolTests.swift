@@ -106,6 +106,21 @@ extension SideBySideTests {
             try expectEverywhere([])
         }
 
+        @Test func `a client of Consul may reach another node, from another address, each time`()
+            throws
+        {
+            let body = #"{"Name":"demo.app","Address":"10.0.0.1","Port":1,"Check":{"TTL":"1h"}}"#
+            let paths = ["service/register", "check/pass/service:demo.app"]
+            for step in 0..<8 {
+                let source = UInt8(2 + (step + step / 2) % 2)
+                #expect(
+                    try group[step % 3].agent(paths[step % 2], body, source: source).status == 200)
+            }
+            try expectEverywhere([1])
+            #expect(try group[0].agent("service/deregister/demo.app", source: 2).status == 200)
+            try expectEverywhere([])
+        }
+
         @Test func `clients that never register twice are there after all nodes have restarted`()
             throws
         {

@@ -151,6 +151,7 @@ extension SideBySideTests {
             #expect(try DNSClient(starting).ask(Self.name).code == 2)
             #expect(try starting.get("/eureka/apps").status == 503)
             #expect(try starting.agent("service/deregister/web").status == 503)
+            #expect(try starting.agent("check/pass/service:web").status == 500)
             let folder = try TemporaryFolder()
             try folder.write(
                 "auth", "[a]\naddresses = [\"127.0.0.1\"]\nwrite = [\"dev/*\"]\nread = []")

@@ -97,9 +97,16 @@ extension Node {
         checks.index(of: slot).map { checks[$0].source } ?? []
     }
 
-    @inline(__always)
-    func checkHeaders(of slot: UInt32) -> [CheckHeader] {
-        checks.index(of: slot).map { checks[$0].headers } ?? []
+    /// The headers that a register keeps. To another source, `localhost` is another target.
+    func keptHeaders(of slot: UInt32, _ registration: Registration, from source: [UInt8])
+        -> [CheckHeader]
+    {
+        let declared =
+            registration.keptChecks.isEmpty ? [] : Declarations(registration.content).checks
+        return checkHeaders(of: slot, keptIn: registration.content).filter {
+            registration.keptChecks.contains($0.check)
+                && (declared[$0.check].host != "localhost" || source == self.source(of: slot))
+        }
     }
 
     /// The headers of those checks that new content has unchanged. Otherwise a `set` could send the

@@ -38,29 +38,35 @@ package struct ExternalIDs {
         at wall: Int64
     ) {
         let (before, after) = (names(of: key, old), names(of: key, new))
-        for name in after where !before.contains(name) { table[name, default: []].append(slot) }
-        for name in before where !after.contains(name) {
+        for (subject, name) in after where !before.contains(where: { $0 == (subject, name) }) {
+            table[name, default: []].append(slot)
+        }
+        for (subject, name) in before where !after.contains(where: { $0 == (subject, name) }) {
             table[name]?.removeAll { $0 == slot }
             if table[name]?.isEmpty == true { table[name] = nil }
+            // An instance that keeps the ID has only registered through another proxy.
+            if after.contains(where: { $0.subject == subject }) { continue }
             if removals.newer.count == Self.removalsMax { removals = ([:], removals.newer) }
             removals.newer[name] = wall
         }
         entryCount += after.count - before.count
     }
 
-    private func names(of key: InstanceKey, _ content: InstanceContent?) -> [UInt64] {
+    private func names(of key: InstanceKey, _ content: InstanceContent?) -> [(
+        subject: UInt64, name: UInt64
+    )] {
         guard let content, let ids = content.value(for: Self.idsKey) else { return [] }
         func lines(_ text: ArraySlice<UInt8>, _ countMax: Int) -> ArraySlice<ArraySlice<UInt8>> {
             text.split(separator: UInt8(ascii: "\n"), maxSplits: countMax).prefix(countMax)
         }
         let hosts = lines(content.value(for: Self.hostsKey) ?? [], Self.hostsMax)
-        var names: [UInt64] = []
+        var names: [(subject: UInt64, name: UInt64)] = []
         for id in lines(ids, Self.idsMax) {
             let subject = subject(env: key.packed.span.extracting(key.env.range), id: id.span)
-            if names.contains(subject) { continue }
-            names.append(subject)
+            if names.contains(where: { $0.subject == subject }) { continue }
+            names.append((subject, subject))
             for (rank, host) in hosts.enumerated() {
-                names.append(name(subject, host: host.span, rank: rank))
+                names.append((subject, name(subject, host: host.span, rank: rank)))
             }
         }
         return names

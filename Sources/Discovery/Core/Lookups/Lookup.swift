@@ -6,7 +6,9 @@ package enum Lookup: Sendable {
     /// The instance with this hostname, in whatever zone.
     case host(AppKey, hostname: [UInt8])
     /// The instance that a client at `host` means by one of its `ExternalIDs`.
-    case id(env: [UInt8], id: [UInt8], host: [UInt8], reach: Reach = .anyHost)
+    case id(
+        env: [UInt8], id: [UInt8], host: [UInt8], reach: Reach = .anyHost, isHeartbeat: Bool = false
+    )
 
     /// How far a search by ID goes, in this order. The raw values are positions among the hosts.
     package enum Reach: Int, CaseIterable, Sendable {
@@ -17,8 +19,6 @@ package enum Lookup: Sendable {
 package struct LookupResult: Sendable {
     package var app: AppKey?
     package var instance: Instance?
-    /// Those of the instance's checks, for a register that keeps a check. They are secrets.
-    package var checkHeaders: [CheckHeader] = []
     /// Several instances fit equally well. `instance` is nil then.
     package var isAmbiguous = false
     /// False while the node may lack instances, so that finding none means nothing.
@@ -39,15 +39,15 @@ extension Node {
                 result.app = registry.spelling(of: key, admits: admits)
             }
         case .host(let app, let hostname): slots = self.slots(of: hostname, in: app)
-        case .id(let env, let id, let host, let reach):
+        case .id(let env, let id, let host, let reach, let isHeartbeat):
             let subject = externalIDs.subject(env: env.span, id: id.span)
-            slots = self.slots(of: subject, for: host, upTo: reach, admits)
+            slots = self.slots(
+                of: subject, for: host, upTo: reach, isHeartbeat: isHeartbeat, admits)
         }
         result.isAmbiguous = slots.count > 1
         guard slots.count == 1 else { return result }
         result.instance = registry.instance(at: slots[0])
         result.app = registry.applications[Int(registry.slots[Int(slots[0])].app)].key
-        result.checkHeaders = checkHeaders(of: slots[0])
         return result
     }
 
@@ -67,7 +67,8 @@ extension Node {
     /// An instance that has nothing to do with `host` is found only if it has registered since the
     /// host's own went. Otherwise a repeated cancel would remove another replica.
     private mutating func slots(
-        of subject: UInt64, for host: [UInt8], upTo limit: Lookup.Reach, _ admits: (AppKey) -> Bool
+        of subject: UInt64, for host: [UInt8], upTo limit: Lookup.Reach, isHeartbeat: Bool,
+        _ admits: (AppKey) -> Bool
     ) -> [UInt32] {
         var removed = Int64.min
         for rank in 0...limit.rawValue {
@@ -83,7 +84,9 @@ extension Node {
             let latest = newest(of: found)
             switch reach {
             case .firstHost: found = latest
-            // A dead predecessor under another name stays for a while.
+            // A dead predecessor under another name stays for a while. Any other request may be
+            // that of a replica that is shutting down.
+            case .secondHost where !isHeartbeat: break
             case .secondHost:
                 found.removeAll { [$0] != latest && registry.instance(at: $0).isCritical }
             case .anyHost:

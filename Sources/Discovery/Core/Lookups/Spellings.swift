@@ -22,12 +22,11 @@ struct Spellings {
 }
 
 extension AppKey {
-    /// The packed key with its ASCII letters in lower case; nil if it has no capital.
+    /// The packed key with the ASCII letters of its appid in lower case; nil if that has no
+    /// capital.
     fileprivate var folded: [UInt8]? {
-        let lengthPlace = 1 + Int(packed[0])
         var folded = packed
-        for index in 1..<packed.count
-        where index != lengthPlace && (0x41...0x5A).contains(packed[index]) {
+        for index in appid.range where (0x41...0x5A).contains(packed[index]) {
             folded[index] |= 0x20
         }
         return folded == packed ? nil : folded

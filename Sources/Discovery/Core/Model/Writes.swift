@@ -23,6 +23,8 @@ package struct Registration: Sendable {
     package var channel: Channel?
     /// For the checks that `content` declares.
     package var checkHeaders: [CheckHeader] = []
+    /// The positions of the checks that keep the headers they have, if they are unchanged.
+    package var keptChecks: [Int] = []
     /// An instance that is cancelled if this one is accepted.
     package var replaces: InstanceKey?
     /// Set if this only amends the instance in that version, which keeps the source of its

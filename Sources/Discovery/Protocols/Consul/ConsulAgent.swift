@@ -21,7 +21,7 @@ struct ConsulAgent {
         (self.query, self.context) = (query, context)
     }
 
-    private typealias Step = (Instance, [CheckHeader], inout Batch) throws(Rejection) -> Decoded
+    private typealias Step = (Instance, inout Batch) throws(Rejection) -> Decoded
 
     private func env(_ namespace: String? = nil) throws(Rejection) -> [UInt8] {
         let asked = try query.name("ns")
@@ -32,10 +32,12 @@ struct ConsulAgent {
         _ id: ConsulID, orElse missing: @escaping () throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
-        let lookup = Lookup.id(env: try env(), id: Array(id.text.utf8), host: Array(caller.utf8))
+        let lookup = Lookup.id(
+            env: try env(), id: Array(id.text.utf8), host: Array(caller.utf8), isHeartbeat: id.isTTL
+        )
         return .lookup(lookup) { found, batch throws(Rejection) in
             if let instance = found.instance, !id.isTTL || mayRenew(instance) {
-                return try step(instance, found.checkHeaders, &batch)
+                return try step(instance, &batch)
             }
             // To a heartbeat all of them are strangers, and its client has to register.
             if found.isAmbiguous, !id.isTTL {
@@ -43,7 +45,8 @@ struct ConsulAgent {
                     "several instances have the ID \(Message.quote(id.text)), and the caller's "
                         + "address does not tell them apart: behind a proxy, IDs must be unique")
             }
-            try found.checkComplete()
+            // The refusal of a heartbeat is what fills a node that is not ready.
+            if !id.isTTL { try found.checkComplete() }
             return try missing()
         }
     }
@@ -70,12 +73,8 @@ struct ConsulAgent {
             host: Array(service.record.address.utf8), reach: .firstHost)
         return .lookup(lookup) { found, _ throws(Rejection) in
             var checks =
-                found.instance.map { ConsulChecks(of: $0, headers: found.checkHeaders) }
+                found.instance.map { ConsulChecks(of: $0) }
                 ?? ConsulChecks()
-            // `localhost` would take the secrets of an earlier register to this caller.
-            if found.instance?.isRegistered(at: caller) == false {
-                checks.all.removeAll { !$0.headers.isEmpty }
-            }
             if replacesChecks {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
                 checks.maintenance = nil
@@ -95,7 +94,7 @@ struct ConsulAgent {
     }
 
     func deregister(service id: String) throws(Rejection) -> Decoded {
-        try find(.service(id), orElse: { .text(200, "") }) { instance, _, batch in
+        try find(.service(id), orElse: { .text(200, "") }) { instance, batch in
             .cancel(instance, in: &batch)
         }
     }
@@ -104,7 +103,7 @@ struct ConsulAgent {
         guard query.text("enable") != nil else { throw Rejection("Missing value for enable") }
         let reason = query.text("reason") ?? "Maintenance mode is enabled, without a reason"
         let maintenance = try query.flag("enable") ? ConsulCheck.shortened(reason) : nil
-        return try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, _, _ in
+        return try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, _ in
             var checks = ConsulChecks(of: instance)
             checks.maintenance = maintenance
             let entry = InstanceContent.Entry(ConsulChecks.maintenanceKey, maintenance ?? "")
@@ -113,7 +112,7 @@ struct ConsulAgent {
     }
 
     func read(service id: String) throws(Rejection) -> Decoded {
-        try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, _, batch in
+        try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, batch in
             let apps = batch.store(apps: [(instance.key.app, 0)])
             return .operation(
                 .query(Query(.apps(apps, .anyStatus))), AnyEncoder(AgentList.service(instance.key)))
@@ -140,7 +139,7 @@ struct ConsulAgent {
                     "CheckID \"\(Message.quote(id))\" does not have associated TTL, for this caller"
                 )
             }
-        ) { instance, _, batch in
+        ) { instance, batch in
             if state == .passing, instance.shown.value(for: ConsulChecks.reportsKey) == nil {
                 return .renew(instance, in: &batch)
             }
@@ -187,11 +186,11 @@ struct ConsulAgent {
 
     /// Registers an instance again with other checks.
     private func changing(_ change: @escaping (inout ConsulChecks) -> Void) -> Step {
-        { instance, headers, _ throws(Rejection) in
+        { instance, _ throws(Rejection) in
             guard let record = ConsulRecord.of(instance) else {
                 throw Rejection("the instance was not registered through Consul's API")
             }
-            var checks = ConsulChecks(of: instance, headers: headers)
+            var checks = ConsulChecks(of: instance)
             change(&checks)
             let parts = instance.content.unpacked
             var registration = try checks.registration(

@@ -10,8 +10,8 @@ struct ConsulCheck: Codable {
     var removeAfter: Int?
     /// The value of `Declarations.checkKey`, and stored there.
     var declaration = ""
-    /// Never stored in metadata.
-    var headers: [(name: String, value: String)] = []
+    /// Nil for a check that the node holds: it shows its headers to nobody.
+    var headers: [(name: String, value: String)]? = []
     /// For a TTL check: what its client has reported last; nil: passing.
     var report: Report?
 
@@ -79,7 +79,7 @@ extension ConsulCheck {
             guard let values = ConsulObject.texts(member.value) else {
                 throw Rejection("Invalid check: each value of Header must be a list of strings")
             }
-            headers += values.map { (member.name, $0) }
+            headers? += values.map { (member.name, $0) }
         }
     }
 

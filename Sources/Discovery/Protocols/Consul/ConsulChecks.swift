@@ -22,7 +22,7 @@ struct ConsulChecks {
 
     init() {}
 
-    init(of instance: Instance, headers: [CheckHeader] = []) {
+    init(of instance: Instance) {
         let content = instance.shown
         let reports = content.decoded([String: ConsulCheck.Report].self, for: Self.reportsKey)
         maintenance = content.text(for: Self.maintenanceKey)
@@ -32,7 +32,7 @@ struct ConsulChecks {
                 continue
             }
             (check.declaration, check.report) = (declaration, reports?[check.id])
-            check.headers = headers.filter { $0.check == all.count }.map { ($0.name, $0.value) }
+            check.headers = nil
             all.append(check)
         }
     }
@@ -76,6 +76,7 @@ struct ConsulChecks {
             metadata: others + own.filter { !$0.value.isEmpty })
         var registration = Registration(key: key, content: content, status: status)
         registration.checkHeaders = try headers()
+        registration.keptChecks = all.indices.filter { all[$0].headers == nil }
         return registration
     }
 
@@ -98,16 +99,13 @@ struct ConsulChecks {
     private func headers() throws(Rejection) -> [CheckHeader] {
         var headers: [CheckHeader] = []
         for (index, check) in all.enumerated() {
-            for (name, value) in check.headers {
+            for (name, value) in check.headers ?? [] {
                 guard let header = CheckHeader(check: index, name: name, value: value) else {
                     throw Rejection(
                         "Invalid check: the header \(Message.quote(name)) cannot be sent")
                 }
                 headers.append(header)
             }
-        }
-        guard headers.byteCount <= CheckHeader.bytesMax else {
-            throw Rejection("the headers of a service's checks may have 8 KB together")
         }
         return headers
     }

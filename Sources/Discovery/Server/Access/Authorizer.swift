@@ -62,16 +62,20 @@ struct Authorizer {
         guard let caller, let principal = caller.restricted, rights.isEnforced else {
             return queue.look { $0.lookUp(lookup) { _ in true } }
         }
-        let isRead = policy.access == .read
+        let (isRead, isFree) = (policy.access == .read, policy.right == .nothing)
+        if case .host(let app, _) = lookup, !isRead, !isFree { try authorizeWrite(to: app, caller) }
         let own = queue.look {
             $0.lookUp(lookup) { isRead ? principal.mayRead($0) : principal.mayWrite($0.packed) }
         }
-        guard case .id(let env, let id, let host, .anyHost) = lookup, !isRead, own.app == nil,
+        guard case .id(let env, let id, let host, .anyHost, let isHeartbeat) = lookup, !isRead,
+            own.app == nil,
             !own.isAmbiguous
         else { return own }
         // A renewal needs no right, so a host keeps its instances alive when its token has expired.
-        let isFree = policy.right == .nothing
-        let wider = Lookup.id(env: env, id: id, host: host, reach: isFree ? .secondHost : .anyHost)
+
+        let wider = Lookup.id(
+            env: env, id: id, host: host, reach: isFree ? .secondHost : .anyHost,
+            isHeartbeat: isHeartbeat)
         let other = queue.look { $0.lookUp(wider) { _ in true } }
         guard !isFree, let app = other.app, rights.refuse(principal, .write, app, to: caller) != nil
         else { return other }
