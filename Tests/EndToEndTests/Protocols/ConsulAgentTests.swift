@@ -146,6 +146,8 @@ extension SideBySideTests {
             #expect(request.ranges(of: "Host: ").count == 1 && request.contains("Host: web\r\n"))
             service.answer(status: 302)
             #expect(try eventually { try passing() == ["127.0.0.1"] })
+            service.answer(status: 200)
+            #expect(try eventually { try !node.get("/v1/health/checks/web").text.contains("302,") })
             let added = #"{"Name":"t","ServiceID":"web","TTL":"1h","Status":"passing"}"#
             #expect(try node.agent("check/register", added, source: 2).status == 200)
             #expect(
