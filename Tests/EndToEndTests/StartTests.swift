@@ -137,7 +137,10 @@ extension SideBySideTests {
 
         @Test func `without any setting a node to try starts, on its own`() throws {
             let node = try NodeProcess(identity: [])
-            #expect(node.child.errors.text.contains("NOTICE no settings are given: this is a"))
+            #expect(
+                eventually {
+                    node.child.errors.text.contains("NOTICE no settings are given: this is a")
+                })
             #expect(try node.register("h", [("zone", "local")]).code == 0)
             let entry = try node.get("/discovery/nodes").json["data"][0]
             #expect(try entry["zone"].string == "local")

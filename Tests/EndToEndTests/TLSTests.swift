@@ -187,7 +187,7 @@ extension SideBySideTests {
                 "[tls]\nlisten = \"127.0.0.1:0\"\ncertificate = \"\(chain)\"\nkey = \"\(key)\"\n",
                 admin: "", waits: false)
             #expect(node.child.waitForEnd(within: 10) == .exited(1))
-            #expect(node.child.errors.text.contains(chain))
+            #expect(eventually { node.child.errors.text.contains(chain) })
         }
     }
 }

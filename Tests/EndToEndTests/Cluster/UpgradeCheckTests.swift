@@ -37,7 +37,7 @@ extension SideBySideTests {
             #expect(try eventually { try node.peerMetric("refusing", seats[1]) == 1 })
             #expect(try node.peerMetric("up", seats[1]) == 0)
             #expect(eventually { node.child.errors.text.contains("refuses every message") })
-            #expect(node.child.errors.text.contains("only 3"))
+            #expect(eventually { node.child.errors.text.contains("only 3") })
             let bad = try check(node)
             #expect(bad.code == 1)
             #expect(bad.text.contains("\(peer.address) refuses every message of \(port.address)"))

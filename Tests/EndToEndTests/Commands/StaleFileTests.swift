@@ -27,7 +27,7 @@ extension SideBySideTests {
             let watch = try watch()
             #expect(try node.register("a", [("addrs", "http://10.0.0.2:99999")]).code == 0)
             #expect(eventually { watch.errors.text.contains("the file keeps the last ones") })
-            #expect(watch.errors.text.contains("address with host and port: a\n"))
+            #expect(eventually { watch.errors.text.contains("address with host and port: a\n") })
         }
 
         @Test func `SIGHUP reads the template again, and keeps a good one`() throws {
@@ -60,7 +60,7 @@ extension SideBySideTests {
             #expect(
                 try node.register("b", [("addrs", "http://10.0.0.2"), ("zone", "z")]).code == 0)
             let watch = try watch()
-            #expect(watch.errors.text.contains("left out"))
+            #expect(eventually { watch.errors.text.contains("left out") })
         }
 
         @Test func `a command that hangs is reported`() throws {

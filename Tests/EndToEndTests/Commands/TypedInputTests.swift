@@ -96,7 +96,8 @@ extension SideBySideTests {
             let folder = try TemporaryFolder()
             try folder.write(name, text)
             let node = try NodeProcess("[scheduler]\nfolder = \"\(folder.path)\"")
-            #expect(node.child.errors.text.contains(line), "\(node.child.errors.text)")
+            #expect(
+                eventually { node.child.errors.text.contains(line) }, "\(node.child.errors.text)")
         }
     }
 }

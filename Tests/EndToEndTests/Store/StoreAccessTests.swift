@@ -63,7 +63,8 @@ extension SideBySideTests {
             try setMode(0, of: "registry.db")
             let node = try start()
             #expect(try node.hostnames() == [])
-            #expect(node.child.errors.text.contains("registry.db: Permission denied"))
+            #expect(
+                eventually { node.child.errors.text.contains("registry.db: Permission denied") })
             try expectRecovery(of: node) { try setMode(0o644, of: "registry.db") }
         }
 
@@ -75,7 +76,7 @@ extension SideBySideTests {
             bytes[63] = 9
             try bytes.write(to: file)
             let node = try start()
-            #expect(node.child.errors.text.contains("the file has store format 9"))
+            #expect(eventually { node.child.errors.text.contains("the file has store format 9") })
             #expect(try node.register("h3").code == 0)
             #expect(try !node.drain("h3"))
             #expect(node.stop(within: 8) == .exited(0))
