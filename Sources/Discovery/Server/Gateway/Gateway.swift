@@ -87,14 +87,21 @@ final class Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
+        if try isHeldBack(request, Policy(of: entry.route.kind)) { return .postponed }
+        let decoded = try entry.route.decode(request, parameters, &batch)
+        return try admit(decoded, of: request, entry, &entered, &batch)
+    }
+
+    /// Consumes `decoded`: a copy would cost each renewal some hundred instructions.
+    private func admit(
+        _ decoded: consuming Decoded, of request: borrowing Request, _ entry: Router.Entry,
+        _ entered: inout PendingRequest, _ batch: inout Batch
+    ) throws(Rejection) -> Admission {
         let declared = entry.route.kind
-        if try isHeldBack(request, Policy(of: declared)) { return .postponed }
-        var decoded = try entry.route.decode(request, parameters, &batch)
-        while case .lookup(let lookup, let then) = decoded {
-            decoded = try then(lookUp(lookup, for: request, entry), &batch)
-        }
-        switch decoded {
-        case .lookup: preconditionFailure("all lookups are done")
+        switch consume decoded {
+        case .lookup(let lookup, let then):
+            let next = try then(lookUp(lookup, for: request, entry), &batch)
+            return try admit(next, of: request, entry, &entered, &batch)
         case .response(let response): return .served(response)
         case .unsupported(let message, let response):
             context.audit.noteRefusal(
