@@ -25,7 +25,7 @@ struct ChangeLog {
     private var droppedUntil = Int64.min
     /// The time of the present step, monotonic.
     var time: Int64 = 0
-    /// Of the removed instances.
+    /// The memory of the removed instances.
     private(set) var byteCount = 0
 
     /// Drops up to two old entries, so that the log shrinks after a burst.

@@ -33,7 +33,7 @@ package struct Record: Equatable, Sendable {
         /// them. The source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
-        /// They count only with a source.
+        /// The headers of checks are taken only together with a source.
         package var checkHeaders: [CheckHeader] = []
 
         /// The status that a Go node is told.

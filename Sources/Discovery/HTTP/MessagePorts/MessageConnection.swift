@@ -19,7 +19,7 @@
         awaitMessage()
     }
 
-    /// Of the first message in `input`, with its two bytes of length; nil until they are there.
+    /// The size of the first message in `input` with its two bytes of length; nil without those.
     private var frameLength: Int? { input.count < 2 ? nil : 2 + Int(input[0]) << 8 + Int(input[1]) }
     private var hasMessage: Bool { input.count >= frameLength ?? .max }
 

@@ -3,9 +3,9 @@ internal import DiscoveryShared
 
 /// Which instances of an app a name stands for.
 struct DNSSelection: Equatable, Sendable {
-    /// In lower case, like all of these. Nil: the node's zone.
+    /// The zone in lower case. Nil: the node's zone.
     var zone: [UInt8]?
-    /// Of the address. Nil: the first address.
+    /// The scheme of the address, in lower case. Nil: the first address.
     var scheme: String?
     var tags: [String] = []
     /// Whether Consul's rules apply: a zone that is named is the only one, weights are not scaled,

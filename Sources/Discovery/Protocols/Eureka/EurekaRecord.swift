@@ -51,7 +51,7 @@ struct EurekaRecord: Codable {
     var ipAddr: String
     var port = Port(number: 80, isEnabled: false)
     var securePort = Port(number: 443, isEnabled: false)
-    /// Those of `textKeys` that the client has sent.
+    /// The fields of `textKeys` that the client has sent.
     var texts: [String: String] = [:]
     var dataCenter = "MyOwn"
     var dataCenterMetadata: [String: String]?
