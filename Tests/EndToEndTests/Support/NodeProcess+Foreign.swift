@@ -45,7 +45,7 @@ extension NodeProcess {
         return try send("POST", "/eureka/apps/\(app)", body)
     }
 
-    /// Of a GET below /eureka/.
+    /// The JSON response to a GET below /eureka/.
     func eurekaJSON(_ path: String) throws -> JSON {
         try get("/eureka/" + path, ["Accept: application/json"]).json
     }

@@ -60,8 +60,8 @@ struct EurekaList: ResponseEncoder {
         return ResponseHead(status: 200, contentType: format.contentType)
     }
 
-    /// Of instances with one ID, in several zones or in apps that differ in case, the first that is
-    /// up counts. A client would keep one too, and then never agree with the hash.
+    /// Lists one instance for each ID, the first that is up. IDs repeat across zones and spellings,
+    /// and a client that kept only one would never agree with the hash.
     private static func apps(_ groups: [(key: AppKey, instances: [Instance])]) -> [App] {
         var byName: [String: [Instance]] = [:]
         for (key, instances) in groups where !Node.isNodesApp(key.packed.span) {
