@@ -22,6 +22,8 @@ package struct HTTPRoute {
     package var refusesUnknownToken = false
     /// Whether a request that is refused as invalid is logged, because clients keep quiet about it.
     package var logsRefusals = false
+    /// Whether a token that comes as a password is logged as a risk, which it is with the Go SDK.
+    package var warnsOfPassword = false
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
 
     package init(

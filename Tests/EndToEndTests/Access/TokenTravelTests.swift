@@ -74,5 +74,22 @@ extension SideBySideTests {
             #expect(node.stop() == .exited(0))
             #expect(node.child.errors.text.ranges(of: "x:TOKEN@node").count == 1)
         }
+
+        @Test func `a password is the right place for the token of another registry's client`()
+            throws
+        {
+            let folder = try TemporaryFolder()
+            try folder.write("auth", GuardedNode.table("shop", token: "y"))
+            let node = try NodeProcess(
+                NodeProcess.foreignProtocols
+                    + "[auth]\nmode = \"report\"\nfile = \"\(folder.path(of: "auth"))\"")
+            let password = ["Authorization: Basic eDp5"]
+            #expect(try node.eureka("a").status == 204)
+            #expect(try node.send("DELETE", "/eureka/apps/DEMO.APP/a", "", password).status == 200)
+            let service = #"{"Name":"demo.app"}"#
+            #expect(try node.agent("service/register", service, password).status == 200)
+            #expect(node.stop() == .exited(0))
+            #expect(!node.child.errors.text.contains("x:TOKEN@node"))
+        }
     }
 }

@@ -19,12 +19,14 @@ package final class BilibiliDecoder {
             case .nodes, .exchange: AnyEncoder(PeerEncoder(id))
             default: BilibiliEncoder.shared(for: .plain)
             }
-        return HTTPRoute(
+        var served = HTTPRoute(
             route.name, [route.isPost ? .post : .get], path, route.kind, encoder: encoder
         ) {
             [self] request, _, batch throws(Rejection) in
             try decode(request, route, into: &batch)
         }
+        served.warnsOfPassword = true
+        return served
     }
 
     private func decode(_ request: borrowing Request, _ route: Route, into batch: inout Batch)

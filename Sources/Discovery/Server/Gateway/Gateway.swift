@@ -165,7 +165,7 @@ final class Gateway {
             try authorizer.authorize(
                 operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
         }
-        if policy.right == .writeApps, caller?.principal != nil {
+        if policy.right == .writeApps, caller?.principal != nil, entry.route.warnsOfPassword {
             context.audit.noteTokenInAddress(of: request)
         }
         if policy.isAudited, let caller { audit.begin(operation, by: caller, for: ticket) }
