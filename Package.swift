@@ -257,6 +257,14 @@ let package = Package(
             ],
             path: "Tests/WebExample/Sources", swiftSettings: warnings),
 
+        // The reference pages, against the code.
+        .testTarget(
+            name: "ManualTests",
+            dependencies: [
+                "Discovery", "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared",
+                "DiscoveryProtocolKit", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryGoNodes",
+                "DiscoveryCore", "TestSupport",
+            ] + protocols.map { .target(name: $0.name) }, swiftSettings: strict),
         // The repository's own rules, as tests.
         .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
     ],

@@ -63,13 +63,19 @@ class API:
         kind, name = part["$ref"].split("/")[-2:]
         return self.file["components"][kind][name]
 
-    def required(self, route):
+    def parameters(self, route):
+        """For each parameter outside the headers, whether it is required."""
         [operation] = self.file["paths"][f"/discovery/{route}"].values()
         if "requestBody" in operation:
             body = self.resolve(operation["requestBody"])
-            return self.resolve(body["content"][FORM]["schema"])["required"]
+            form = self.resolve(body["content"][FORM]["schema"])
+            return {name: name in form["required"] for name in form["properties"]}
         parameters = map(self.resolve, operation.get("parameters", []))
-        return [each["name"] for each in parameters if each.get("required")]
+        return {each["name"]: each.get("required", False)
+                for each in parameters if each["in"] == "query"}
+
+    def required(self, route):
+        return [name for name, required in self.parameters(route).items() if required]
 
 
 @pytest.fixture
@@ -84,6 +90,19 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
     routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
+
+
+def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
+    page = (ROOT / "docs/reference/http-api.md").read_text()
+    page = re.sub(r"\(.*?\)|[][]", "", page[:page.index("## Codes")])
+    listed = {}
+    for method, routes, required, optional in re.findall(r"\| (GET|POST) (.*)\|(.*)\|(.*)\|", page):
+        for route in set(re.findall(r"`([\w/]+)`", routes.split(":")[0])):
+            names = {name: cell is required
+                     for cell in (required, optional) for name in re.findall(r"\w+", cell)}
+            listed[route] = (method.lower(), names)
+    described = {path.removeprefix("/discovery/"): each for path, each in api.file["paths"].items()}
+    assert listed == {route: (*each, api.parameters(route)) for route, each in described.items()}
 
 
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])

@@ -56,7 +56,8 @@ struct RegisterCommand: ClientCommand {
             Use this command in scripts, or to try the registry. The registry evicts the instance \
             after 90 s unless it is registered again. With --permanent it stays until it is \
             cancelled, as a database should. To keep a program registered for as long as it runs, \
-            start the program with discovery run.
+            start the program with discovery run. A check of another machine's address needs that \
+            address in checks.allow of the nodes.
 
             EXAMPLE
               $ discovery register demo.hello --addr http://10.0.0.1:8080

@@ -71,7 +71,7 @@ struct Malformed: Error {
 
 /// Reads `TARGET name=value …`.
 extension Check {
-    private static let bytesMax = 1_024
+    static let bytesMax = 1_024
 
     /// `addresses`: those of the instance, to which the targets `tcp` and `/path` refer.
     init(_ text: [UInt8], addresses: [[UInt8]]) throws(Malformed) {

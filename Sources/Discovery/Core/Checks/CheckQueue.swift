@@ -11,12 +11,12 @@ struct CheckQueue {
     }
 
     /// 5,000 runs a second. A TLS handshake takes the loop for a millisecond, so 200 of those.
-    private static let costPerWindow = 50
+    static let costPerWindow = 50
     static let tlsCost = 25
-    private static let window = 10 * Duration.millisecond
+    static let window = 10 * Duration.millisecond
     /// A target gets so many runs at once, and in a tenth of a second.
-    private static let perTargetMax = 4
-    private static let targetWindow = 100 * Duration.millisecond
+    static let perTargetMax = 4
+    static let targetWindow = 100 * Duration.millisecond
 
     private let socketsMax: Int
     private var usual = Queue<Item>()

@@ -104,7 +104,7 @@ extension Node {
         return max(0, end - Node.membersReadMax)..<min(count, end)
     }
 
-    private static let membersReadMax = 1_024
+    static let membersReadMax = 1_024
 
     /// host:port of the first `http://` address; nil if there is none.
     private static func address(of instance: Instance) -> String? {

@@ -23,7 +23,7 @@ struct ProbeQueue {
 
     /// An instance with more addresses that may be called is not watched.
     static let addressesMax = 8
-    private static let window = 10 * Duration.millisecond
+    static let window = 10 * Duration.millisecond
 
     /// By lane.
     private var waiting = Lane.allCases.map { _ in Queue<UInt32>() }

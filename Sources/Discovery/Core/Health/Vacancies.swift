@@ -18,7 +18,7 @@ struct Vacancies {
     private(set) var nextSweep: Int64?
 
     /// Further overdue instances stay protected: so many are a partition.
-    private static let countMax = 100_000
+    static let countMax = 100_000
     private static let sweepInterval = 10 * Duration.second
 
     var isEmpty: Bool { entryCount == 0 }

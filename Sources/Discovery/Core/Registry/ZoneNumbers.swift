@@ -10,7 +10,7 @@ struct ZoneNumbers {
 
     /// Clients choose the names of zones, and each check may have to look at all of them. With more
     /// names than any company has zones, the rest counts as one zone.
-    private static let countMax = 1_000
+    static let countMax = 1_000
     private static let otherZones = Array("(other zones)".utf8)
 
     subscript(number: Int) -> [UInt8] { names[number] }

@@ -41,11 +41,14 @@ package struct ProbeRequest: Sendable {
 @safe final class PortProbe: Socket {
     private enum Stage { case dialing, shakingHands, reading }
 
+    static let headBytesMax = 16_384
+    static let bodyBytesMax = 32_768
+
     private let request: ProbeRequest?
     private let completion: (ProbeOutcome) -> Void
     private var stage = Stage.dialing
     /// Read to its end if it is short: a close before that would reset the connection.
-    private var reply = CallReply(headBytesMax: 16_384, bodyBytesMax: 32_768)
+    private var reply = CallReply(headBytesMax: headBytesMax, bodyBytesMax: bodyBytesMax)
 
     fileprivate init(
         _ loop: EventLoop, _ request: ProbeRequest?, completion: @escaping (ProbeOutcome) -> Void

@@ -1,9 +1,9 @@
 /// A TCP connection to a `MessagePort`. It gives the delegate one message in a turn, and the next
 /// when the response is sent, so a client that does not read holds one response at most.
 @safe final class MessageConnection: Socket {
-    private static let messageBytesMax = 4_096
+    static let messageBytesMax = 4_096
     /// For the next whole message, and for taking a response.
-    private static let secondsMax = 10
+    static let secondsMax = 10
 
     private let client: SocketAddress
     private unowned let port: MessagePort

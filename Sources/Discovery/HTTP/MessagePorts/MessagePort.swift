@@ -7,7 +7,7 @@ internal import Glibc
     /// Further datagrams wait for the next turn, so that renewals get in between.
     private static let turnDatagramsMax = 64
     /// For one more, the connection that has been quiet for the longest time is closed.
-    private static let connectionsMax = 128
+    static let connectionsMax = 128
     /// A port that the system has chosen for TCP may be taken for UDP.
     private static let attemptsMax = 20
 

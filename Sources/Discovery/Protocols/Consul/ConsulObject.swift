@@ -7,7 +7,7 @@ struct ConsulObject {
     private let members: [String: JSONTree]
 
     /// go-micro has a tag for each endpoint, and still stays far below.
-    private static let valuesMax = 5_000
+    static let valuesMax = 5_000
 
     init(body: Span<UInt8>) throws(Rejection) {
         try self.init(try JSONTree.read(body, "the body", valuesMax: Self.valuesMax), "the body")

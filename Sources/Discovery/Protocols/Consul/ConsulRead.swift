@@ -13,7 +13,7 @@ struct ConsulRead {
 
     /// Each would narrow a list. Left out in silence, it would send callers to the wrong instances.
     private static let refused = ["filter", "node-meta", "peer", "sameness-group"]
-    private static let tagsMax = 32
+    static let tagsMax = 32
 
     init(_ kind: ConsulList.Kind, _ path: Parameters, _ query: Parameters, _ node: NodeSettings)
         throws(Rejection)

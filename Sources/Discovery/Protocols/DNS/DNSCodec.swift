@@ -20,7 +20,7 @@ final class DNSCodec: MessageCodec {
     private var turnBytes = 0
 
     /// Clients choose the names, and making records holds up the loop: some 20 ms for this much.
-    private static let turnBytesMax = 4 << 20
+    static let turnBytesMax = 4 << 20
 
     init(_ settings: DNSSettings, node: NodeSettings, seed: UInt64) {
         self.settings = settings

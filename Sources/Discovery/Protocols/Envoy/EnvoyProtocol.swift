@@ -11,7 +11,7 @@ package struct EnvoyProtocol: RegistryProtocol {
     package var listen: Endpoint? { settings.listen }
 
     /// Envoy lists its extensions in each request, some 3,000 values.
-    private static let valuesMax = 20_000
+    static let valuesMax = 20_000
 
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("envoy", reading: &settings)

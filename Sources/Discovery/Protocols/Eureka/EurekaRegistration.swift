@@ -12,7 +12,7 @@ struct EurekaRegistration {
     private var record: EurekaRecord
     private let metadata: [String: String]
 
-    private static let valuesMax = 2_000
+    static let valuesMax = 2_000
 
     /// `app`: the name in the path, in lower case.
     init(body: Span<UInt8>, app: String) throws(Rejection) {

@@ -11,7 +11,7 @@ internal import DiscoveryWire
         var text: [UInt8] = []
     }
 
-    private static let depthMax = 16
+    static let depthMax = 16
 
     private let parser: XML_Parser
     private var valuesLeft: Int

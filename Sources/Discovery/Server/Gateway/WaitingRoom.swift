@@ -36,7 +36,9 @@ final class WaitingRoom: Sendable {
 
     /// The default size is some seconds of work that takes milliseconds. With more, the clients
     /// would have given up before they are answered.
-    init(for work: String, size: Int = 512) {
+    static let defaultSize = 512
+
+    init(for work: String, size: Int = defaultSize) {
         self.size = size
         rejection = Rejection(
             "too many \(work) wait on this node: ask another node", refusal: .overloaded)

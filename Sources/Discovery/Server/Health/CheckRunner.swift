@@ -14,7 +14,7 @@ final class CheckRunner {
     private var results: [Input] = []
 
     /// Further addresses of a name are not tried.
-    private static let addressesMax = 3
+    static let addressesMax = 3
 
     init(loop: EventLoop, policy: ProbePolicy) {
         (self.loop, self.policy) = (loop, policy)

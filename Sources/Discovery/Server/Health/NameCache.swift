@@ -14,7 +14,7 @@ final class NameCache {
     private var queued: [String] = []
 
     /// Leaves most threads to the names of other nodes.
-    private static let threadsMax = 8
+    static let threadsMax = 8
     private static let nanoseconds: UInt64 = 10_000_000_000
 
     init(loop: EventLoop) { self.loop = loop }

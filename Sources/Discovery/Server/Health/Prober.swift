@@ -17,9 +17,9 @@ final class Prober {
     /// Until the next turn takes them.
     private var results: [Input] = []
 
-    private static let timeoutMilliseconds = 300
+    static let timeoutMilliseconds = 300
     /// Shorter than the pause between two probes of an instance, so each gets a new result.
-    private static let reuseNanoseconds: UInt64 = 25_000_000
+    static let reuseNanoseconds: UInt64 = 25_000_000
 
     init(loop: EventLoop) { self.loop = loop }
 

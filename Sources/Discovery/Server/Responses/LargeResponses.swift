@@ -26,7 +26,8 @@ final class LargeResponses: Sendable {
     /// For renewals of large instances, in bytes.
     private let renewalJobs: WaitingRoom
     /// For jobs that keep little. One change may give each of thousands of polls its own.
-    private let lightJobs = WaitingRoom(for: "answers", size: 65_536)
+    private let lightJobs = WaitingRoom(for: "answers", size: lightJobsMax)
+    static let lightJobsMax = 65_536
     /// For jobs that go through the whole registry: one for each encoder.
     private let registryJobs = WaitingRoom(for: "lists of all instances")
     /// Each inspection also keeps drains and events.

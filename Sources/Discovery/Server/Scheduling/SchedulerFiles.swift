@@ -56,7 +56,9 @@ struct SchedulerFiles {
     /// For each application, the name of the file in effect and its schedule.
     private(set) var inEffect: [AppKey: (name: String, schedule: ZoneSchedule?)] = [:]
 
-    init(folder: String, shape: SchedulerShape, filesMax: Int = 4096) {
+    static let defaultFilesMax = 4096
+
+    init(folder: String, shape: SchedulerShape, filesMax: Int = defaultFilesMax) {
         self.folder = Folder(path: folder)
         self.shape = shape
         self.filesMax = filesMax

@@ -103,8 +103,10 @@ package enum PeerReplyReader {
         guard body.count <= bytesMax else {
             throw Rejection("the answer may have at most \(bytesMax) bytes, got \(body.count)")
         }
-        // Real instances have some 18 bytes for each value. A text like `[0,0,0]` has two, and
-        // would take thirty times its size in memory.
-        return try type.read(body, "the answer", valuesMax: max(bytesMax / 16, 1_000))
+        return try type.read(body, "the answer", valuesMax: max(bytesMax / bytesPerValue, 1_000))
     }
+
+    /// Real instances have some 18 bytes for each value. A text like `[0,0,0]` has two, and would
+    /// take thirty times its size in memory.
+    static let bytesPerValue = 16
 }

@@ -1,0 +1,43 @@
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// The metrics that the manual, the alerts and the Grafana dashboard name, against a node's.
+    @Suite struct MetricsPageTests {
+        /// The pattern leaves out `__meta_discovery_…`, brpc's flags and the package's file.
+        private func names(in text: String) -> [(name: String, labels: [String])] {
+            text.matches(of: /[^\w-]((?:discovery|process)_[a-z][a-z_]*)(?:\{([a-z,]+)\})?/).map {
+                (String($0.1), ($0.2 ?? "").split(separator: ",").map(String.init))
+            }
+        }
+
+        @Test func `the page lists every metric, and no file names another`() throws {
+            // Some metrics need a peer, a certificate, or an ACL that expires.
+            let certificate = try TestCertificate("node")
+            let acl = Released.path("auth.toml", of: "b72df83")
+            let group = try NodeGroup(
+                ["sh001", "sh001"],
+                more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(acl)\"")
+            try group.waitUntilMet()
+            let metrics = try group[0].metrics()
+
+            let listed = names(in: try ManualPage("docs/reference/metrics.md").text)
+            #expect(Set(metrics.types.keys).symmetricDifference(listed.map(\.name)) == [])
+            for (name, labels) in listed {
+                for sample in metrics.samples where metrics.family(of: sample) == name {
+                    #expect(Set(sample.labels.keys).isSuperset(of: labels), "\(name)")
+                }
+            }
+
+            let monitoring = ["alerts.yml", "grafana.json"].map { "config/monitoring/\($0)" }
+            for page in try ManualPage.all() + monitoring.map(ManualPage.init) {
+                for (name, _) in names(in: page.text) {
+                    let sample = Metrics.Sample(name: name, labels: [:], value: 0)
+                    #expect(
+                        metrics.types[name] != nil || metrics.family(of: sample) != nil,
+                        "\(page.path): \(name)")
+                }
+            }
+        }
+    }
+}

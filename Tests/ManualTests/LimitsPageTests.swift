@@ -1,0 +1,167 @@
+import DiscoveryProtocolKit
+import TestSupport
+import Testing
+
+@testable import DiscoveryConsul
+@testable import DiscoveryCore
+@testable import DiscoveryDNS
+@testable import DiscoveryEnvoy
+@testable import DiscoveryEureka
+@testable import DiscoveryGoNodes
+@testable import DiscoveryHTTP
+@testable import DiscoveryServer
+@testable import DiscoveryWire
+
+/// The numbers in the second column of docs/reference/limits.md, against the code's.
+@Suite struct LimitsPageTests {
+    private let settings: Configuration
+
+    init() throws { settings = try Defaults.load().configuration }
+
+    /// `expected`: the numbers of each row that has any, by the first words of the row.
+    private func check(_ heading: String, _ expected: [String: [Int]]) throws {
+        var found: [String: [Int]] = [:]
+        for row in try ManualPage("docs/reference/limits.md").rows(under: heading) {
+            let numbers = row[1].matches(of: /\d+(,\d{3})*/).compactMap {
+                Int($0.0.filter(\.isNumber))
+            }
+            guard !numbers.isEmpty else { continue }
+            found[expected.keys.first(where: row[0].hasPrefix) ?? row[0]] = numbers
+        }
+        for row in Set(found.keys).union(expected.keys) {
+            #expect(found[row] == expected[row], "\(heading): \(row)")
+        }
+    }
+
+    private func times(_ unit: Int64, in length: Int64) -> Int { Int(length / unit) }
+
+    @Test func requests() throws {
+        let wire = settings.wire.limits
+        try check(
+            "Requests",
+            [
+                "parameters": [wire.pairsMax], "zone, env": [wire.keyBytesMax],
+                "region": [wire.fieldBytesMax], "addresses": [wire.addrsMax],
+                "metadata": [wire.metadataBytesMax, wire.metadataEntriesMax],
+                "zones of an app": [NodeSettings.zonesPerAppMax], "apps in": [wire.appsMax],
+                "instances in": [settings.node.answerInstancesMax],
+                "one `set`": [wire.hostsMax, Node.setCostMax >> 20],
+                "a drain": [times(Duration.day, in: Drain.lengthMax), Drain.reasonBytesMax],
+            ])
+    }
+
+    @Test func connections() throws {
+        let http = settings.http
+        try check(
+            "Connections",
+            [
+                "request head": [http.headBytesMax >> 10, http.headSecondsMax],
+                "request body": [http.bodyBytesMax >> 10, http.bodySecondsMax],
+                "silence": [http.headSecondsMax, http.idleSecondsMax],
+                "connections": [
+                    Configuration.filesReserved, Configuration.filesReservedPerLoop,
+                    Configuration.filesReservedPerNode,
+                ],
+                "requests of one address": [settings.clients.requestsPerSecond],
+            ])
+    }
+
+    @Test func `a node`() throws {
+        try check(
+            "A node",
+            [
+                "drains": [Drains.countMax], "events": [Event.countMax],
+                "tombstones": [
+                    settings.node.tombstonesMax,
+                    times(Duration.hour, in: settings.node.tombstoneLifetime),
+                    times(Duration.day, in: Tombstones.lastingLifetime),
+                ],
+                "zones with": [ZoneNumbers.countMax], "overdue": [Vacancies.countMax],
+                "pairs": [Census.placesMax], "unwritten log lines": [LogQueue.bytesMax >> 20],
+                "scheduler files": [SchedulerFiles.defaultFilesMax, ScheduleReader.bytesMax >> 10],
+            ])
+    }
+
+    @Test func probes() throws {
+        let lanes = ProbeQueue.Lane.allCases
+        let windows = times(ProbeQueue.window, in: Duration.second)
+        try check(
+            "Probes",
+            [
+                "connections at once": lanes.map(\.socketsMax),
+                "probes a second": lanes.map { $0.startsMax * windows }
+                    + lanes.map { $0.socketsMax * 1_000 / Prober.timeoutMilliseconds },
+                "connections to one": [times(Int64(Prober.reuseNanoseconds), in: Duration.second)],
+                "time to connect": [Prober.timeoutMilliseconds],
+                "addresses": [ProbeQueue.addressesMax],
+            ])
+    }
+
+    @Test func checks() throws {
+        func sockets(filesMax: Int) throws -> Int {
+            try Defaults.load(filesMax: filesMax).configuration.node.checkSocketsMax
+        }
+        try check(
+            "Checks",
+            [
+                "checks of an instance": [Declarations.checksMax, Check.bytesMax],
+                "bytes of the headers": [CheckHeader.bytesMax >> 10],
+                "runs at once": [
+                    4_096 / sockets(filesMax: 4_096), sockets(filesMax: 256),
+                    settings.node.checkSocketsMax,
+                ],
+                "runs a second": [
+                    CheckQueue.costPerWindow * times(CheckQueue.window, in: Duration.second),
+                    CheckQueue.tlsCost,
+                ],
+                "runs for one host": [
+                    CheckQueue.perTargetMax,
+                    CheckQueue.perTargetMax * times(CheckQueue.targetWindow, in: Duration.second),
+                ],
+                "addresses of a name": [CheckRunner.addressesMax, NameCache.threadsMax],
+                "bytes of a response": [
+                    PortProbe.headBytesMax >> 10, PortProbe.bodyBytesMax >> 10,
+                ],
+            ])
+    }
+
+    @Test func `a cluster`() throws {
+        try check(
+            "A cluster",
+            [
+                "nodes": [settings.node.cluster.nodesMax, Node.membersReadMax],
+                "seeds": [Configuration.nodesMax, Configuration.zonesMax, Configuration.seedsMax],
+                "writes queued": [settings.node.cluster.outboxMax],
+                "concurrent requests": [settings.goNodes.writesMax],
+                "a Go node's": [PeerReplyReader.bytesPerValue],
+            ])
+    }
+
+    @Test func `other protocols`() throws {
+        try check(
+            "Other protocols",
+            [
+                "JSON values": [
+                    ConsulObject.valuesMax, EurekaRegistration.valuesMax, EnvoyProtocol.valuesMax,
+                ],
+                "tags": [ConsulRead.tagsMax], "depth": [XMLReader.depthMax],
+                "DNS: a datagram": [DNSSettings().datagramBytesMax],
+                "DNS over TCP": [
+                    MessagePort.connectionsMax, MessageConnection.secondsMax,
+                    MessageConnection.messageBytesMax >> 10,
+                ],
+                "DNS: records": [DNSCodec.turnBytesMax >> 20],
+            ])
+    }
+
+    @Test func queues() throws {
+        try check(
+            "Queues",
+            [
+                "`set`": [WaitingRoom.defaultSize],
+                "responses encoded": [
+                    LargeResponses.lightJobsMax, ResponseBody.smallBytesMax >> 10,
+                ],
+            ])
+    }
+}
