@@ -85,9 +85,31 @@ extension SideBySideTests {
                     "grpc://10.0.0.1:90", "http://10.0.0.1:80",
                 ])
             #expect(
-                try native["version"].string == "v2" && native["metadata"]["weight"].string == "3")
+                try native["version"].string == "v2" && native["metadata"]["weight"].string == "30")
             try register(#"{"ID":"a/b c","Name":"moved","Address":"10.0.0.1"}"#)
             #expect(try passing() == [] && passing("moved") == ["10.0.0.1"])
+        }
+
+        /// The `consul` command sends the weight 1, where libraries send none.
+        @Test func `the default weights of all clients are equal`() throws {
+            func weights() throws -> [[Int]] {
+                try node.get("/v1/health/service/web").json.list.map { entry in
+                    try ["Passing", "Warning"].map { try entry["Service"]["Weights"][$0].int }
+                }
+            }
+            func registerNative(_ host: String, metadata: String) throws {
+                let fields = [("appid", "web"), ("addrs", "http://h:1"), ("metadata", metadata)]
+                #expect(try node.register(host, fields).code == 0)
+            }
+            try register(#"{"ID":"a","Name":"web","Weights":{"Passing":1,"Warning":1}}"#)
+            try register(#"{"ID":"b","Name":"web"}"#)
+            try registerNative("c", metadata: "{}")
+            #expect(try weights() == [[1, 1], [1, 1], [1, 1]])
+            let balance = try node.get("/discovery/balance?env=dev&appid=web&zone=sh001").json
+            let shares = try balance["data"]["instances"].list.map { try $0["weight"].int }
+            #expect(shares == [10, 10, 10])
+            try registerNative("d", metadata: #"{"weight":"5"}"#)
+            #expect(try weights() == [[10, 10], [10, 10], [10, 10], [5, 5]])
         }
 
         @Test func `reports and maintenance outlast a register, and a TTL runs out`() throws {

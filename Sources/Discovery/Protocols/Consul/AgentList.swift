@@ -34,7 +34,10 @@ enum AgentList: ResponseEncoder {
     }
 
     private static func entries(_ instances: [Instance]) -> [ConsulEntry] {
-        instances.compactMap { ConsulEntry($0, InstanceFacts($0), weight: $0.weight) }
+        instances.compactMap { instance in
+            let weight = instance.weight / ConsulWeights.divisor(of: [instance.weight])
+            return ConsulEntry(instance, InstanceFacts(instance), weight: weight)
+        }
     }
 }
 

@@ -101,7 +101,10 @@ struct ConsulEntry: Encodable {
             service = Service(
                 id: record.id, name: facts.appid, tags: facts.tags, address: record.address,
                 port: record.port, meta: meta,
-                weights: ["Passing": weight, "Warning": record.warningWeight ?? weight],
+                weights: [
+                    "Passing": weight,
+                    "Warning": record.warningWeight(of: instance, shownAs: weight),
+                ],
                 taggedAddresses: record.taggedAddresses ?? [:],
                 enableTagOverride: record.enableTagOverride ?? false)
             checks = Self.checks(of: instance, ConsulChecks(of: instance), node, service)

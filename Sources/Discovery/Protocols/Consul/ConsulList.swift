@@ -50,8 +50,9 @@ struct ConsulList: ResponseEncoder {
     private func write(_ instances: [(Instance, Int64)], to body: inout ResponseBody)
         throws(MemoryShortage)
     {
+        let divisor = ConsulWeights.divisor(of: instances.lazy.map(\.1))
         // Unlike a lazy collection, a lazy sequence makes each entry only once.
-        let entries = AnySequence(instances).lazy.compactMap(entry)
+        let entries = AnySequence(instances).lazy.compactMap { entry($0, $1 / divisor) }
         switch kind {
         case .health: try body.append(jsonList: entries.filter { state == nil || $0.isPassing })
         case .checks, .state:

@@ -15,6 +15,14 @@ struct ConsulRecord: Codable {
 
     static let key = "discovery.consul"
 
+    /// `Weights.Warning`, scaled as the instance's own weight is to the one that is shown.
+    func warningWeight(of instance: Instance, shownAs passing: Int64) -> Int64 {
+        // Any client can write the record.
+        guard let sent = warningWeight.map({ min(max($0, 0), 65_535) }) else { return passing }
+        guard addsWeight == true else { return sent }
+        return sent * ConsulWeights.factor * min(passing, Balancing.weightMax) / instance.weight
+    }
+
     static func of(_ instance: Instance) -> ConsulRecord? {
         instance.shown.decoded(ConsulRecord.self, for: key)
     }
@@ -80,7 +88,8 @@ struct ConsulService {
             throw Rejection("Invalid Weights: Passing must be greater than 0")
         }
         record.warningWeight = try weights.integer("Warning", in: 0...65_535) ?? 0
-        if meta["weight"] == nil { (meta["weight"], record.addsWeight) = ("\(passing)", true) }
+        guard meta["weight"] == nil else { return }
+        (meta["weight"], record.addsWeight) = ("\(passing * ConsulWeights.factor)", true)
     }
 
     private mutating func readTaggedAddresses(_ object: ConsulObject) throws(Rejection) {

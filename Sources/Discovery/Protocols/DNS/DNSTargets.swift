@@ -57,6 +57,7 @@ final class DNSTargets: ViewTable {
     init(_ view: AppView, _ parsed: DNSInstances, _ key: Key, ownZone: [UInt8]) {
         let targets = Self.targets(in: view, parsed, key.selection, ownZone: ownZone)
         let largest = targets.map(\.weight).max() ?? 1
+        let divisor = ConsulWeights.divisor(of: targets.lazy.map(\.weight))
         var (addresses, names, services) = ([Weighted](), [Weighted](), [Weighted]())
         for target in targets {
             let address = IPAddress(target.host)?.bytes
@@ -71,8 +72,9 @@ final class DNSTargets: ViewTable {
             }
             if target.port == 0 { continue }
             // HAProxy divides a weight by 256, so ours use the whole range.
-            let isScaled = !key.selection.isConsul || largest > 65_535
-            let weight = UInt16(isScaled ? max(1, target.weight * 65_535 / largest) : target.weight)
+            let isScaled = !key.selection.isConsul || largest / divisor > 65_535
+            let weight = UInt16(
+                isScaled ? max(1, target.weight * 65_535 / largest) : target.weight / divisor)
             let priority: UInt16 = key.selection.isConsul ? 1 : 0
             let data = priority.bytes + weight.bytes + target.port.bytes + name
             services.append((data, address ?? [], target.weight))
