@@ -1,4 +1,4 @@
-"""Consul's clients. Each scenario runs against real Consul and against a node."""
+"""Consul's clients. Each scenario runs against real Consul, a node, and a forwarder before one."""
 import itertools
 import json
 import subprocess
@@ -9,7 +9,8 @@ import consul
 import pytest
 
 from support import (
-    dig, eventually, free_port, get, needs, post, register, start_backend, start_node, status_of)
+    DISCOVERY, dig, eventually, free_port, get, needs, post, register, start_backend, start_node,
+    status_of)
 
 
 class Node:
@@ -27,6 +28,16 @@ class Node:
 
     def remove(self, name, host):
         post(self.address, "cancel", appid=name, hostname=host, env="dev", zone="sh001")
+
+
+class ForwardedNode(Node):
+    """`discovery forward` has the place of the agent."""
+
+    def __init__(self, programs, folder):
+        super().__init__(programs, folder)
+        node, self.address = self.address, f"127.0.0.1:{free_port()}"
+        programs.start(DISCOVERY, "forward", "--server", node, "--listen", self.address)
+        eventually(lambda: get(f"http://{self.address}/v1/status/leader"))
 
 
 class RealConsul:
@@ -51,7 +62,7 @@ class RealConsul:
         self.client.agent.service.deregister(f"{name}:{host}")
 
 
-@pytest.fixture(params=[Node, pytest.param(RealConsul, marks=needs("consul"))])
+@pytest.fixture(params=[Node, ForwardedNode, pytest.param(RealConsul, marks=needs("consul"))])
 def registry(request, programs, tmp_path):
     return request.param(programs, tmp_path)
 
@@ -66,6 +77,7 @@ def test_py_consul_reads_and_blocks(registry):
     service = entries[0]["Service"]
     assert [service[key] for key in ["ID", "Service", "Address", "Port", "Tags", "Meta"]] == [
         "web:a", "web", "127.0.0.1", 81, ["color=blue"], {"color": "blue"}]
+    assert service["Weights"] == {"Passing": 1, "Warning": 1}
     assert entries[0]["Node"]["Datacenter"] == "sh001"
     assert {check["Status"] for check in entries[0]["Checks"]} == {"passing"}
     began = time.monotonic()

@@ -12,7 +12,8 @@ struct ForwardCommand: ClientCommand {
             Use this command for programs whose library knows neither TLS nor tokens, like the Go \
             SDK and kratos. Run it on the machine of the program, and give the program the address \
             of --listen as its only node. It passes every request on to the nodes of --server, \
-            with the token of the environment variable DISCOVERY_TOKEN.
+            with the token of the environment variable DISCOVERY_TOKEN. With --listen \
+            127.0.0.1:8500 it takes the place of a Consul agent.
 
             For TLS all commands use these variables, each the path of a PEM file: DISCOVERY_CA, \
             the authority that signs the certificates of the nodes, if the system does not know \

@@ -22,9 +22,7 @@ final class Forwarder: LoopDelegate {
         let ticket: Ticket
         let call: OutgoingCall
         var pending: PendingCall?
-        /// nil: the node will answer that there is no such path.
-        let route: Route?
-        let isTargets: Bool
+        let kind: ForwardedKind
         /// When the present node was asked.
         var began = Clocks.monotonic
         /// How the client calls this program.
@@ -42,17 +40,18 @@ final class Forwarder: LoopDelegate {
     /// The requests under way.
     private var forwarded: [Ticket: Forwarded] = [:]
 
-    /// Longer than a node holds a poll, and shorter than any client waits for one.
-    private static let longMilliseconds = 39_000
-    /// A node that takes longer for an answer that it has at once does not work. Clients wait long
-    /// enough for a second node.
-    private static let shortMilliseconds = 5_000
     /// Longer than a node lets a client wait that asks too much.
     private static let patienceMilliseconds = 2_000
     private static let replyBytesMax = 1 << 28
     /// Headers that a node reads, besides its own token.
     private static let passed: [StaticString] = [
-        "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization",
+        "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization", "Accept",
+        "X-Consul-Token", "x-envoy-expected-rq-timeout-ms",
+    ]
+    /// Headers that clients read.
+    private static let returned: [StaticString] = [
+        "Kratos-Status-Code", "Allow", "X-Consul-Index", "X-Consul-Knownleader",
+        "X-Consul-Lastcontact",
     ]
 
     private static let wrongMethod = ReplyHead(
@@ -77,21 +76,15 @@ final class Forwarder: LoopDelegate {
         let path = request.withTarget { path, _ in
             String(decoding: PathText.cleaned(path), as: UTF8.self)
         }
-        let route = Route.allCases.first { $0.path == path }
-        let isTargets = path == "/prometheus/targets"
-        let time =
-            switch route {
-            // Held, or perhaps with many instances.
-            case .poll, .polls, .fetch, .fetchs, .balance, .fetchAll: Self.longMilliseconds
-            default: isTargets ? Self.longMilliseconds : Self.shortMilliseconds
-            }
+        let kind = ForwardedKind(request.method, path)
         var call = OutgoingCall(
             // The loop leaves out the body of a response to HEAD.
             request.method == .head ? .get : request.method,
             request.withTarget { path, query in
                 Self.text(path) + (query.isEmpty ? "" : "?\(Self.text(query))")
             },
-            at: presentAddress, timeoutMilliseconds: time, replyBytesMax: Self.replyBytesMax)
+            at: presentAddress, timeoutMilliseconds: kind.milliseconds,
+            replyBytesMax: Self.replyBytesMax)
         call.body = request.withBody { $0.copied }
         for name in Self.passed {
             let value = request.withHeader(name) { Self.text($0) }
@@ -100,12 +93,12 @@ final class Forwarder: LoopDelegate {
         // The client is on this machine, so it gets the plain list.
         call.headers.append((name: "Accept-Encoding", value: "gzip"))
         if !upstream.token.isEmpty {
-            call.headers.removeAll { $0.name == "Discovery-Token" }
+            call.headers.removeAll { $0.name == "Discovery-Token" || $0.name == "X-Consul-Token" }
             call.headers.append((name: "Discovery-Token", value: upstream.token))
         }
         send(
             Forwarded(
-                ticket: request.ticket, call: call, route: route, isTargets: isTargets,
+                ticket: request.ticket, call: call, kind: kind,
                 host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0]))
     }
 
@@ -138,15 +131,15 @@ final class Forwarder: LoopDelegate {
             return failed(request, .malformed(reason: "its gzip is broken or too large"))
         }
         let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
-        if reply.status >= 500 || !Failover<Endpoint>.isFinal(code: Int(code) ?? 0) {
+        if request.kind.blamesNode(status: reply.status)
+            || !Failover<Endpoint>.isFinal(code: Int(code) ?? 0)
+        {
             failover.moveOn(from: request.node)
         }
         let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
-            headers: [("Kratos-Status-Code", code), ("Allow", header("Allow"))].filter {
-                !$1.isEmpty
-            })
+            headers: Self.returned.map { ("\($0)", header($0)) }.filter { !$1.isEmpty })
         loop.reply(
             request.ticket, head,
             SharedBody(Self.replacingNodes(in: body, of: request)))
@@ -161,10 +154,9 @@ final class Forwarder: LoopDelegate {
             JSONTree.Member(name: "code", value: .integer(-503)),
             JSONTree.Member(name: "message", value: .text(text)),
         ])
-        // Prometheus reads the status, all other clients the code.
-        let isTargets = request.isTargets
+        let byCode = request.kind.isNative
         let head = ReplyHead(
-            status: isTargets ? 503 : 200, reason: isTargets ? "Service Unavailable" : "OK",
+            status: byCode ? 200 : 503, reason: byCode ? "OK" : "Service Unavailable",
             contentType: "application/json; charset=utf-8")
         loop.reply(request.ticket, head, SharedBody(Array(answer.json.utf8)))
     }
@@ -173,9 +165,10 @@ final class Forwarder: LoopDelegate {
         guard let request = forwarded.removeValue(forKey: ticket) else { return }
         request.pending?.cancel()
         // A client that has waited for long has given the node up. `discovery run` waits for 3 s.
-        let isPoll = request.route == .poll || request.route == .polls
         let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
-        if !isPoll, waited >= Self.patienceMilliseconds { failover.moveOn(from: request.node) }
+        if !request.kind.mayBeHeld, waited >= Self.patienceMilliseconds {
+            failover.moveOn(from: request.node)
+        }
     }
 
     // MARK: The nodes in answers
@@ -183,16 +176,16 @@ final class Forwarder: LoopDelegate {
     private static let nodesApp = "infra.discovery"
 
     private static func replacingNodes(in body: [UInt8], of request: Forwarded) -> [UInt8] {
-        switch request.route {
-        case .nodes: break
+        switch request.kind {
+        case .native(.nodes): break
         // No client looks for nodes there. Reading the whole registry would keep all others
         // waiting.
-        case .fetchAll: return body
-        default: if request.isTargets || !body.span.contains(nodesApp) { return body }
+        case .native(.fetchAll), .foreign: return body
+        case .native: if !body.span.contains(nodesApp) { return body }
         }
         do throws(Rejection) {
             let tree = try JSONTree.read(body.span, "the answer")
-            let isList = request.route == .nodes
+            let isList = request.kind == .native(.nodes)
             return Array(replace(in: tree, by: request.host, isList: isList).json.utf8)
         } catch {
             return body

@@ -1,0 +1,88 @@
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// `discovery forward` in the place of a Consul agent, or before Eureka's clients and Envoy.
+    @Suite(.serialized) struct ForwardedProtocolTests {
+        private let web = #"{"Name":"web","Address":"10.0.0.1","Port":80}"#
+
+        private func send(
+            _ method: String, _ target: String, _ body: String = "", _ headers: [String] = [],
+            through forwarder: ForwarderProcess
+        ) throws -> HTTPReply {
+            let head = HTTPRequest.head(
+                method, target, headers + ["Content-Length: \(body.utf8.count)"])
+            return try HTTPClient(port: forwarder.port).exchange(head + "\r\n" + body)
+        }
+
+        @Test func `a blocking query has its index, and is held as long as at a node`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols + "[polls]\nhold_seconds = 6")
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            #expect(
+                try send("PUT", "/v1/agent/service/register", web, through: forwarder).status == 200
+            )
+            let target = "/v1/health/service/web"
+            let (first, direct) = (
+                try send("GET", target, through: forwarder), try node.get(target)
+            )
+            for name in ["X-Consul-Index", "X-Consul-Knownleader", "X-Consul-Lastcontact"] {
+                #expect(first.header(name) == direct.header(name) && first.header(name) != nil)
+            }
+            let index = try #require(direct.header("X-Consul-Index"))
+            let held = try send("GET", "\(target)?index=\(index)", through: forwarder)
+            #expect(held.status == 200 && held.body == direct.body)
+        }
+
+        @Test func `Eureka's clients get the format that they ask for`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            let body = """
+                {"instance":{"instanceId":"a","hostName":"host","app":"WEB","ipAddr":"10.0.0.1",
+                "port":{"$":80,"@enabled":"true"},"dataCenterInfo":{"name":"MyOwn"}}}
+                """
+            #expect(try send("POST", "/eureka/apps/WEB", body, through: forwarder).status == 204)
+            let list = try send(
+                "GET", "/eureka/apps/WEB", "", ["Accept: application/json"], through: forwarder)
+            #expect(try list.json["application"]["name"].string == "WEB")
+        }
+
+        /// Without the header, a node holds the request for 750 ms.
+        @Test func `Envoy's request is held as long as it says`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.register("a", [("addrs", "http://10.0.0.1:80")]).code == 0)
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            func ask(_ version: String) throws -> String {
+                try send(
+                    "POST", "/v3/discovery:endpoints",
+                    #"{"version_info":"\#(version)","resource_names":["demo.app"]}"#,
+                    ["x-envoy-expected-rq-timeout-ms: 2000"], through: forwarder
+                ).json["versionInfo"].string
+            }
+            let version = try ask("")
+            var next = ""
+            let time = try seconds { next = try ask(version) }
+            #expect(next == version && time > 1.4)
+        }
+
+        @Test(arguments: [true, false])
+        func `a token reaches the node, and that of the forwarder wins`(hasOwn: Bool) throws {
+            let guarded = try GuardedNode(more: NodeProcess.foreignProtocols)
+            let forwarder = try ForwarderProcess(
+                to: [guarded.node.clientAddress],
+                environment: hasOwn ? ["DISCOVERY_TOKEN": GuardedNode.token] : [:])
+            let reply = try send(
+                "PUT", "/v1/agent/service/register", #"{"Name":"demo.app"}"#,
+                ["X-Consul-Token: \(hasOwn ? "the-one-for-consul" : GuardedNode.token)"],
+                through: forwarder)
+            #expect(try reply.status == 200 && guarded.node.hostnames().count == 1)
+        }
+
+        @Test(arguments: ["/v1/agent/service/register", "/eureka/apps/WEB/a"])
+        func `without a node a write fails by its status`(target: String) throws {
+            let node = try NodeProcess()
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            #expect(node.stop() == .exited(0))
+            #expect(try send("PUT", target, web, through: forwarder).status == 503)
+        }
+    }
+}
