@@ -23,6 +23,12 @@ struct EventSurvey {
             // An eviction may happen again to the same version.
             let known = places[event.identity].map { self.events[$0].time }
             if known == event.time { continue }
+            // A restarted node has a crash in its store, and dates it anew when a peer sends it.
+            if event.kind == .critical, let known,
+                known.subtractingSaturated(event.time).magnitude < Duration.second
+            {
+                continue
+            }
             places[event.identity] = self.events.count
             self.events.append(event)
         }
