@@ -24,6 +24,15 @@ extension SideBySideTests {
         private typealias Command = ClientCommandTests
         private let quick = "interval=1s failures=1"
 
+        @Test func `the evidence says which address localhost has meant`() throws {
+            let (node, closed) = (try NodeProcess(NodeProcess.allowsLoopback), try ReservedPort())
+            let check = "tcp://localhost:\(closed.number)"
+            #expect(try node.register("a", at: "http://h:1", check: "\(check) \(quick)").code == 0)
+            #expect(try eventually { try !node.mark().isEmpty })
+            #expect(try node.mark() == "critical: \(check) refuses connections at 127.0.0.1")
+            withExtendedLifetime(closed) {}
+        }
+
         @Test func `a service that renews but answers 503 leaves the lists, and comes back`() throws
         {
             let group = try NodeGroup(

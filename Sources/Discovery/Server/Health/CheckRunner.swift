@@ -81,8 +81,11 @@ final class CheckRunner {
     private func call(_ addresses: ArraySlice<IPAddress>, _ run: CheckRun, _ request: ProbeRequest?)
     {
         let (timeout, rest) = (Int(run.check.timeout / Duration.millisecond), addresses.dropFirst())
+        let address = "\(addresses[addresses.startIndex])"
+        // On the instance's machine the same URL may well work: its port is bound to loopback.
+        let place = run.check.host == "localhost" ? " at \(address)" : ""
         loop.probe(
-            "\(addresses[addresses.startIndex])", port: run.check.port, request: request,
+            address, port: run.check.port, request: request,
             timeoutMilliseconds: timeout
         ) { [self] outcome in
             switch outcome {
@@ -90,7 +93,7 @@ final class CheckRunner {
             case .status(let code): finish(run, .status(code))
             case .broken(let reason): finish(run, .failed("fails: \(reason)"))
             case _ where !rest.isEmpty: call(rest, run, request)
-            case .refused: finish(run, .failed("refuses connections"))
+            case .refused: finish(run, .failed("refuses connections\(place)"))
             case .timedOut:
                 finish(
                     run,
