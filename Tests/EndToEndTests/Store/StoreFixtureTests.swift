@@ -101,5 +101,14 @@ extension SideBySideTests {
             let second = try ClientCommandTests.run(["downgrade-store", "--store", folder.path])
             #expect(second.code == 0 && second.output.contains("as it is"))
         }
+
+        @Test func `downgrade-store warns of instances that the earlier release evicts`() throws {
+            let node = try NodeProcess("[store]\nfolder = \"\(folder.path)\"")
+            let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
+            #expect(try node.register("a", permanent).code == 0 && node.register("b").code == 0)
+            #expect(node.stop() == .exited(0))
+            let ended = try FinishedCommand(["downgrade-store", "--store", folder.path])
+            #expect(ended.code == 0 && ended.errors.contains("permanent instances: 1"))
+        }
     }
 }

@@ -73,6 +73,13 @@ struct DowngradeStoreCommand: ClientCommand {
             return try CommandOutput.write(line: "release 1.0 reads this store as it is")
         }
         try outcome.show("rewritten for release 1.0", in: store)
+        let permanent = (outcome.stored?.rows ?? []).count { row in
+            row.record?.state.map { Declarations($0.content).lifetime } == .permanent
+        }
+        guard permanent > 0 else { return }
+        StandardStream.error.write(
+            line: "warning: the store has permanent instances: \(permanent). Release 1.0 evicts "
+                + "them when no node of 1.1 is left, and Consul's services are among them")
     }
 }
 
