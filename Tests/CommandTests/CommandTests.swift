@@ -162,6 +162,13 @@ import Testing
                 "- a  z  h2", "~ a  z  h1  http://h:1 weight=2",
             ])
         #expect(changes.lines(try data("")) == ["- a  z  h1"])
+        let marked = instance("h1", 1).replacing(
+            #""weight""#,
+            with: #""discovery.consul":"{}","discovery.lease":"5s","discovery.run":"f0","weight""#)
+        #expect(
+            changes.lines(try data(marked)) == [
+                "+ a  z  h1  http://h:1 discovery.lease=5s weight=1"
+            ])
     }
 
     @Test(arguments: [

@@ -43,8 +43,16 @@ struct ListChanges {
         var facts = instance["addrs"].items.map(\.text)
         let version = instance["version"].text
         if !version.isEmpty { facts.append("version=\(version)") }
-        facts += instance["metadata"].members.map { "\($0.name)=\($0.value.text)" }
+        facts += instance["metadata"].members.filter { !isBookkeeping($0.name) }
+            .map { "\($0.name)=\($0.value.text)" }
         return facts.joined(separator: " ")
+    }
+
+    /// Metadata that `run` and the protocols keep for themselves. `--json` has it.
+    private static func isBookkeeping(_ key: String) -> Bool {
+        ["run", "ids", "hosts", "consul", "eureka"].contains { name in
+            key == "discovery.\(name)" || key.hasPrefix("discovery.\(name).")
+        }
     }
 
     private func line(_ sign: String, _ key: Key, _ facts: String) -> String {
