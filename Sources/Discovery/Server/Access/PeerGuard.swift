@@ -58,6 +58,6 @@ struct PeerGuard: Sendable {
     static let operatorRejection = Rejection(
         "only operators may drain instances: ask a node at 127.0.0.1 on its own machine, ask from "
             + "an address in its cluster.allow, or send its cluster.token in the header "
-            + "Discovery-Token",
+            + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN",
         refusal: .forbidden)
 }
