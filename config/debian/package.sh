@@ -24,6 +24,7 @@ install -D -m 0644 config/discovery.toml "$root/usr/share/doc/discovery/discover
 install -D -m 0644 LICENSE "$root/usr/share/doc/discovery/copyright"
 printf 'discovery (%s) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
     "$version" "$maintainer" "$(date -R)" | gzip -9n >"$root/usr/share/doc/discovery/changelog.gz"
+gzip -9n <CHANGELOG.md >"$root/usr/share/doc/discovery/CHANGELOG.md.gz"
 install -d "$root/DEBIAN"
 install -m 0755 "$files"/{postinst,prerm,postrm} "$root/DEBIAN"
 echo /etc/discovery/discovery.toml >"$root/DEBIAN/conffiles"
