@@ -14,6 +14,18 @@ extension SideBySideTests {
                 + "\(node.upHosts.count)"
         }
 
+        /// The steps are those of docs/guides/migrating-consul-eureka.md.
+        @Test func `a program that has moved replaces its stand-in`() throws {
+            let standIn = try FinishedCommand([
+                "register", "demo.app", "h:1", "--env", "dev", "--addr", "http://10.0.0.1:80",
+                "--permanent", "--server", node.clientAddress,
+            ])
+            #expect(try standIn.code == 0 && state() == "UP UNKNOWN 1")
+            #expect(try node.metric("discovery_instances_permanent") == 1)
+            #expect(try node.eureka("h:1").status == 204 && node.hostnames() == ["h:1"])
+            #expect(try eventually { try node.metric("discovery_instances_permanent") == 0 })
+        }
+
         /// The requests are those of Spring Cloud Netflix, by its source.
         @Test func `Spring registers, renews, goes down and cancels`() throws {
             func spring(_ status: String, dirty: Int) throws -> Int {
