@@ -110,6 +110,10 @@ extension SideBySideTests {
             #expect(shares == [10, 10, 10])
             try registerNative("d", metadata: #"{"weight":"5"}"#)
             #expect(try weights() == [[10, 10], [10, 10], [10, 10], [5, 5]])
+            try register(#"{"ID":"a","Name":"web","Weights":{"Passing":65535,"Warning":2}}"#)
+            #expect(try weights().first == [655_350, 20])
+            #expect(try node.cancel("d", [("appid", "web")]).code == 0)
+            #expect(try weights() == [[65_535, 2], [1, 1], [1, 1]])
         }
 
         @Test func `reports and maintenance outlast a register, and a TTL runs out`() throws {

@@ -29,8 +29,44 @@ extension SideBySideTests {
                 #expect(first.header(name) == direct.header(name) && first.header(name) != nil)
             }
             let index = try #require(direct.header("X-Consul-Index"))
-            let held = try send("GET", "\(target)?index=\(index)", through: forwarder)
-            #expect(held.status == 200 && held.body == direct.body)
+            var held = first
+            let time = try seconds {
+                held = try send("GET", "\(target)?index=\(index)", through: forwarder)
+            }
+            #expect(held.status == 200 && held.body == direct.body && time > 5.5)
+        }
+
+        @Test(arguments: [
+            (HTTPRequest.get("/v1/catalog/services"), 3.0),
+            (HTTPRequest.get("/v1/catalog/services?index=1&wait=100ms"), 1.5),
+            (HTTPRequest.post("/v3/discovery:endpoints", #"{"resource_names":["a"]}"#), 1.8),
+        ])
+        func `a node that hangs is left when a client gives up`(request: String, patience: Double)
+            throws
+        {
+            let (silent, node) = (try GoNodePeer(), try NodeProcess(NodeProcess.foreignProtocols))
+            silent.stopAnswering()
+            let forwarder = try ForwarderProcess(to: [silent.address, node.clientAddress])
+            let client = try HTTPClient(port: forwarder.port)
+            try client.send(request)
+            #expect(client.isSilent(for: patience))
+            client.endSending()
+            _ = try client.remainder()
+            #expect(try send("GET", "/v1/status/leader", through: forwarder).status == 200)
+            withExtendedLifetime((silent, node)) {}
+        }
+
+        @Test func `a node that is not ready is passed over, but not one that refuses a mistake`()
+            throws
+        {
+            let starting = try NodeProcess("enableprotect = true\n" + NodeProcess.foreignProtocols)
+            let ready = try NodeProcess(NodeProcess.foreignProtocols)
+            let forwarder = try ForwarderProcess(to: [starting, ready].map(\.clientAddress))
+            #expect(try send("GET", "/v1/catalog/services", through: forwarder).status == 200)
+            #expect(try send("PUT", "/v1/agent/check/pass/x", through: forwarder).status == 500)
+            #expect(try send("GET", "/v1/session/list", through: forwarder).status == 501)
+            _ = try send("PUT", "/v1/agent/service/register", web, through: forwarder)
+            #expect(try ready.hostnames("web").count == 1)
         }
 
         @Test func `Eureka's clients get the format that they ask for`() throws {
@@ -71,7 +107,7 @@ extension SideBySideTests {
                 to: [guarded.node.clientAddress],
                 environment: hasOwn ? ["DISCOVERY_TOKEN": GuardedNode.token] : [:])
             let reply = try send(
-                "PUT", "/v1/agent/service/register", #"{"Name":"demo.app"}"#,
+                "PUT", "/v1/agent/service/register?token=old", #"{"Name":"demo.app"}"#,
                 ["X-Consul-Token: \(hasOwn ? "the-one-for-consul" : GuardedNode.token)"],
                 through: forwarder)
             #expect(try reply.status == 200 && guarded.node.hostnames().count == 1)

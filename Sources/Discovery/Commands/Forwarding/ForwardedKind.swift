@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
 
@@ -6,45 +7,65 @@ enum ForwardedKind: Equatable {
     /// The outcome is in the body's `code`. Without a route, the node will not know the path.
     case native(Route?)
     /// Of Consul, Eureka, Envoy or Prometheus: the outcome is the HTTP status.
-    case foreign(isRead: Bool, mayBeHeld: Bool)
+    case foreignRead(patience: Int)
+    case foreignWrite
 
     /// Longer than a node holds a poll, and shorter than any native client waits for one.
     private static let longMilliseconds = 39_000
     /// A node that takes longer for a response that it has at once does not work. Clients wait long
     /// enough for a second node.
     private static let shortMilliseconds = 5_000
+    /// Longer than a node lets a client wait that asks too much. `discovery run` waits for 3 s.
+    private static let patienceMilliseconds = 2_000
 
-    init(_ method: Method, _ path: String) {
+    /// `envoyTimeout`: the header in which Envoy says how many milliseconds it waits.
+    init(_ method: Method, path: String, query: [Substring], envoyTimeout: String) {
+        func value(_ name: String) -> String? {
+            query.first { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
+        }
         if path.hasPrefix("/discovery/") {
             self = .native(Route.allCases.first { $0.path == path })
         } else if path == "/v3/discovery:endpoints" {
-            self = .foreign(isRead: true, mayBeHeld: true)
+            // A node responds after three quarters of that time.
+            self = .foreignRead(patience: (Int(envoyTimeout) ?? 1_000) / 8 * 7)
+        } else if method != .get {
+            self = .foreignWrite
+        } else if path.hasPrefix("/v1/"), let index = value("index"), index != "0" {
+            let wait = value("wait").flatMap(DurationText.milliseconds).flatMap {
+                $0 > 0 ? $0 : nil
+            }
+            self = .foreignRead(patience: min(wait ?? .max, Self.longMilliseconds) + 250)
         } else {
-            let isRead = method == .get
-            self = .foreign(isRead: isRead, mayBeHeld: isRead && path.hasPrefix("/v1/"))
+            self = .foreignRead(patience: Self.patienceMilliseconds)
         }
     }
 
     var isNative: Bool { if case .native = self { true } else { false } }
 
-    var mayBeHeld: Bool {
-        switch self {
-        case .native(let route): route == .poll || route == .polls
-        case .foreign(_, let mayBeHeld): mayBeHeld
-        }
-    }
-
-    /// How long a node may take.
-    var milliseconds: Int {
+    /// How many milliseconds a node may take before the next is asked.
+    var timeout: Int {
         switch self {
         // Held, or perhaps with many instances.
         case .native(.poll), .native(.polls), .native(.fetch), .native(.fetchs), .native(.balance),
-            .native(.fetchAll), .foreign(isRead: true, _):
+            .native(.fetchAll), .foreignRead:
             Self.longMilliseconds
         default: Self.shortMilliseconds
         }
     }
 
-    /// Whether the next request goes to another node. All nodes give 501 for the same requests.
-    func blamesNode(status: Int) -> Bool { status >= 500 && (isNative || status != 501) }
+    /// A client that leaves after so many milliseconds has given the node up.
+    var patience: Int {
+        switch self {
+        case .native(.poll), .native(.polls): .max
+        case .foreignRead(let patience): patience
+        default: Self.patienceMilliseconds
+        }
+    }
+
+    /// Whether further requests go to another node. In Consul's API 500 is also a client's mistake,
+    /// and all nodes give 501 for the same requests.
+    func blamesNode(status: Int) -> Bool { status >= (isNative ? 500 : 502) }
+
+    /// Whether another node is asked at once. Native clients do that themselves.
+    func isRepeated(afterStatus status: Int) -> Bool { !isNative && status == 503 }
 }

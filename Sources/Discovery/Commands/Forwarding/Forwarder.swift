@@ -40,14 +40,13 @@ final class Forwarder: LoopDelegate {
     /// The requests under way.
     private var forwarded: [Ticket: Forwarded] = [:]
 
-    /// Longer than a node lets a client wait that asks too much.
-    private static let patienceMilliseconds = 2_000
     private static let replyBytesMax = 1 << 28
     /// Headers that a node reads, besides its own token.
     private static let passed: [StaticString] = [
         "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization", "Accept",
-        "X-Consul-Token", "x-envoy-expected-rq-timeout-ms",
+        "X-Consul-Token", envoyTimeout,
     ]
+    private static let envoyTimeout: StaticString = "x-envoy-expected-rq-timeout-ms"
     /// Headers that clients read.
     private static let returned: [StaticString] = [
         "Kratos-Status-Code", "Allow", "X-Consul-Index", "X-Consul-Knownleader",
@@ -76,15 +75,21 @@ final class Forwarder: LoopDelegate {
         let path = request.withTarget { path, _ in
             String(decoding: PathText.cleaned(path), as: UTF8.self)
         }
-        let kind = ForwardedKind(request.method, path)
+        var (target, query) = request.withTarget { path, query in
+            (Self.text(path), Self.text(query).split(separator: "&"))
+        }
+        // In Consul's API a token in the query would win over this program's.
+        if !upstream.token.isEmpty, path.hasPrefix("/v1/") {
+            query.removeAll { $0.hasPrefix("token=") }
+        }
+        if !query.isEmpty { target += "?" + query.joined(separator: "&") }
+        let kind = ForwardedKind(
+            request.method, path: path, query: query,
+            envoyTimeout: request.withHeader(Self.envoyTimeout) { Self.text($0) })
         var call = OutgoingCall(
             // The loop leaves out the body of a response to HEAD.
-            request.method == .head ? .get : request.method,
-            request.withTarget { path, query in
-                Self.text(path) + (query.isEmpty ? "" : "?\(Self.text(query))")
-            },
-            at: presentAddress, timeoutMilliseconds: kind.milliseconds,
-            replyBytesMax: Self.replyBytesMax)
+            request.method == .head ? .get : request.method, target, at: presentAddress,
+            timeoutMilliseconds: kind.timeout, replyBytesMax: Self.replyBytesMax)
         call.body = request.withBody { $0.copied }
         for name in Self.passed {
             let value = request.withHeader(name) { Self.text($0) }
@@ -136,6 +141,11 @@ final class Forwarder: LoopDelegate {
         {
             failover.moveOn(from: request.node)
         }
+        if request.kind.isRepeated(afterStatus: reply.status),
+            request.attempts < upstream.nodes.count
+        {
+            return send(request)
+        }
         let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
@@ -164,11 +174,8 @@ final class Forwarder: LoopDelegate {
     func clientLeft(_ ticket: Ticket) {
         guard let request = forwarded.removeValue(forKey: ticket) else { return }
         request.pending?.cancel()
-        // A client that has waited for long has given the node up. `discovery run` waits for 3 s.
         let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
-        if !request.kind.mayBeHeld, waited >= Self.patienceMilliseconds {
-            failover.moveOn(from: request.node)
-        }
+        if waited >= request.kind.patience { failover.moveOn(from: request.node) }
     }
 
     // MARK: The nodes in answers
@@ -180,7 +187,7 @@ final class Forwarder: LoopDelegate {
         case .native(.nodes): break
         // No client looks for nodes there. Reading the whole registry would keep all others
         // waiting.
-        case .native(.fetchAll), .foreign: return body
+        case .native(.fetchAll), .foreignRead, .foreignWrite: return body
         case .native: if !body.span.contains(nodesApp) { return body }
         }
         do throws(Rejection) {
