@@ -8,8 +8,8 @@ APT_INSTALL := $(SUDO) apt-get update && \
     $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # The linters cover all scripts but those that release 1.0.0 had already.
-OLD_SCRIPTS := Tests/install.sh Tests/package.sh Tests/Mutations/mutate.sh config/cluster/run.sh \
-    config/debian/package.sh config/oci/image.sh %/site/app.js %/site/parts.js
+OLD_SCRIPTS := Tests/install.sh Tests/Mutations/mutate.sh config/cluster/run.sh \
+    config/oci/image.sh %/site/app.js %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
     $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
 # Warnings are errors; see Package.swift.
@@ -33,11 +33,16 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
+ASAN := --sanitize=address --scratch-path .build-asan
+TSAN := --sanitize=thread --scratch-path .build-tsan
 
 # These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so many run at the same time.
 WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
+# Runs all tests that are built, with the command $(1).
+run_all = $(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' && \
+    $(1) --filter '$(WAITING_TESTS)' && $(1) --filter '$(TIMED_TESTS)'
 
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
@@ -80,9 +85,7 @@ cluster: build
 # Build the examples, and run all tests of this package.
 test: deps
 	$(BUILD_TESTS)
-	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'
-	$(RUN_TESTS) --filter '$(WAITING_TESTS)'
-	$(RUN_TESTS) --filter '$(TIMED_TESTS)'
+	$(call run_all,$(RUN_TESTS))
 
 # Upgrade three real nodes from the last release and go back, under load. Needs git history.
 test-upgrade: deps $(RELEASED_PROGRAM)
@@ -158,17 +161,23 @@ bench-smoke: build
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load smoke
 
+# Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
+asan tsan: export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH = 3
+
 # Run all tests under AddressSanitizer.
 asan: deps
+	$(SWIFT) build --build-tests $(ASAN)
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
-	ASAN_OPTIONS=detect_leaks=0 $(SWIFT) test --sanitize=address --scratch-path .build-asan
+	export ASAN_OPTIONS=detect_leaks=0; $(call run_all,$(SWIFT) test --skip-build $(ASAN))
 
-# Run all tests under ThreadSanitizer.
+# Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
+	$(SWIFT) build --build-tests $(TSAN)
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
-	TSAN_OPTIONS="suppressions='$(CURDIR)/Tests/tsan.supp' \
+	export TSAN_OPTIONS="suppressions='$(CURDIR)/Tests/tsan.supp' \
 	    external_symbolizer_path='$(dir $(realpath $(shell command -v $(SWIFT))))llvm-symbolizer'" \
-	    $(SWIFT) test --sanitize=thread --scratch-path .build-tsan --skip 'a key of any depth'
+	    && $(call run_all,$(SWIFT) test --skip-build $(TSAN) \
+	        --skip '^ClusterTests\.|a key of any depth')
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
