@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Debian package, and installs and starts it in a bare Debian 12. Does the same with the
-# container image. Needs root, debootstrap, mmdebstrap and lintian.
+# tarball and the container image. Needs root, debootstrap, mmdebstrap and lintian.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 for tool in debootstrap mmdebstrap lintian; do
@@ -36,6 +36,13 @@ SCRIPT
 
 try "$root" 0:0 --config /etc/discovery/discovery.toml
 echo "package: installed, and serves"
+
+(cd .build && sha256sum --check --quiet SHA256SUMS)
+tar -xf "$(awk '/tar.gz$/ { print ".build/" $2 }' .build/SHA256SUMS)" -C "$root/usr/local" \
+    --strip-components 1
+chroot "$root" /usr/local/bin/discovery check-config /usr/local/share/doc/discovery/discovery.toml |
+    tail -1
+echo "tarball: runs with the package's libraries"
 
 chroot "$root" apt-get install -y --no-install-recommends systemd >/dev/null
 unit=/lib/systemd/system/discovery.service
