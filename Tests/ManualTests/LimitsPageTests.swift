@@ -26,7 +26,7 @@ import Testing
                 Int($0.0.filter(\.isNumber))
             }
             guard !numbers.isEmpty else { continue }
-            found[expected.keys.first(where: row[0].hasPrefix) ?? row[0]] = numbers
+            found[expected.keys.first(where: row[0].hasPrefix) ?? row[0], default: []] += numbers
         }
         for row in Set(found.keys).union(expected.keys) {
             #expect(found[row] == expected[row], "\(heading): \(row)")
