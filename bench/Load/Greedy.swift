@@ -71,7 +71,9 @@ extension Bench {
         let control = Control(port: server.port)
         for app in 0..<Self.count / Self.living.perApp {
             let first = app * Self.living.perApp
-            let list = try control.succeed(Self.living.fetch, first).body
+            // Without gzip, because the greedy client makes the first app large.
+            let target = "/discovery/fetch?appid=\(Self.living.appName(app))&env=dev&status=1"
+            let list = try control.succeed(SDK.get(target), first).body
             let found = list.occurrences(of: "\"hostname\":\"\(Self.living.host)-")
             guard found == Self.living.perApp else {
                 throw BenchError("\(Self.living.perApp - found) living instances were evicted")
@@ -181,7 +183,7 @@ private final class GreedyClient {
                     + String(repeating: "x", count: 100_000)),
             RequestTemplate("GET /discovery/fe"),
             // Nobody renews these, and they are in the app of good clients.
-            register(app: "bench.living.0000000", host: "silent-{N}"),
+            register(app: "bench.living.0000000", host: "silent-{N}", metadataBytes: 200),
             register(app: "many.{N}", host: "h"),
             register(app: "zones", host: "h", zone: "z{N}"),
             SDK.get("/discovery/balance?appid=zones&env=dev&zone=z"),
