@@ -37,7 +37,7 @@ import Testing
     @Test(arguments: [
         ("gzip", true), ("gzip, deflate", true), ("br,\tGZIP ; q=0.5", true), ("gzip;q=0", false),
         ("gzip;q=0.000, br", false), ("*", false), ("identity", false), ("x-gzip2", false),
-        ("", false), ("gzip;q=no", false),
+        ("", false), ("gzip;q=no", false), (",", false), ("gzipx", false), ("gzip , br", true),
     ])
     func `only a client that names gzip gets it`(header: String, expected: Bool) {
         let value = Array(header.utf8)

@@ -8,14 +8,29 @@ extension Request {
         }
     }
 
+    /// Runs for every list that is asked for, so it makes a string only of a weight.
     static func namesGzip(_ value: Span<UInt8>) -> Bool {
-        // What Go sends.
-        if value.count == 4, (value[0], value[1], value[2], value[3]) == (0x67, 0x7A, 0x69, 0x70) {
-            return true
+        var start = 0
+        for end in 0...value.count where end == value.count || value[end] == UInt8(ascii: ",") {
+            if isGzip(value.extracting(start..<end)) { return true }
+            start = end + 1
         }
-        let text = value.indices.map { value[$0] }.filter { $0 != 0x20 && $0 != 0x09 }
-        return String(decoding: text, as: UTF8.self).lowercased().split(separator: ",").contains {
-            $0 == "gzip" || ($0.hasPrefix("gzip;q=") && Double($0.dropFirst(7)) ?? 0 > 0)
+        return false
+    }
+
+    private static func isGzip(_ coding: Span<UInt8>) -> Bool {
+        func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
+        var index = 0
+        while index < coding.count, isBlank(coding[index]) { index += 1 }
+        guard coding.count - index >= 4 else { return false }
+        for letter in "gzip".utf8 {
+            if coding[index] | 0x20 != letter { return false }
+            index += 1
         }
+        while index < coding.count, isBlank(coding[index]) { index += 1 }
+        if index == coding.count { return true }
+        let rest = (index..<coding.count).map { coding[$0] }.filter { !isBlank($0) }
+        let weight = String(decoding: rest, as: UTF8.self).lowercased()
+        return weight.hasPrefix(";q=") && Double(weight.dropFirst(3)) ?? 0 > 0
     }
 }
