@@ -6,7 +6,7 @@ internal import DiscoveryWire
 enum ForwardedKind: Equatable {
     /// The outcome is in the body's `code`. Without a route, the node will not know the path.
     case native(Route?)
-    /// Of Consul, Eureka, Envoy or Prometheus: the outcome is the HTTP status.
+    /// A request of Consul, Eureka, Envoy or Prometheus has its outcome in the HTTP status.
     case foreignRead(patience: Int)
     case foreignWrite
 
