@@ -32,7 +32,7 @@ extension EndToEndTests.UnderLoad {
             #expect(done.wait(timeout: .now() + 30) == .success)
             let total = tally.withLock { $0 }
             #expect(total.failures == [])
-            #expect(total.answered > 100, "\(total.answered)")
+            #expect(total.answered > 500, "\(total.answered)")
             // The polls that were left behind are forgotten.
             #expect(try node.holds(0))
             #expect(try eventually { try node.metric("discovery_connections") == 1 })
