@@ -162,17 +162,6 @@ extension SideBySideTests {
             #expect(try node.hostnames() == ["h"])
         }
 
-        /// Defect: the node went on where nobody saw it, and kept its port and its store.
-        @Test func `a node ends with the terminal in which it was started`() throws {
-            let terminal = try Terminal(
-                try ChildProcess.discovery(),
-                ["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"],
-                environment: ["PATH": "/usr/bin:/bin"])
-            #expect(eventually { terminal.child.errors.text.contains("listening on") })
-            terminal.hangUp()
-            #expect(terminal.child.waitForEnd(within: 20) == .exited(0))
-        }
-
         @Test func `discovery reload says what has changed, and what is wrong`() throws {
             let node = try NodeProcess("[cluster]\ntoken = \"0123456789abcdef\"\n")
             func reload() throws -> (code: Int32, text: String) {

@@ -245,12 +245,11 @@ struct Daemon {
     /// But it ends a node that was started in a terminal, if that is gone.
     private func wait(for signals: sigset_t, _ reloader: SettingsReloader) -> String {
         var signals = signals
-        let hasTerminal = isatty(STDIN_FILENO) == 1
         while true {
             var signal: Int32 = 0
             unsafe sigwait(&signals, &signal)
             switch signal {
-            case SIGHUP where hasTerminal && isatty(STDIN_FILENO) == 0: return "SIGHUP"
+            case SIGHUP where InputTerminal.hasHungUp: return "SIGHUP"
             // The log says what has changed, or what is wrong.
             case SIGHUP: do { _ = try reloader.reload() } catch {}
             case SIGINT: return "SIGINT"
