@@ -44,15 +44,13 @@ struct Outbox {
     func holds(_ key: InstanceKey) -> Bool { writes[key] != nil }
 
     mutating func append(_ key: InstanceKey, waiting: [UInt64] = [], since time: Int64) {
-        if var write = writes[key] {
-            write.waiting += waiting
-            write.since = min(write.since, time)
-            writes[key] = write
-            return
-        }
-        writes[key] = Write(waiting: waiting, since: time)
-        order.append(key)
+        guard let old = writes.updateValue(Write(waiting: waiting, since: time), forKey: key)
+        else { return order.append(key) }
+        writes[key] = Write(waiting: old.waiting + waiting, since: min(old.since, time))
     }
+
+    /// Makes room at once, because each growth hashes all keys again.
+    mutating func reserve(adding count: Int) { writes.reserveCapacity(writes.count + count) }
 
     /// The key of the write that `popWrite` takes next; nil if only large ones are left.
     var nextKey: InstanceKey? { order.first }

@@ -19,15 +19,8 @@ extension Node {
         let isComplete = hasStarted && cluster.completeFrom <= now.monotonic
         let takesInstances = away <= Node.awayMax && !isComplete
         var restored = 0
-        // Drains come first, so that a drained instance is never shown without its drain. Removed
-        // instances come last: if there are too many to remember, the node takes no old instance.
-        let drains = stored.rows.filter(\.key.isDrain)
-        let instances = stored.rows.filter { !$0.key.isDrain && $0.record?.state != nil }
-        let removed = stored.rows.filter { !$0.key.isDrain && $0.record?.state == nil }
-            // Tombstones end in the order in which they are buried.
-            .sorted { $0.heard ?? .min < $1.heard ?? .min }
-        for row in drains + instances + removed {
-            guard let record = record(of: row, away: away, at: now) else { continue }
+        for index in Node.mergeOrder(of: stored.rows) {
+            guard let record = record(of: stored.rows[index], away: away, at: now) else { continue }
             if let state = record.state, !takesInstances,
                 declarations(of: record.key, state.content).lifetime != .permanent
             {
@@ -48,13 +41,31 @@ extension Node {
             _ = registry.drains.changes.take() + registry.changes.take()
             _ = cancels.changes.take() + evictions.changes.take()
         }
-        for row in stored.rows where self.row(of: row.key, at: now).record == nil {
-            saving.append(row.key, since: now.monotonic)
+        for key in stored.rows.lazy.map(\.key) where !registry.holds(key) {
+            if row(of: key, at: now).record == nil { saving.append(key, since: now.monotonic) }
         }
         // A store that was killed while it was filled holds too little to answer from.
         saving.hasRestoredAll = takesInstances && restored > 0 && stored.missing <= restored / 20
         if saving.hasRestoredAll { protectedUntil = nil }
         effects.append(.note(.restored(instances: restored, away: away)))
+    }
+
+    /// Drains come first, so that a drained instance is never shown without its drain. Removed
+    /// instances come last: if there are too many to remember, the node takes no old instance.
+    private static func mergeOrder(of rows: [Transaction.Row]) -> [Int] {
+        var (drains, instances, removed): ([Int], [Int], [Int]) = ([], [], [])
+        for index in rows.indices {
+            if rows[index].key.isDrain {
+                drains.append(index)
+            } else if case .instance = rows[index].record?.kind {
+                instances.append(index)
+            } else {
+                removed.append(index)
+            }
+        }
+        // Tombstones end in the order in which they are buried.
+        removed.sort { rows[$0].heard ?? .min < rows[$1].heard ?? .min }
+        return drains + instances + removed
     }
 
     /// Puts the stored events before those that have happened since the start.

@@ -50,6 +50,11 @@ struct Saving {
         }
     }
 
+    mutating func append(contentsOf keys: [InstanceKey], since: Int64) {
+        outbox.reserve(adding: keys.count)
+        for key in keys { append(key, since: since) }
+    }
+
     mutating func popWrite() -> (key: InstanceKey, write: Outbox.Write)? {
         drains.popWrite() ?? outbox.popWrite()
     }
@@ -91,9 +96,9 @@ extension Node {
         if saving.startsOver {
             saving.startsOver = false
             saving.nextSlot = 0
-            for key in registry.drains.keys + cancels.keys + evictions.keys {
-                saving.append(key, since: now.monotonic)
-            }
+            saving.append(
+                contentsOf: registry.drains.keys + cancels.keys + evictions.keys,
+                since: now.monotonic)
         }
         var size = 0
         var writes: [(key: InstanceKey, write: Outbox.Write)] = []
@@ -139,7 +144,7 @@ extension Node {
             + evictions.changes.take()
         if saving.startsOver || keys.isEmpty { return }
         if saving.behindSince == nil { saving.behindSince = now }
-        for key in keys { saving.append(key, since: now) }
+        saving.append(contentsOf: keys, since: now)
         if saving.keyCount > savingCountMax { saving.startOver() }
     }
 
