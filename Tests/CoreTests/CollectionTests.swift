@@ -150,6 +150,26 @@ import Testing
         #expect(InstanceKey(env: Array(long[..<255]), appid: [], zone: [], hostname: []) != nil)
     }
 
+    @Test(arguments: [0, 1, 255, 256])
+    func `a key from places in a buffer is the key from the same fields`(_ length: Int) {
+        let hostname = Array(repeating: UInt8(ascii: "h"), count: length)
+        let placed = InstanceKey(
+            env: ByteRange(start: 3, count: 1), appid: ByteRange(start: 1, count: 2), zone: .empty,
+            hostname: ByteRange(start: 4, count: length), in: [0, 1, 2, 3] + hostname)
+        #expect(placed == InstanceKey(env: [3], appid: [1, 2], zone: [], hostname: hostname))
+    }
+
+    @Test func `every byte of a key counts for its hash`() throws {
+        let hostnames = (0..<40).flatMap { length in
+            (0...length).map { changed in (0..<length).map { UInt8($0 == changed ? 1 : 0) } }
+        }
+        let keys = try hostnames.map {
+            try #require(InstanceKey(env: [], appid: [], zone: [], hostname: $0))
+        }
+        let all = keys + keys.map(\.drain)
+        #expect(Set(all.map(\.hashValue)).count == all.count)
+    }
+
     /// Defect: the entries of one step could not be told apart, so none was ever removed. Each
     /// later cancel looked through all of them.
     @Test func `cancels of one instance in one step leave one entry`() {

@@ -58,8 +58,10 @@ import Testing
             let w = Int.random(in: 0...1, using: &generator)
             let v = moment.nowNanoseconds
             let u = input.now
+            func hash(into hasher: inout Hasher) {}
+            var hasher = Hasher()
             """
-        #expect(lines(Rules.purity, "Sources/Discovery/Core/A.swift", text) == [2, 3, 4, 7])
+        #expect(lines(Rules.purity, "Sources/Discovery/Core/A.swift", text) == [2, 3, 4, 7, 9])
         #expect(lines(Rules.purity, "Sources/Discovery/Wire/A.swift", text) == [])
     }
 

@@ -33,10 +33,13 @@ extension Span<UInt8> {
     }
 
     package var copied: [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(count)
-        for index in 0..<count { bytes.append(self[index]) }
-        return bytes
+        if isEmpty { return [] }
+        // `Array(capacity:)` is not specialized, and looks up its type at each call.
+        var copy: [UInt8] = []
+        copy.append(addingCapacity: count) { bytes in
+            for index in 0..<count { bytes.append(self[index]) }
+        }
+        return copy
     }
 
     /// Whether these bytes sort before the others. Of `ab` and `abc`, `ab` is first.

@@ -39,6 +39,28 @@ package struct InstanceKey: Hashable, Sendable {
         self.init(packed: packed)
     }
 
+    /// The same for fields that lie in `bytes`, with one allocation.
+    package init?(
+        env: ByteRange, appid: ByteRange, zone: ByteRange, hostname: ByteRange, in bytes: [UInt8]
+    ) {
+        let fields: [4 of ByteRange] = [env, appid, zone, hostname]
+        var size = fields.count
+        for index in fields.indices {
+            if fields[index].count > PackedKey.fieldBytesMax { return nil }
+            size += Int(fields[index].count)
+        }
+        var packed: [UInt8] = []
+        packed.append(addingCapacity: size) { packed in
+            for index in fields.indices {
+                packed.append(UInt8(fields[index].count))
+                for position in fields[index].range { packed.append(bytes[position]) }
+            }
+        }
+        self.init(packed: packed)
+    }
+
+    package func hash(into hasher: inout Hasher) { PackedKey.hash(packed.span, into: &hasher) }
+
     package var env: ByteRange { PackedKey.field(0, of: packed.span) }
     package var appid: ByteRange { PackedKey.field(1, of: packed.span) }
     package var zone: ByteRange { PackedKey.field(2, of: packed.span) }
@@ -92,6 +114,8 @@ package struct AppKey: Hashable, Sendable {
         self.init(packed: packed)
     }
 
+    package func hash(into hasher: inout Hasher) { PackedKey.hash(packed.span, into: &hasher) }
+
     package var env: ByteRange { PackedKey.field(0, of: packed.span) }
     package var appid: ByteRange { PackedKey.field(1, of: packed.span) }
 }
@@ -107,6 +131,19 @@ package enum PackedKey {
         packed.append(UInt8(field.count))
         for index in 0..<field.count { packed.append(field[index]) }
         return true
+    }
+
+    /// Feeds the hasher eight bytes at a time. An array feeds it each byte alone.
+    static func hash(_ packed: Span<UInt8>, into hasher: inout Hasher) {
+        var word = UInt64(packed.count)
+        for index in packed.indices {
+            if index.isMultiple(of: 8) {
+                hasher.combine(word)
+                word = 0
+            }
+            word = word << 8 | UInt64(packed[index])
+        }
+        hasher.combine(word)
     }
 
     /// Where the first `count` fields end.

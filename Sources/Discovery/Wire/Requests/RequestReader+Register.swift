@@ -11,7 +11,7 @@ extension RequestReader {
         let content = try content()
         let version = try fields.version(.dirty)
         let key = InstanceKey(
-            env: array(env), appid: array(appid), zone: array(zone), hostname: array(hostname))
+            env: env, appid: appid, zone: zone, hostname: hostname, in: fields.bytes)
         guard let key else { throw Rejection("the names are too long") }
         return Registration(
             key: key, content: content, status: status, sender: fields.sender, version: version)
