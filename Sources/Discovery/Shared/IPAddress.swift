@@ -9,11 +9,19 @@ package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
     package let width: Int
 
     /// Reads a literal. An IPv6 address may name a link behind a `%`, which is ignored.
-    package init?(_ text: String) {
-        let literal =
-            text.utf8.firstIndex(of: UInt8(ascii: "%")).map { String(text[..<$0]) } ?? text
+    package init?(_ text: String) { self.init(utf8: text.utf8.span) }
+
+    package init?(utf8 text: Span<UInt8>) {
+        var literal: [CChar] = []
+        literal.append(addingCapacity: text.count + 1) { literal in
+            for index in text.indices {
+                if text[index] == UInt8(ascii: "%") { break }
+                literal.append(CChar(truncatingIfNeeded: text[index]))
+            }
+            literal.append(0)
+        }
         // `inet_pton` takes a C string and would stop at a zero byte.
-        if literal.utf8.contains(0) { return nil }
+        if literal.firstIndex(of: 0) != literal.count - 1 { return nil }
         var four = in_addr()
         if unsafe inet_pton(AF_INET, literal, &four) == 1 {
             self.init(ipv6: 0xFFFF << 32 | UInt128(UInt32(bigEndian: four.s_addr)))

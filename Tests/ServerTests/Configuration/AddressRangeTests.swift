@@ -84,6 +84,10 @@ import Testing
         #expect(AddressRange(text) == nil)
     }
 
+    @Test func `the link of an address is ignored`() {
+        #expect(IPAddress("fe80::1%eth0")?.description == "fe80::1")
+    }
+
     @Test(arguments: ["", "x", "10.0.0.1/32", "10.0.0.1:80", "%eth0", "::1\u{0}"])
     func `what is no literal is no address`(_ text: String) {
         #expect(IPAddress(text) == nil)

@@ -9,7 +9,7 @@ struct ProbeTarget: Hashable {
     /// Nil for a host name, and for an IPv6 address that names a link.
     init?(_ address: [UInt8]) {
         guard let parts = URLParts(address), !parts.host.contains(UInt8(ascii: "%")),
-            let host = IPAddress(String(decoding: parts.host, as: UTF8.self))
+            let host = IPAddress(utf8: parts.host.span)
         else { return nil }
         (self.host, port) = (host, parts.port)
     }
