@@ -212,8 +212,5 @@ enum RecordReader {
 }
 
 extension Span<UInt8> {
-    func copy(_ range: Range<Int>) -> [UInt8] {
-        let part = extracting(range)
-        return [UInt8](capacity: part.count) { out in out.write(part) }
-    }
+    func copy(_ range: Range<Int>) -> [UInt8] { extracting(range).copied }
 }
