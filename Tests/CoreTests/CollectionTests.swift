@@ -168,6 +168,8 @@ import Testing
         }
         let all = keys + keys.map(\.drain)
         #expect(Set(all.map(\.hashValue)).count == all.count)
+        let apps = try hostnames.map { try #require(AppKey(env: [], appid: $0)) }
+        #expect(Set(apps.map(\.hashValue)).count == apps.count)
     }
 
     /// Defect: the entries of one step could not be told apart, so none was ever removed. Each

@@ -15,17 +15,28 @@ extension SideBySideTests {
             return terminal
         }
 
-        /// The program finds its terminal gone and SIGHUP pending, as after a hang-up that comes
-        /// while it starts.
-        private func startDuringHangUp(_ words: [String]) throws -> ChildProcess {
-            let script = #"echo waiting >&2; read line; exec "$@""#
+        /// Hangs up on a shell, which then becomes the program by `script`.
+        private func hangUp(
+            before words: [String], _ script: String, flags: [String] = []
+        ) throws -> ChildProcess {
             let terminal = try Terminal(
                 "/usr/bin/env",
-                ["--block-signal=HUP", "bash", "-c", script, "bash", try ChildProcess.discovery()]
-                    + words, environment: Self.environment)
+                flags + ["bash", "-c", script, "bash", try ChildProcess.discovery()] + words,
+                environment: Self.environment)
             try #require(eventually { terminal.child.errors.text.contains("waiting") })
             terminal.hangUp()
             return terminal.child
+        }
+
+        /// The program finds its terminal gone and SIGHUP pending, as after a hang-up that comes
+        /// while it starts.
+        private func startDuringHangUp(_ words: [String]) throws -> ChildProcess {
+            let script = """
+                echo waiting >&2
+                until grep -q 'ShdPnd.*[13579bdf]$' /proc/$$/status; do read line; done
+                exec "$@"
+                """
+            return try hangUp(before: words, script, flags: ["--block-signal=HUP"])
         }
 
         /// Defect: the node went on where nobody saw it, and kept its port and its store.
@@ -45,6 +56,19 @@ extension SideBySideTests {
 
         @Test func `a node ends if its terminal goes while it starts`() throws {
             #expect(try startDuringHangUp(Self.serve).waitForEnd(within: 20) == .exited(0))
+        }
+
+        /// As in a restart loop that has outlived its login.
+        @Test func `a node that starts after its terminal has gone reloads on SIGHUP`() throws {
+            let script = """
+                trap 'gone=1' HUP; echo waiting >&2
+                until [ "$gone" ]; do read line; done
+                exec "$@"
+                """
+            let node = try hangUp(before: Self.serve, script)
+            try #require(eventually { node.errors.text.contains("listening on") })
+            node.send(SIGHUP)
+            #expect(eventually { node.errors.text.contains("no configuration file") })
         }
 
         @Test func `watch ends if its terminal goes while it starts`() throws {

@@ -13,12 +13,12 @@ enum Termination {
     static func begin(onHangUp: (@Sendable () -> Void)? = nil) {
         var signals = Signals.set([SIGTERM, SIGINT, SIGHUP].filter { !Signals.isIgnored($0) })
         unsafe pthread_sigmask(SIG_BLOCK, &signals, nil)
-        let waited = signals
+        let (waited, terminal) = (signals, InputTerminal())
         DispatchQueue(label: "discovery.termination").async {
             var (signals, number) = (waited, Int32(0))
             let reloads = DispatchQueue(label: "discovery.reload")
             while unsafe sigwait(&signals, &number) == 0 {
-                guard number == SIGHUP, let onHangUp, !InputTerminal.hasHungUp
+                guard number == SIGHUP, let onHangUp, !terminal.hasHungUp
                 else { return end(by: number, waited) }
                 reloads.async(execute: onHangUp)
             }

@@ -39,6 +39,7 @@ struct Daemon {
     /// Runs until SIGTERM or SIGINT. Throws if the node cannot start. Main thread only.
     func run() throws {
         let signals = blockSignals()
+        let terminal = InputTerminal()
         LoopLog.redirect(to: logger)
         let services = try NodeServices(configuration, logger: logger, level: level)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
@@ -57,7 +58,7 @@ struct Daemon {
         }
         tellNode(.started, context)
 
-        let signal = wait(for: signals, reloader)
+        let signal = wait(for: signals, terminal, reloader)
 
         opening.cancel()
         services.scheduler?.stop()
@@ -243,13 +244,15 @@ struct Daemon {
 
     /// Returns the name of the signal that ends the node. SIGHUP makes it read its settings again.
     /// But it ends a node that was started in a terminal, if that is gone.
-    private func wait(for signals: sigset_t, _ reloader: SettingsReloader) -> String {
+    private func wait(
+        for signals: sigset_t, _ terminal: InputTerminal, _ reloader: SettingsReloader
+    ) -> String {
         var signals = signals
         while true {
             var signal: Int32 = 0
             unsafe sigwait(&signals, &signal)
             switch signal {
-            case SIGHUP where InputTerminal.hasHungUp: return "SIGHUP"
+            case SIGHUP where terminal.hasHungUp: return "SIGHUP"
             // The log says what has changed, or what is wrong.
             case SIGHUP: do { _ = try reloader.reload() } catch {}
             case SIGINT: return "SIGINT"
