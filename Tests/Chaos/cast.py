@@ -1,0 +1,129 @@
+"""The nodes, machines and instances of a round."""
+import enum
+import itertools
+import random
+from dataclasses import dataclass
+
+APP = "shop"
+ENV = "dev"
+NODE_PORT = 7171
+DNS_PORT = 8600
+# A host's name begins with its zone.
+ZONES = ("a", "b")
+NODES = ("a1", "a2", "a3", "b1", "b2")
+MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
+HOSTS = NODES + MACHINES
+SUBNET = "10.78.0"
+
+# Seconds, of all checks and heartbeats. They are short so that a round holds many faults.
+INTERVAL = 1
+TIMEOUT = 1
+FAILURES = 2
+TTL = 5
+LEASE = 8
+# The least that Consul's API takes.
+CONSUL_REMOVE_AFTER = 60
+
+
+def zone_of(host: str) -> str:
+    return host[0]
+
+
+def within(zone: str, hosts: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(host for host in hosts if zone_of(host) == zone)
+
+
+def ip_of(host: str) -> str:
+    return f"{SUBNET}.{10 + HOSTS.index(host)}"
+
+
+class State(enum.Enum):
+    HEALTHY = "healthy"
+    ERRORS = "503"
+    REFUSING = "refusing"
+    HANGING = "hanging"
+
+
+@dataclass(frozen=True)
+class Kind:
+    """How an instance registers, and what it lives by."""
+
+    name: str
+    # native, consul, eureka, or run for `discovery run`.
+    client: str
+    # http, tcp, ttl, or none.
+    check: str = ""
+    permanent: bool = True
+    starts_critical: bool = False
+
+    @property
+    def is_probed(self) -> bool:
+        return self.check in ("http", "tcp")
+
+    @property
+    def beats(self) -> bool:
+        return self.check == "ttl" or not self.permanent
+
+    @property
+    def is_unchecked(self) -> bool:
+        return not self.is_probed and not self.beats
+
+    @property
+    def failures(self) -> tuple[State, ...]:
+        """The states that a node can tell from health."""
+        if self.check == "http":
+            return (State.ERRORS, State.REFUSING, State.HANGING)
+        return (State.REFUSING, State.HANGING) if self.beats else (State.REFUSING,)
+
+
+KINDS = {kind.name: kind for kind in (
+    Kind("lease", "native", permanent=False),
+    Kind("lease-ttl", "native", "ttl", permanent=False),
+    Kind("ttl", "native", "ttl"),
+    Kind("http", "native", "http"),
+    Kind("tcp", "native", "tcp"),
+    Kind("gated", "native", "http", starts_critical=True),
+    Kind("unchecked", "native"),
+    # Its lease outlasts the round.
+    Kind("run", "run", "http"),
+    Kind("consul-http", "consul", "http", starts_critical=True),
+    Kind("consul-ttl", "consul", "ttl", starts_critical=True),
+    Kind("eureka", "eureka", permanent=False),
+)}
+
+
+@dataclass(frozen=True)
+class Instance:
+    name: str
+    kind: Kind
+    machine: str
+    # The first of ten that no other instance has.
+    port: int
+    remove_after: int | None = None
+    # Any other state lasts the whole round: the instance never passes.
+    born: State = State.HEALTHY
+
+    @property
+    def zone(self) -> str:
+        return zone_of(self.machine)
+
+    def address(self, port: int) -> str:
+        return f"{ip_of(self.machine)}:{port}"
+
+
+def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
+    """Each zone gets two of every kind, and three that never pass."""
+    instances: list[Instance] = []
+    for zone in ZONES:
+        roles = [(kind, State.HEALTHY) for kind in KINDS.values() for _ in range(2)]
+        draw.shuffle(roles)
+        roles += [(KINDS[draw.choice(["gated", "consul-http"])], state)
+                  for state in KINDS["http"].failures]
+        for (kind, born), machine in zip(roles, itertools.cycle(within(zone, MACHINES))):
+            number, remove_after = len(instances), None
+            if born is State.HEALTHY and kind.check and kind.permanent:
+                remove_after = {
+                    "native": draw.randint(5, 10), "consul": CONSUL_REMOVE_AFTER}.get(kind.client)
+            name = f"{'' if born is State.HEALTHY else 'never-'}{kind.name}-{number:02}"
+            instances.append(Instance(name, kind, machine, 20000 + 10 * number, remove_after, born))
+    return tuple(instances)

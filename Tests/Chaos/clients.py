@@ -1,0 +1,100 @@
+"""How an instance registers and renews at one node, in each protocol.
+
+A call raises OSError if the node does not reply, and Refused if it replies with an error.
+"""
+import json
+import time
+from typing import Protocol
+
+from cast import APP, FAILURES, INTERVAL, LEASE, TIMEOUT, TTL, Instance, ip_of
+from web import Connection, Refused
+
+
+class Client(Protocol):
+    def register(self, port: int) -> None: ...
+
+    def beat(self, port: int) -> None: ...
+
+
+def declared_check(instance: Instance) -> str:
+    kind = instance.kind
+    if kind.check == "ttl":
+        return f"ttl={TTL}s"
+    return (f"{'/health' if kind.check == 'http' else 'tcp'} interval={INTERVAL}s "
+            f"timeout={TIMEOUT}s failures={FAILURES}{' initial=critical' * kind.starts_critical}")
+
+
+class Native:
+    def __init__(self, instance: Instance, node: str) -> None:
+        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+        self.key = {"zone": instance.zone, "hostname": instance.name}
+
+    def register(self, port: int) -> None:
+        instance = self.instance
+        metadata = {"discovery.lease": "permanent" if instance.kind.permanent else f"{LEASE}s"}
+        if instance.kind.check:
+            metadata["discovery.check"] = declared_check(instance)
+        if instance.remove_after:
+            metadata["discovery.remove_after"] = f"{instance.remove_after}s"
+        self.connection.native(
+            "POST", "register", **self.key, status=1, addrs=f"http://{instance.address(port)}",
+            metadata=json.dumps(metadata))
+
+    def beat(self, port: int) -> None:
+        try:
+            self.connection.native("POST", "renew", **self.key)
+        except Refused:
+            self.register(port)
+
+
+class Consul:
+    """Like most of Consul's clients, it does not register again when a heartbeat is refused."""
+
+    def __init__(self, instance: Instance, node: str) -> None:
+        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+
+    def check(self, port: int) -> dict[str, str]:
+        instance = self.instance
+        check = {"TTL": f"{TTL}s"} if instance.kind.beats else {
+            "HTTP": f"http://{instance.address(port)}/health", "Interval": f"{INTERVAL}s",
+            "Timeout": f"{TIMEOUT}s"}
+        if instance.remove_after:
+            check["DeregisterCriticalServiceAfter"] = f"{instance.remove_after}s"
+        return check
+
+    def register(self, port: int) -> None:
+        self.connection.json("PUT", "/v1/agent/service/register", {
+            "ID": self.instance.name, "Name": APP, "Address": ip_of(self.instance.machine),
+            "Port": port, "Check": self.check(port)})
+
+    def beat(self, port: int) -> None:
+        self.connection.json("PUT", f"/v1/agent/check/pass/service:{self.instance.name}")
+
+
+class Eureka:
+    # When each address was first registered, which a client tells every node alike.
+    dirty_since: dict[str, int] = {}
+
+    def __init__(self, instance: Instance, node: str) -> None:
+        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+
+    def dirty(self, port: int) -> int:
+        return self.dirty_since.setdefault(self.instance.address(port), int(time.time() * 1000))
+
+    def register(self, port: int) -> None:
+        ip = ip_of(self.instance.machine)
+        self.connection.json("POST", f"/eureka/apps/{APP.upper()}", {"instance": {
+            "instanceId": self.instance.name, "app": APP.upper(), "hostName": ip, "ipAddr": ip,
+            "status": "UP", "port": {"$": port, "@enabled": "true"}, "vipAddress": APP,
+            "dataCenterInfo": {"name": "MyOwn"}, "lastDirtyTimestamp": str(self.dirty(port)),
+            "leaseInfo": {"renewalIntervalInSecs": INTERVAL, "durationInSecs": LEASE}}})
+
+    def renew(self, port: int) -> None:
+        self.connection.json("PUT", f"/eureka/apps/{APP.upper()}/{self.instance.name}"
+                             f"?status=UP&lastDirtyTimestamp={self.dirty(port)}")
+
+    def beat(self, port: int) -> None:
+        try:
+            self.renew(port)
+        except Refused:
+            self.register(port)

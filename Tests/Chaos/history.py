@@ -1,0 +1,92 @@
+"""What happened in a round, in seconds since its start. It is all that the judges see."""
+import enum
+from dataclasses import dataclass, field
+
+from cast import Instance, State
+
+# The calls of the first host to the second.
+Link = tuple[str, str]
+
+
+class Effect(enum.Enum):
+    CUT = enum.auto()
+    PAUSE = enum.auto()
+    KILL = enum.auto()
+    FULL_DISK = enum.auto()
+    DEATH = enum.auto()
+    FAILURE = enum.auto()
+    DRAIN = enum.auto()
+    # The provider takes its next port and registers. After a restart the old port refuses.
+    MOVE = enum.auto()
+    RESTART = enum.auto()
+    # The provider registers as it is, after a failure that may have removed it.
+    REGISTER = enum.auto()
+
+
+@dataclass(frozen=True)
+class Fault:
+    """In a plan the times are intended. In a history they enclose the fault's real time."""
+
+    begin: float
+    end: float
+    effect: Effect
+    # A node, a machine or an instance; of a cut, its description.
+    subject: str
+    links: frozenset[Link] = frozenset()
+    state: State = State.HEALTHY
+
+
+@dataclass(frozen=True)
+class Write:
+    """A register that a fault has asked for, and that `node` has acknowledged."""
+
+    instance: str
+    node: str
+    port: int
+    ordered: float
+    acknowledged: float
+
+
+class Reply(enum.Enum):
+    ACCEPTED = enum.auto()
+    REFUSED = enum.auto()
+    NONE = enum.auto()
+
+
+@dataclass(frozen=True)
+class Beat:
+    """A heartbeat or renewal, with the register that it may have led to."""
+
+    instance: str
+    node: str
+    begin: float
+    end: float
+    reply: Reply
+
+
+@dataclass(frozen=True)
+class Reading:
+    """The addresses that took traffic at some moment from `begin` to `end`."""
+
+    node: str
+    protocol: str
+    begin: float
+    end: float
+    # Of instances in other zones it says nothing.
+    zones: tuple[str, ...]
+    addresses: frozenset[str]
+
+
+@dataclass
+class History:
+    instances: tuple[Instance, ...]
+    seconds: float
+    faults: list[Fault] = field(default_factory=list)
+    writes: list[Write] = field(default_factory=list)
+    beats: list[Beat] = field(default_factory=list)
+    readings: list[Reading] = field(default_factory=list)
+    # From when to when the machine was too busy to run the harness or a node.
+    stalls: list[tuple[float, float]] = field(default_factory=list)
+
+    def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
+        return [each for each in self.faults if each.subject == subject and each.effect in effects]

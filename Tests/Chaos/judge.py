@@ -1,0 +1,49 @@
+"""Holds the readings of a history against the promises. It has no effects and reads no clock."""
+from collections import Counter
+from dataclasses import dataclass, field
+
+from cast import NODES
+from history import History, Reading
+from promises import Guarantee, Promises
+from spans import between
+from truth import Cluster, Life
+
+
+@dataclass(frozen=True)
+class Violation:
+    guarantee: Guarantee
+    instance: str
+    node: str
+    complaint: str
+    readings: tuple[Reading, ...]
+
+
+@dataclass
+class Verdict:
+    # One judgement is one reading, held against one demand about one instance.
+    judgements: Counter[Guarantee] = field(default_factory=Counter)
+    violations: list[Violation] = field(default_factory=list)
+
+
+def judge(history: History) -> Verdict:
+    verdict, cluster = Verdict(), Cluster(history)
+    readings = {
+        node: [(each, between(each.begin, each.end))
+               for each in history.readings if each.node == node]
+        for node in NODES}
+    for instance in history.instances:
+        promises, zone = Promises(Life(instance, cluster)), instance.zone
+        for node in NODES:
+            for demand in promises.demands(node):
+                if not demand.when:
+                    continue
+                judged = [reading for reading, moments in readings[node]
+                          if zone in reading.zones and demand.when.covers(moments)]
+                verdict.judgements[demand.guarantee] += len(judged)
+                wrong = tuple(each for each in judged
+                              if each.addresses.isdisjoint(demand.addresses) == demand.wanted)
+                if wrong:
+                    verdict.violations.append(
+                        Violation(demand.guarantee, instance.name, node, demand.complaint, wrong))
+    verdict.violations.sort(key=lambda violation: violation.readings[0].end)
+    return verdict

@@ -1,0 +1,169 @@
+"""The faults of a round, as a function of its seed and length."""
+import itertools
+import random
+from collections.abc import Iterable, Sequence
+
+from cast import (
+    CONSUL_REMOVE_AFTER, HOSTS, MACHINES, NODES, ZONES, Instance, State, draw_instances, within,
+    zone_of)
+from history import Effect, Fault, Link
+
+# Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
+# than the deadlines that are judged in it.
+FIRST_CALM = 16
+GAP = 10
+LAST_CALM = 21
+
+SPLITS = ("halves", "node alone", "zones", "peers")
+OTHERS = ("links", "one way", "machine links", "machines", "pause", "kill", "full disk")
+
+
+def calls(callers: Iterable[str], called: Iterable[str]) -> frozenset[Link]:
+    return frozenset(itertools.product(callers, called))
+
+
+def both_ways(some: Sequence[str], others: Sequence[str]) -> frozenset[Link]:
+    return calls(some, others) | calls(others, some)
+
+
+def draw_pair(draw: random.Random, nodes: Sequence[str]) -> Link:
+    first, second = draw.sample(nodes, 2)
+    return first, second
+
+
+class Plan:
+    def __init__(self, seed: int, seconds: int) -> None:
+        self.draw = random.Random(seed)
+        self.seconds = seconds
+        self.instances = draw_instances(self.draw)
+        self.faults: list[Fault] = []
+        # An instance gets one role at most, so that a violation has one cause.
+        self.idle = [each for each in self.instances
+                     if each.born is State.HEALTHY and each.kind.client != "run"]
+        self.draw.shuffle(self.idle)
+        self.shape = self.draw.choice(["mixed", "mixed", "single", "long", "providers"])
+        # Instances in each zone that only dilute the others, so that self-preservation stays off.
+        self.crowd = self.draw.choice([0, 80])
+        self.add_failures()
+        self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
+        self.faults.sort(key=lambda fault: fault.begin)
+
+    def add_episodes(self, begin: float, end: float) -> None:
+        draw = self.draw
+        if self.shape == "long":
+            self.add_episode(begin, end, [draw.choice(SPLITS)])
+            for family in draw.sample(OTHERS, 2):
+                start = draw.uniform(begin + 5, end - 12)
+                self.add_episode(start, start + draw.uniform(6, 12), [family])
+            return
+        if self.shape == "providers":
+            # An instance without checks has 40 s to leave.
+            begin = min(begin + 40, end - 15)
+            self.fail(self.take("unchecked"), 7, begin - 2)
+        elif end - begin > CONSUL_REMOVE_AFTER + 15:
+            machine = draw.choice([
+                each.machine for each in self.instances if each.kind.client == "consul"])
+            self.cut(begin - 3, begin + CONSUL_REMOVE_AFTER + draw.uniform(6, 12),
+                     f"{machine} from all nodes", both_ways([machine], NODES))
+        count = max(1, int((end - begin + GAP) // (12 + GAP)))
+        length = (end - begin + GAP) / count - GAP
+        deck = draw.sample(SPLITS, len(SPLITS)) + draw.sample(OTHERS, len(OTHERS))
+        if self.shape != "mixed":
+            deck = draw.sample(deck, count)
+        for index in range(count):
+            start = begin + index * (length + GAP)
+            self.add_episode(start, start + length - draw.choice([0, 0, 3, 7]), deck[index::count])
+
+    def add_episode(self, begin: float, end: float, families: list[str]) -> None:
+        """The first family lasts throughout. The others may begin later and end sooner."""
+        draw, spare = self.draw, (end - begin) / 4
+        self.add_family(families[0], begin, end)
+        for family in families[1:]:
+            self.add_family(family, begin + draw.uniform(0, spare), end - draw.choice([0, spare]))
+        for kind in (draw.choice(["lease", "lease-ttl", "eureka"]), "", ""):
+            if mover := self.take(kind):
+                effect = draw.choice([Effect.MOVE, Effect.RESTART])
+                first = draw.uniform(begin + spare, begin + 2 * spare)
+                for time in [first, first + spare][:draw.randint(1, 2)]:
+                    self.faults.append(Fault(time, time, effect, mover.name))
+        self.fail(self.take(), draw.uniform(begin - 5, begin + spare), end + draw.uniform(-2, 12))
+
+    def add_family(self, family: str, begin: float, end: float) -> None:
+        draw = self.draw
+        zone = draw.choice(["a", "a", "b"])
+        nodes, machines = within(zone, NODES), within(zone, MACHINES)
+        if family in ("halves", "node alone", "zones"):
+            side = self.draw_side(family)
+            rest = [host for host in HOSTS if host not in side]
+            self.cut(begin, end, f"{family}: {' '.join(side)} from the rest", both_ways(side, rest))
+        elif family == "peers":
+            # Machines reach both sides, so both take writes of one instance.
+            side = [draw.choice(nodes)]
+            rest = [node for node in NODES if node not in side]
+            self.cut(begin, end, f"{side[0]} from its peers", both_ways(side, rest))
+        elif family in ("links", "one way", "machine links"):
+            if family == "machine links":
+                pairs = draw.sample(list(itertools.product(nodes, machines)), len(machines))
+            else:
+                pairs = [draw_pair(draw, nodes)]
+                pairs += [draw_pair(draw, NODES) for _ in range(draw.randint(0, 2))]
+            sign = ">" if family == "one way" else "-"
+            back = [] if family == "one way" else [(second, first) for first, second in pairs]
+            names = " ".join(sorted({sign.join(pair) for pair in pairs}))
+            self.cut(begin, end, f"{family}: {names}", frozenset(pairs + back))
+        elif family == "machines":
+            some = sorted(draw.sample(machines, draw.randint(1, len(machines))))
+            self.cut(begin, end, f"{' '.join(some)} from all nodes", both_ways(some, NODES))
+        elif family == "full disk":
+            for node in draw.sample(NODES, draw.randint(1, 3)):
+                self.faults.append(Fault(begin, end + draw.uniform(0, 25), Effect.FULL_DISK, node))
+        else:
+            effect = Effect.PAUSE if family == "pause" else Effect.KILL
+            for node in draw.sample(NODES, draw.choice([1, 1, 2])):
+                self.faults.append(Fault(begin, end, effect, node))
+
+    def draw_side(self, family: str) -> list[str]:
+        if family == "node alone":
+            return [self.draw.choice(NODES)]
+        if family == "zones":
+            return list(within("b", HOSTS))
+        side: list[str] = []
+        for group in (within(zone, hosts) for zone in ZONES for hosts in (NODES, MACHINES)):
+            side += sorted(self.draw.sample(group, (len(group) + self.draw.randint(0, 1)) // 2))
+        return side
+
+    def add_failures(self) -> None:
+        """These begin in a healthy network, where there is a deadline for leaving the lists."""
+        draw, last = self.draw, self.seconds - LAST_CALM
+        for kind in ("consul-http", draw.choice(["ttl", "lease-ttl", "consul-ttl"]), "tcp"):
+            self.fail(self.take(kind), draw.uniform(2.5, 3.5), draw.uniform(FIRST_CALM + 5, last))
+        # Too short for a removal.
+        self.fail(self.take("http"), 9, 12)
+        for _ in range(2):
+            self.fail(self.take(), draw.uniform(last - 15, last), self.seconds)
+            if drained := self.take():
+                begin = draw.uniform(5, last - 8)
+                self.faults.append(Fault(begin, begin + 8, Effect.DRAIN, drained.name))
+        begin = 3 if self.shape == "providers" else draw.uniform(3, last - 15)
+        machine = draw.choice(MACHINES)
+        self.faults.append(Fault(
+            begin, min(last, begin + draw.uniform(14, 35)), Effect.DEATH, machine,
+            both_ways([machine], within(zone_of(machine), NODES))))
+
+    def take(self, kind: str = "") -> Instance | None:
+        found = next((each for each in self.idle if kind in ("", each.kind.name)), None)
+        if found:
+            self.idle.remove(found)
+        return found
+
+    def fail(self, instance: Instance | None, begin: float, end: float) -> None:
+        if instance is None:
+            return
+        state = self.draw.choice(instance.kind.failures)
+        self.faults.append(Fault(begin, end, Effect.FAILURE, instance.name, state=state))
+        if (instance.kind.client == "native" and state is not State.HANGING
+                and instance.remove_after and end - begin > instance.remove_after - 2):
+            self.faults.append(Fault(end + 2, end + 2, Effect.REGISTER, instance.name))
+
+    def cut(self, begin: float, end: float, description: str, links: frozenset[Link]) -> None:
+        self.faults.append(Fault(begin, end, Effect.CUT, description, links))

@@ -1,0 +1,89 @@
+"""The nodes, and the other processes of a round."""
+import errno
+import json
+import signal
+import subprocess
+from pathlib import Path
+
+from cast import DNS_PORT, ENV, LEASE, NODE_PORT, NODES, ZONES, ip_of, within, zone_of
+from network import Network, command
+
+
+def addresses(zone: str) -> list[str]:
+    return [f"{ip_of(node)}:{NODE_PORT}" for node in within(zone, NODES)]
+
+
+class Launcher:
+    """Starts the program under test. Only the main thread may: a process ends with its thread."""
+
+    def __init__(self, program: str, network: Network, folder: Path) -> None:
+        self.program, self.network, self.folder = program, network, folder
+        self.started: list[subprocess.Popen[bytes]] = []
+
+    def start(self, host: str, name: str, *words: str) -> subprocess.Popen[bytes]:
+        with self.network.on(host), (self.folder / f"{name}.log").open("ab") as log:
+            self.started.append(subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", self.program, *words],
+                stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True))
+        return self.started[-1]
+
+    def close(self) -> None:
+        for process in self.started:
+            process.kill()
+        for process in self.started:
+            process.communicate()
+
+
+class Node:
+    def __init__(self, name: str, launcher: Launcher) -> None:
+        self.name, self.launcher = name, launcher
+        self.disk = launcher.folder / name
+        self.disk.mkdir()
+        command("mount", "-t", "tmpfs", "-o", "size=16m", "chaos", str(self.disk))
+        self.settings = launcher.folder / f"{name}.toml"
+        zone, ip = zone_of(name), ip_of(name)
+        others = [f"zones.{each} = {json.dumps(addresses(each))}" for each in ZONES if each != zone]
+        self.settings.write_text("\n".join([
+            f"nodes = {json.dumps(addresses(zone))}",
+            *others,
+            f'env = {{ zone = "{zone}", host = "{name}", DeployEnv = "{ENV}" }}',
+            f'httpServer = {{ addr = "0.0.0.0:{NODE_PORT}", loops = 1 }}',
+            f'cluster.advertise = "{ip}:{NODE_PORT}"',
+            f'store.folder = "{self.disk}/store"',
+            # A node evicts nothing in its first lease.
+            f"registry.lease_seconds = {LEASE}",
+            f'dns = {{ listen = "{ip}:{DNS_PORT}", udp_bytes_max = 4096 }}',
+            *(f"{protocol}.enabled = true" for protocol in ("consul", "envoy", "eureka"))]))
+        self.process = self.launch()
+        self.is_killed = False
+
+    def launch(self) -> subprocess.Popen[bytes]:
+        return self.launcher.start(self.name, self.name, "serve", "--config", str(self.settings))
+
+    def require_alive(self) -> None:
+        if not self.is_killed and self.process.poll() is not None:
+            raise RuntimeError(f"{self.name} has ended by itself, with {self.process.returncode}")
+
+    def set(self, killed: bool, paused: bool, full: bool) -> None:
+        self.require_alive()
+        self.set_disk(full)
+        if killed and not self.is_killed:
+            self.process.kill()
+            self.process.wait()
+        elif self.is_killed and not killed:
+            self.process = self.launch()
+        self.is_killed = killed
+        self.process.send_signal(signal.SIGSTOP if paused else signal.SIGCONT)
+
+    def set_disk(self, full: bool) -> None:
+        ballast = self.disk / "ballast"
+        if not full:
+            ballast.unlink(missing_ok=True)
+            return
+        with ballast.open("ab", buffering=0) as file:
+            try:
+                while True:
+                    file.write(bytes(1 << 20))
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise

@@ -1,0 +1,150 @@
+"""What the guarantees demand of a node about an instance, and when."""
+import enum
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, State
+from history import Reply
+from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
+from truth import Life, during
+
+# Seconds. Every deadline has this much added for a busy machine.
+SLACK = 2
+BACK_AFTER_HEALING = 5 + max(INTERVAL, TIMEOUT) + SLACK
+BACK_BY_PATH = 12 + INTERVAL + SLACK
+BACK_FROM_HIDING = 70 + SLACK
+OUT_BY_PROBE = FAILURES * INTERVAL + 2 * TIMEOUT + 5 + SLACK
+OUT_BY_TTL = TTL + 5 + SLACK
+WITHOUT_CHECK = 40 + SLACK
+# How long a node may act on a silence that has ended, or serve what it has stored.
+MOMENT = FAILURES * INTERVAL + 2 * TIMEOUT + SLACK
+# For this long, a wrong list counts as the harm of a healing.
+AFTERMATH = 15
+
+
+class Guarantee(enum.Enum):
+    NO_LOSS = "no loss"
+    HEALING = "healing does no harm"
+    BAD_LINK = "one bad link"
+    UNEARNED = "no unearned traffic"
+    NEWEST = "newest write wins"
+
+
+@dataclass(frozen=True)
+class Demand:
+    """Within `when`, a list has one of `addresses` if they are `wanted`, and else none."""
+
+    guarantee: Guarantee
+    when: Spans
+    wanted: bool
+    addresses: frozenset[str]
+    complaint: str
+
+
+class Promises:
+    def __init__(self, life: Life) -> None:
+        self.life, self.cluster, self.kind = life, life.cluster, life.instance.kind
+        # A refused heartbeat counts: it is all that a client gets once its instance is lost.
+        self.calling = (
+            life.heard(life.nodes, Reply.ACCEPTED, Reply.REFUSED) if self.kind.beats else ALWAYS)
+        changed = life.rewritten | life.drained | life.removed
+        if self.kind.is_unchecked:
+            rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_HEALING)
+            changed |= (~rechecked).since(during(life.failures))
+        self.due = (life.whole & life.healthy & self.calling & ~changed).lasted(BACK_AFTER_HEALING)
+        # After a write, only a whole network is sure to bring all nodes the same record.
+        self.known = ~(~self.due).since(changed)
+        # A register starts the checks anew, and a drain hides what they have found.
+        self.undisturbed = ~(~self.due).since(life.rewritten | life.drained)
+        healings = life.whole.starts() & onward(1)
+        self.aftermath = life.whole.since(healings) & healings.extended(AFTERMATH)
+        self.paths = {node: life.paths(node) for node in NODES}
+
+    def demands(self, node: str) -> Iterator[Demand]:
+        def demand(guarantee: Guarantee, when: Spans, wanted: bool, complaint: str) -> Demand:
+            return Demand(guarantee, when, wanted, self.life.addresses, complaint)
+
+        if self.life.instance.born is not State.HEALTHY:
+            yield demand(Guarantee.UNEARNED, ALWAYS, False, "is listed, and has never passed")
+            return
+        kept, learnt = self.kept(node), self.learnt(node)
+        yield demand(Guarantee.NO_LOSS, self.due, True, "is missing from a whole network")
+        yield demand(Guarantee.HEALING, kept, True, "is dropped after the healing")
+        yield demand(Guarantee.HEALING, learnt & self.aftermath, False,
+                     "fails, and is let in after the healing")
+        yield demand(Guarantee.BAD_LINK, self.vouched(node) & ~self.due & ~kept, True,
+                     "is missing, though the node can call one that hears or reaches it")
+        yield demand(Guarantee.UNEARNED, learnt & ~self.aftermath, False,
+                     "fails, was out, and is listed again")
+        yield demand(Guarantee.UNEARNED, self.overdue() & ~learnt, False,
+                     "fails, and is listed beyond the deadline")
+        yield from self.newest()
+
+    def kept(self, node: str) -> Spans:
+        """From a healing on, if the node listed the instance and had no reason to drop it."""
+        life = self.life
+        # A node that could call none of the zone had no silence to conclude anything from.
+        apart = ~union(self.cluster.talks(node, each) for each in life.nodes)
+        untroubled = (life.healthy & self.known).since(self.due)
+        rightly = life.shown[node] & untroubled & (
+            (union(self.paths[node]) | apart) & ~self.cluster.killed[node]).lasted(MOMENT)
+        return (self.aftermath & untroubled & self.calling).since(
+            self.aftermath.starts() & rightly.delayed(0.1))
+
+    def vouched(self, node: str) -> Spans:
+        """While a path lasts, once the instance is listed or has had time to come back."""
+        hidden = NEVER
+        if remove_after := self.life.instance.remove_after:
+            hidden = (~self.due).since(union(
+                (~union(self.paths[each]) & self.cluster.up[each]).lasted(remove_after - 1)
+                for each in NODES))
+        paths = [path & self.known for path in self.paths[node]]
+        return union(
+            path.since(self.due | path.lasted(MOMENT) & self.life.shown[node]
+                       | path.lasted(BACK_BY_PATH) & ~hidden | path.lasted(BACK_FROM_HIDING))
+            for path in paths)
+
+    def overdue(self) -> Spans:
+        """The instance has failed for so long that a healthy network has taken it out."""
+        life, cluster = self.life, self.cluster
+        watched = cluster.whole & (life.whole | life.dead.extended(0.5)) & ~cluster.stalled
+        failing = life.failing & watched & self.undisturbed
+        if self.kind.is_unchecked:
+            was_open = (life.whole & life.healthy).lasted(5).delayed(0.6)
+            return (failing & life.evident).since(was_open).lasted(WITHOUT_CHECK)
+        if not self.kind.check:
+            # Self-preservation and the eviction budget leave a lease without a deadline.
+            return NEVER
+        failing &= life.evident | ~cluster.may_doubt(life.instance.zone)
+        deadline, more = (OUT_BY_TTL, TTL + 5) if self.kind.beats else (OUT_BY_PROBE, TIMEOUT + 5)
+        unsteady = (~cluster.whole).extended(60)
+        return failing.lasted(deadline) & ~unsteady | failing.lasted(deadline + more)
+
+    def learnt(self, node: str) -> Spans:
+        """While a failure lasts, once the node has the instance out and no peer a later pass."""
+        life, cluster = self.life, self.cluster
+        began_in_sight = life.failing.since(
+            life.failing.starts().delayed(2) & (cluster.whole & ~cluster.stalled).lasted(4)
+            & life.whole.lasted(2).delayed(2.6) & life.shown[node].delayed(2.6))
+        reached = union(~cluster.cut[each, life.instance.machine] for each in life.nodes)
+        seen = life.evident & reached & intersection(cluster.up.values()) & ~cluster.stalled
+        sure = began_in_sight | self.overdue()
+        if self.kind.is_probed:
+            sure |= seen.lasted(OUT_BY_PROBE + TIMEOUT + 5)
+        running = ~cluster.killed[node].extended(MOMENT) & ~cluster.stalled
+        out = ~life.shown[node] & ALWAYS.since(life.shown[node])
+        return (life.failing & running & self.undisturbed).since(sure & out.lasted(0.2))
+
+    def newest(self) -> Iterator[Demand]:
+        life = self.life
+        spread = (self.cluster.whole & ~self.cluster.stalled & ~life.rewritten).lasted(
+            BACK_AFTER_HEALING)
+        for write in life.writes:
+            if write.port == life.instance.port:
+                continue
+            current = (~life.rewritten).since(
+                between(write.acknowledged, write.acknowledged + 0.1))
+            yield Demand(
+                Guarantee.NEWEST, current.since(spread), False,
+                life.addresses - {life.instance.address(write.port)},
+                "is listed with a port that is not its last")

@@ -1,0 +1,125 @@
+"""The program behind an instance: its port, and its client."""
+import contextlib
+import socket
+from collections import deque
+from collections.abc import Callable
+from functools import partial
+
+import clients
+import libraries
+from cast import APP, ENV, INTERVAL, NODES, Instance, State, within
+from clock import Clock
+from history import Beat, History, Reply, Write
+from network import Network
+from processes import Launcher, addresses
+from web import Refused
+
+Clients = dict[str, Callable[[Instance, str], clients.Client]]
+OWN_CLIENTS: Clients = {
+    "native": clients.Native, "consul": clients.Consul, "eureka": clients.Eureka}
+LIBRARY_CLIENTS: Clients = {**OWN_CLIENTS, "consul": libraries.Consul, "eureka": libraries.Eureka}
+
+
+class Provider:
+    def __init__(self, instance: Instance, network: Network, clock: Clock) -> None:
+        self.instance, self.network, self.clock = instance, network, clock
+        self.state, self.port, self.is_dead = instance.born, instance.port, False
+        self.listeners: list[socket.socket] = []
+        # The registers that are still to be acknowledged: when each was ordered, and its port.
+        self.orders = deque([(clock.now(), self.port)])
+        self.refusal = ""
+        if self.state is not State.REFUSING:
+            self.listen()
+
+    def set(self, state: State, is_dead: bool) -> None:
+        before, self.state, self.is_dead = self.state, state, is_dead
+        if state is State.REFUSING:
+            self.close()
+        elif before is State.REFUSING:
+            self.listen()
+
+    def move(self, closing: bool) -> None:
+        if closing:
+            self.close()
+        self.port += 1
+        self.listen()
+        self.register()
+
+    def register(self) -> None:
+        self.orders.append((self.clock.now(), self.port))
+
+    def listen(self) -> None:
+        with self.network.on(self.instance.machine):
+            self.listeners.append(socket.create_server(("", self.port)))
+        self.clock.spawn(partial(self.accept, self.listeners[-1]))
+
+    def close(self) -> None:
+        while self.listeners:
+            # Unlike close, this wakes the thread that accepts.
+            self.listeners.pop().shutdown(socket.SHUT_RDWR)
+
+    def accept(self, listener: socket.socket) -> None:
+        with listener, contextlib.suppress(OSError):
+            while True:
+                self.clock.spawn(partial(self.answer, listener.accept()[0]))
+
+    def answer(self, connection: socket.socket) -> None:
+        with connection, contextlib.suppress(OSError):
+            connection.settimeout(10)
+            while connection.recv(4096):
+                if self.state is not State.HANGING:
+                    status = b"200 OK" if self.state is State.HEALTHY else b"503 Unavailable"
+                    connection.sendall(
+                        b"HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n" % status)
+                    return
+
+    def start(self, launcher: Launcher, makers: Clients, history: History) -> None:
+        instance = self.instance
+        if instance.kind.client == "run":
+            # The port is the harness's. `cat` ends with the harness, which holds its input.
+            launcher.start(
+                instance.machine, instance.name, "run", APP, instance.name, "--env", ENV,
+                "--zone", instance.zone, "--server", ",".join(addresses(instance.zone)),
+                "--addr", f"http://{instance.address(self.port)}", "--shared-port", "--lease", "1h",
+                "--check", clients.declared_check(instance), "--", "cat")
+            self.orders.clear()
+            return
+        nodes = deque((node, makers[instance.kind.client](instance, node))
+                      for node in within(instance.zone, NODES))
+        nodes.rotate(history.instances.index(instance))
+        self.clock.spawn(partial(self.call, nodes, history))
+
+    def call(self, nodes: deque[tuple[str, clients.Client]], history: History) -> None:
+        """Stays with a node until a call fails, and then tries the next."""
+        clock, name, pause = self.clock, self.instance.name, 0.0
+        with self.network.on(self.instance.machine):
+            while clock.sleep(pause):
+                (node, client), begin, pause = nodes[0], clock.now(), 0.2
+                if self.is_dead:
+                    continue
+                if self.orders:
+                    ordered, port = self.orders[0]
+                    if self.attempt(client.register, port) is Reply.ACCEPTED:
+                        self.orders.popleft()
+                        if ordered >= 0:
+                            history.writes.append(Write(name, node, port, ordered, clock.now()))
+                    # Also after a success, so that both sides of a partition hear of the instance.
+                    nodes.rotate()
+                elif self.instance.kind.beats and self.state is State.HEALTHY:
+                    reply = self.attempt(client.beat, self.port)
+                    if begin >= 0:
+                        history.beats.append(Beat(name, node, begin, clock.now(), reply))
+                    if reply is Reply.ACCEPTED:
+                        pause = INTERVAL
+                    else:
+                        nodes.rotate()
+
+    def attempt(self, request: Callable[[int], None], port: int) -> Reply:
+        try:
+            request(port)
+        except Refused as error:
+            self.refusal = str(error)
+            return Reply.REFUSED
+        except OSError:
+            return Reply.NONE
+        return Reply.ACCEPTED

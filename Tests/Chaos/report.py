@@ -1,0 +1,68 @@
+"""Timelines and violations as text."""
+import itertools
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+
+from cast import HOSTS, NODES, Instance, ip_of
+from history import Effect, Fault, History, Reading
+from judge import Violation
+from promises import Guarantee
+
+Event = tuple[float, str]
+
+
+def with_names(text: str) -> str:
+    for host in HOSTS:
+        text = text.replace(ip_of(host), host)
+    return text
+
+
+def describe(fault: Fault) -> str:
+    what = fault.state.value if fault.effect is Effect.FAILURE else fault.effect.name.lower()
+    return f"{fault.begin:6.1f} -{fault.end:6.1f}  {what.replace('_', ' ')} {fault.subject}"
+
+
+def timeline(history: History) -> list[str]:
+    lines = [(fault.begin, describe(fault)) for fault in history.faults]
+    lines += [(begin, f"{begin:6.1f} -{end:6.1f}  the machine stalls")
+              for begin, end in history.stalls]
+    return [line for _, line in sorted(lines)]
+
+
+def complaints(violations: list[Violation]) -> Iterator[str]:
+    """One line for all nodes that make the same mistake."""
+    alike: dict[str, list[Reading]] = defaultdict(list)
+    for each in violations:
+        alike[f"{each.guarantee.value}: {each.instance} {each.complaint}"] += each.readings
+    for complaint, readings in alike.items():
+        times = [each.end for each in readings]
+        nodes = " ".join(sorted({each.node for each in readings}))
+        protocols = " ".join(sorted({each.protocol for each in readings}))
+        yield f"{min(times):6.1f} -{max(times):6.1f}  {complaint}: at {nodes}, by {protocols}"
+
+
+def story(history: History, instance: Instance, told: list[Event]) -> list[str]:
+    """What the client did, what each node listed, and what the nodes have `told` of it."""
+    events = list(told)
+    events += [(each.acknowledged, f"{each.node} acknowledges port {each.port}")
+               for each in history.writes if each.instance == instance.name]
+    beats = (each for each in history.beats if each.instance == instance.name)
+    for (node, reply), group in itertools.groupby(beats, lambda beat: (beat.node, beat.reply)):
+        run = list(group)
+        events.append((run[0].begin, f"heartbeats to {node} until {run[-1].end:.1f}, "
+                       f"reply: {reply.name.lower()}"))
+    ports = range(instance.port, instance.port + 10)
+    for node in NODES:
+        before = [instance.port]
+        for reading in history.readings:
+            if reading.node == node and reading.protocol == "poll":
+                listed = [port for port in ports if instance.address(port) in reading.addresses]
+                if listed != before:
+                    events.append((reading.end, f"{node} lists {listed[0] if listed else 'none'}"))
+                before = listed
+    return [f"{time:6.1f}  {with_names(text)}" for time, text in sorted(events)]
+
+
+def summary(rounds: int, judgements: Counter[Guarantee], violations: int) -> str:
+    counts = ", ".join(f"{each.value} {judgements[each]}" for each in Guarantee)
+    return f"rounds {rounds}, violations {violations}; judgements: {counts}"

@@ -1,0 +1,13 @@
+#!/bin/sh
+# Runs a cluster under seeded faults, in network namespaces that have no way out. Needs root, or
+# user namespaces. README.md has the arguments.
+set -eu
+here=$(dirname "$0")
+program=$(realpath -e "${DISCOVERY_PROGRAM:?the program to test}")
+tools=${INTEROP_TOOLS:+$(realpath -e "$INTEROP_TOOLS")}
+/usr/bin/python3 -B "$here/test_judge.py" --quiet
+[ "$(id -u)" = 0 ] || root=--map-root-user
+# Variables such as http_proxy, CONSUL_HTTP_ADDR and DISCOVERY_NODES would redirect the clients.
+exec env -i PATH="$PATH:/usr/sbin:/sbin" TMPDIR="${TMPDIR:-}" DISCOVERY_PROGRAM="$program" \
+    INTEROP_TOOLS="$tools" PYTHONPATH="${tools:+$tools/site-packages}" \
+    unshare ${root:+"$root"} --net /usr/bin/python3 -B "$here/main.py" "$@"

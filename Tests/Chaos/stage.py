@@ -1,0 +1,197 @@
+"""Plays a plan with real processes, and records its history."""
+import contextlib
+import dataclasses
+import itertools
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from cast import MACHINES, NODES, ZONES, State, ip_of, within
+from clock import Clock
+from history import Effect, Fault, History, Link
+from network import Network, command
+from plan import Plan
+from processes import Launcher, Node
+from providers import Clients, Provider
+from readers import PROTOCOLS, Reader
+from web import Connection, Refused
+
+SET_UP_SECONDS = 60
+
+
+class Stage:
+    """It changes the namespaces of its process, so each needs a process of its own."""
+
+    def __init__(self, plan: Plan, program: str, folder: Path) -> None:
+        self.plan, self.clock, self.network = plan, Clock(), Network()
+        command("mount", "-t", "tmpfs", "-o", "size=256m", "chaos", str(folder))
+        self.launcher = Launcher(program, self.network, folder)
+        self.history = History(plan.instances, plan.seconds)
+        self.readers = [Reader(node, self.clock, self.history) for node in NODES]
+        self.nodes: dict[str, Node] = {}
+        self.providers: dict[str, Provider] = {}
+        self.links: frozenset[Link] = frozenset()
+        # The faults in effect, and when each really began.
+        self.active: dict[Fault, float] = {}
+        self.wall_zero = time.time()
+
+    def set_up(self, clients: Clients) -> None:
+        self.nodes = {name: Node(name, self.launcher) for name in NODES}
+        for machine in MACHINES:
+            self.network.drop_abandoned_requests(machine)
+        self.wait_for(self.strangers)
+        self.wait_for(self.register_crowd)
+        for instance in self.plan.instances:
+            self.providers[instance.name] = Provider(instance, self.network, self.clock)
+            self.providers[instance.name].start(self.launcher, clients, self.history)
+        self.wait_for(self.unlisted)
+
+    def strangers(self) -> list[str]:
+        return [f"{each.node} misses a peer" for each in self.readers if len(NODES) != sum(
+            peer["status"] == 0
+            for peer in each.connection.native("GET", "nodes", all_zones="true"))]
+
+    def register_crowd(self) -> list[str]:
+        for zone, number in itertools.product(ZONES, range(self.plan.crowd)):
+            connection = self.readers[NODES.index(within(zone, NODES)[0])].connection
+            key = {"appid": "crowd", "zone": zone, "hostname": f"crowd-{number}"}
+            connection.native(
+                "POST", "register", **key, status=1, addrs=f"http://{zone}{number}.invalid:80",
+                metadata='{"discovery.lease": "1h"}')
+            # An instance counts for self-preservation once it has renewed.
+            connection.native("POST", "renew", **key)
+        return []
+
+    def unlisted(self) -> list[str]:
+        everywhere = set.intersection(*(set(reader.fetch()) for reader in self.readers))
+        return [f"{name} is not listed {each.refusal}" for name, each in self.providers.items()
+                if each.orders or each.state is State.HEALTHY
+                and each.instance.address(each.port) not in everywhere]
+
+    def wait_for(self, obstacles: Callable[[], list[str]]) -> None:
+        deadline = time.monotonic() + SET_UP_SECONDS
+        while True:
+            self.require_running()
+            try:
+                left = obstacles()
+            except (OSError, Refused) as error:
+                left = [str(error)]
+            if not left:
+                return
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"the set-up does not end: {'; '.join(left)}")
+            time.sleep(0.2)
+
+    def require_running(self) -> None:
+        for node in self.nodes.values():
+            node.require_alive()
+        if self.clock.errors:
+            raise RuntimeError(self.clock.errors[0])
+
+    def play(self) -> None:
+        clock, plan = self.clock, self.plan
+        clock.start()
+        self.wall_zero = time.time()
+        clock.spawn(partial(clock.watch, self.history.stalls))
+        for reader in self.readers:
+            clock.spawn(reader.follow)
+            clock.spawn(reader.read_in_turn)
+        moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
+        for moment in sorted(each for each in moments if each < plan.seconds):
+            clock.sleep(moment - clock.now())
+            self.step(moment)
+        clock.sleep(plan.seconds - clock.now())
+        self.require_running()
+
+    def step(self, moment: float) -> None:
+        self.require_running()
+        begin = self.clock.now()
+        for fault in self.plan.faults:
+            if fault.begin == moment:
+                self.active[fault] = begin
+                self.order(fault)
+        ended = {fault: self.active.pop(fault) for fault in list(self.active)
+                 if fault.end == moment}
+        # Providers first: the judges take a failure to begin and end without delay.
+        failures = {each.subject: each.state for each in self.active
+                    if each.effect is Effect.FAILURE}
+        for name, provider in self.providers.items():
+            provider.set(failures.get(name, provider.instance.born),
+                         self.has(Effect.DEATH, provider.instance.machine))
+        links = frozenset(link for fault in self.active for link in fault.links)
+        if links != self.links:
+            self.network.cut(links)
+            self.links = links
+        for name, node in self.nodes.items():
+            node.set(killed=self.has(Effect.KILL, name), paused=self.has(Effect.PAUSE, name),
+                     full=self.has(Effect.FULL_DISK, name))
+        end = self.clock.now()
+        if end - begin > 0.3:
+            self.history.stalls.append((begin, end))
+        for fault, began in ended.items():
+            self.record(fault, began, begin if fault.effect is Effect.FAILURE else end)
+
+    def has(self, effect: Effect, subject: str) -> bool:
+        return any(each.effect is effect and each.subject == subject for each in self.active)
+
+    def record(self, fault: Fault, begin: float, end: float) -> None:
+        self.history.faults.append(dataclasses.replace(fault, begin=begin, end=end))
+
+    def order(self, fault: Fault) -> None:
+        if fault.effect in (Effect.MOVE, Effect.RESTART):
+            self.providers[fault.subject].move(closing=fault.effect is Effect.RESTART)
+        elif fault.effect is Effect.REGISTER:
+            self.providers[fault.subject].register()
+        elif fault.effect is Effect.DRAIN:
+            awake = [name for name in NODES
+                     if not self.has(Effect.KILL, name) and not self.has(Effect.PAUSE, name)]
+            self.clock.spawn(partial(self.drain, fault, awake[int(fault.begin) % len(awake)]))
+
+    def drain(self, fault: Fault, node: str) -> None:
+        """An operator on the node's own machine needs no token."""
+        instance = self.providers[fault.subject].instance
+        seconds = int(fault.end - fault.begin) - 1
+        with self.network.on(node), contextlib.suppress(OSError):
+            try:
+                Connection(node, 5, over_loopback=True).native(
+                    "POST", "drain", zone=instance.zone, hostname=self.hostname(fault.subject),
+                    seconds=seconds, reason="chaos")
+            except Refused as error:
+                raise RuntimeError(f"a drain is refused: {error}") from error
+
+    def hostname(self, name: str) -> str:
+        instance = self.providers[name].instance
+        return f"{name}@{ip_of(instance.machine)}" if instance.kind.client == "consul" else name
+
+    def finish(self) -> History:
+        """Ends the threads, and returns what they had recorded by then."""
+        self.clock.ended.set()
+        history, end = self.history, self.clock.now()
+        for fault, began in self.active.items():
+            self.record(fault, began, end + 1)
+        stalls = history.stalls + [
+            (begin, stop) for reader in self.readers for begin, stop in reader.slow
+            if not any(each.begin < stop and begin < each.end
+                       for each in history.faults_of(reader.node, Effect.PAUSE, Effect.KILL))]
+        return History(
+            history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
+            list(history.writes), list(history.beats), list(history.readings), sorted(stalls))
+
+    def unread(self) -> list[str]:
+        """A node that has stopped answering gives no wrong list, so the judges would miss it."""
+        recent = {(each.node, each.protocol) for each in self.history.readings
+                  if each.end > self.plan.seconds - 20}
+        return [f"{reader.node} gives no list by {protocol}: {reader.errors.get(protocol)}"
+                for reader in self.readers for protocol in PROTOCOLS
+                if (reader.node, protocol) not in recent]
+
+    def events(self, name: str) -> list[tuple[float, str]]:
+        """What the nodes say has happened to an instance."""
+        try:
+            story = Connection(NODES[0], 5).native("GET", "why", hostname=self.hostname(name))
+        except (OSError, Refused):
+            return []
+        return [(each["time"] / 1e9 - self.wall_zero,
+                 f"why: {each['kind']} at {each['node']} {each['text']}")
+                for each in story["events"]]

@@ -1,0 +1,114 @@
+"""Each judge finds its violation in a made-up history, and lets pass what the promises allow."""
+import unittest
+from collections.abc import Callable
+
+from cast import KINDS, NODES, ZONES, Instance, State
+from history import Beat, Effect, Fault, History, Reading, Reply, Write
+from judge import judge
+from plan import Plan, both_ways, calls
+from promises import Guarantee
+from spans import between
+
+PORT = 20000
+# The port that a node lists at a time, if any.
+Lists = Callable[[str, float], int | None]
+
+ALONE = Fault(20, 35, Effect.CUT, "", both_ways(["a1"], [*NODES[1:], "am1"]))
+MACHINE_CUT = Fault(20, 35, Effect.CUT, "", both_ways(["am1"], NODES))
+ERRORS = Fault(10, 60, Effect.FAILURE, "web", state=State.ERRORS)
+MOVE = Fault(25, 25, Effect.MOVE, "web")
+
+
+def history_of(*faults: Fault, kind: str = "http", born: State = State.HEALTHY) -> History:
+    return History((Instance("web", KINDS[kind], "am1", PORT, 5, born),), 60, list(faults))
+
+
+def broken(history: History, lists: Lists) -> set[Guarantee]:
+    history.readings = [
+        Reading(node, "poll", time, time, ZONES,
+                frozenset([history.instances[0].address(port)] if (port := lists(node, time))
+                          else []))
+        for time in (step / 2 for step in range(120)) for node in NODES]
+    return {each.guarantee for each in judge(history).violations}
+
+
+def missing(begin: float, end: float, *nodes: str) -> Lists:
+    return lambda node, time: None if begin <= time < end and node in (nodes or NODES) else PORT
+
+
+class Judges(unittest.TestCase):
+    def test_an_instance_must_come_back(self) -> None:
+        self.assertEqual(broken(history_of(MACHINE_CUT), missing(23, 41)), set())
+        self.assertEqual(broken(history_of(MACHINE_CUT), missing(23, 60)), {Guarantee.NO_LOSS})
+
+    def test_a_refused_heartbeat_does_not_excuse_a_loss(self) -> None:
+        history = history_of(MACHINE_CUT, kind="consul-ttl")
+        history.beats = [Beat("web", "a1", time, time, Reply.REFUSED) for time in range(36, 60)]
+        self.assertEqual(broken(history, missing(25, 60)), {Guarantee.NO_LOSS})
+
+    def test_lasting_evidence_may_remove(self) -> None:
+        failure = Fault(10, 20, Effect.FAILURE, "web", state=State.ERRORS)
+        self.assertEqual(broken(history_of(failure), missing(12, 60)), set())
+
+    def test_only_a_node_that_was_about_to_may_drop_after_the_healing(self) -> None:
+        self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a1")), set())
+        self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a2")), {Guarantee.HEALING})
+
+    def test_a_healing_lets_no_failing_instance_in(self) -> None:
+        self.assertEqual(
+            broken(history_of(ALONE, ERRORS), lambda _, t: PORT if t < 12 or t == 36 else None),
+            {Guarantee.HEALING})
+
+    def test_one_bad_link_takes_nobody_out(self) -> None:
+        link = Fault(20, 35, Effect.CUT, "", calls(["a1"], ["am1"]))
+        self.assertEqual(broken(history_of(link), missing(23, 30, "a1")), {Guarantee.BAD_LINK})
+        self.assertEqual(broken(history_of(ALONE), missing(23, 36, "a1")), set())
+
+    def test_a_failing_instance_leaves_in_time_and_stays_out(self) -> None:
+        self.assertEqual(broken(history_of(ERRORS), missing(19, 60)), set())
+        self.assertEqual(broken(history_of(ERRORS), missing(25, 60)), {Guarantee.UNEARNED})
+        self.assertEqual(broken(history_of(ERRORS), missing(12, 15)), {Guarantee.UNEARNED})
+
+    def test_a_dead_machine_leaves(self) -> None:
+        death = Fault(10, 60, Effect.DEATH, "am1", MACHINE_CUT.links)
+        self.assertEqual(broken(history_of(death), missing(25, 60)), {Guarantee.UNEARNED})
+
+    def test_a_port_without_a_check_has_longer(self) -> None:
+        history = history_of(
+            Fault(10, 60, Effect.FAILURE, "web", state=State.REFUSING), kind="unchecked")
+        self.assertEqual(broken(history, missing(50, 60)), set())
+        self.assertEqual(broken(history, missing(55, 60)), {Guarantee.UNEARNED})
+
+    def test_what_never_passed_is_never_listed(self) -> None:
+        history = history_of(ALONE, kind="gated", born=State.HANGING)
+        self.assertEqual(broken(history, missing(0, 59.5)), {Guarantee.UNEARNED})
+
+    def test_the_last_port_wins_unless_its_only_copy_was_killed(self) -> None:
+        history = history_of(ALONE, MOVE)
+        history.writes = [Write("web", "a1", PORT + 1, 25, 25.1)]
+        self.assertEqual(broken(history, lambda _, time: PORT + (time > 40)), set())
+        self.assertEqual(broken(history, missing(0, 0)), {Guarantee.NEWEST})
+        history.faults.append(Fault(26, 30, Effect.KILL, "a1"))
+        self.assertEqual(broken(history, missing(0, 0)), set())
+
+    def test_a_stall_is_not_the_fault_of_a_node(self) -> None:
+        history = history_of()
+        self.assertEqual(broken(history, missing(22, 26)), {Guarantee.NO_LOSS})
+        history.stalls.append((20, 24))
+        self.assertEqual(broken(history, missing(22, 26)), set())
+
+
+class Parts(unittest.TestCase):
+    def test_spans(self) -> None:
+        spans = between(1, 5) | between(7, 8)
+        self.assertEqual(spans.lasted(2), between(3, 5))
+        self.assertEqual(spans.extended(2), between(1, 10))
+        self.assertEqual(spans.since(between(2, 2) | between(4, 6)), between(2, 5))
+
+    def test_a_seed_gives_one_plan(self) -> None:
+        for seed in range(10):
+            self.assertEqual(Plan(seed, 120).faults, Plan(seed, 120).faults)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,153 @@
+"""When each fact surely held. Where a history leaves that open, neither it nor its opposite did."""
+import itertools
+from collections import defaultdict
+
+from cast import LEASE, MACHINES, NODES, TIMEOUT, TTL, Instance, State, within
+from history import Effect, Fault, History, Link, Reply, Write
+from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
+
+# Seconds that a store may take to sync a write, and to try again after a full disk.
+SYNC = 2 + 1
+STORE_RETRY = 10 + SYNC
+
+
+def during(faults: list[Fault]) -> Spans:
+    return union(between(fault.begin, fault.end) for fault in faults)
+
+
+def surely_during(faults: list[Fault]) -> Spans:
+    return union(between(fault.begin + 0.3, fault.end - 0.3) for fault in faults)
+
+
+class Cluster:
+    """The nodes and the network."""
+
+    def __init__(self, history: History) -> None:
+        self.history = history
+        self.stalled = union(between(begin, end + 1) for begin, end in history.stalls)
+        self.cut: dict[Link, Spans] = defaultdict(Spans)
+        for fault in history.faults:
+            for link in fault.links:
+                self.cut[link] |= between(fault.begin, fault.end)
+        self.killed = {node: self.away(node, Effect.KILL) for node in NODES}
+        self.up = {node: ~(self.killed[node] | self.away(node, Effect.PAUSE)) for node in NODES}
+        self.whole = intersection(self.talks(*pair) for pair in itertools.permutations(NODES, 2))
+
+    def away(self, node: str, effect: Effect) -> Spans:
+        """A node is back when it has answered a reader."""
+        answers = [each.end for each in self.history.readings if each.node == node]
+        return union(
+            between(fault.begin, min(
+                (end for end in answers if end > fault.end), default=self.history.seconds))
+            for fault in self.history.faults_of(node, effect))
+
+    def talks(self, caller: str, called: str) -> Spans:
+        return self.up[caller] & self.up[called] & ~self.cut[caller, called]
+
+    def linked(self, machine: str, zone: str) -> Spans:
+        return ~union(
+            self.cut[machine, node] | self.cut[node, machine] for node in within(zone, NODES))
+
+    def may_doubt(self, zone: str) -> Spans:
+        """Most machines of the zone, and three at least, have a silent instance."""
+        silent = {machine: ~self.linked(machine, zone) for machine in within(zone, MACHINES)}
+        for instance in self.history.instances:
+            if instance.zone == zone:
+                silent[instance.machine] |= ALWAYS if instance.born is State.HANGING else during([
+                    fault for fault in self.history.faults_of(instance.name, Effect.FAILURE)
+                    if fault.state is State.HANGING or instance.kind.beats])
+        groups = itertools.combinations(silent.values(), max(3, len(silent) // 2 + 1))
+        # A machine counts as silent until its next pass or heartbeat has arrived.
+        return union(intersection(each.extended(3) for each in group) for group in groups)
+
+    def may_lose(self, write: Write) -> bool:
+        """The node was killed before its store or a peer surely had the write."""
+        full = during(self.history.faults_of(write.node, Effect.FULL_DISK)).extended(STORE_RETRY)
+        kept = (onward(write.acknowledged) & self.up[write.node] & ~self.stalled
+                & (~full | self.whole)).lasted(SYNC)
+        return any(
+            kill.end > write.acknowledged and not kept & between(0, kill.begin)
+            for kill in self.history.faults_of(write.node, Effect.KILL))
+
+
+class Life:
+    """One instance: its health, who could know of it, and what the nodes showed."""
+
+    def __init__(self, instance: Instance, cluster: Cluster) -> None:
+        history, kind = cluster.history, instance.kind
+        self.instance, self.cluster = instance, cluster
+        self.addresses = frozenset(instance.address(instance.port + step) for step in range(10))
+        self.nodes = within(instance.zone, NODES)
+        self.beats = [each for each in history.beats if each.instance == instance.name]
+        self.writes = [each for each in history.writes if each.instance == instance.name]
+        self.failures = history.faults_of(instance.name, Effect.FAILURE)
+        deaths = history.faults_of(instance.machine, Effect.DEATH)
+        self.whole = cluster.whole & cluster.linked(instance.machine, instance.zone)
+        # The nodes cannot tell a stalled harness from a provider that hangs.
+        self.healthy = ~(during(self.failures + deaths) | cluster.stalled)
+        if instance.born is not State.HEALTHY:
+            self.healthy = NEVER
+        self.dead = surely_during(deaths)
+        self.failing = surely_during(self.failures) | (NEVER if kind.is_unchecked else self.dead)
+        self.failing &= ~self.heard_late()
+        self.evident = NEVER if kind.beats else ~during(deaths) & surely_during(
+            [each for each in self.failures if each.state is not State.HANGING])
+        orders = history.faults_of(instance.name, Effect.MOVE, Effect.RESTART, Effect.REGISTER)
+        self.rewritten = union(self.until_written(order.begin) for order in orders) | union(
+            onward(write.ordered) for write in self.writes if cluster.may_lose(write))
+        self.drained = during(history.faults_of(instance.name, Effect.DRAIN))
+        self.removed = union(
+            self.until_written(each.begin + instance.remove_after - 1, each.end)
+            for each in self.failures
+            if instance.remove_after and each.state is not State.HANGING
+            and each.end - each.begin > instance.remove_after - 1)
+        self.shown = {node: self.shown_at(node) for node in NODES}
+
+    def until_written(self, begin: float, ordered: float | None = None) -> Spans:
+        ends = [each.acknowledged for each in self.writes if each.ordered >= (ordered or begin)]
+        return between(begin, min(ends)) if ends else onward(begin)
+
+    def heard_late(self) -> Spans:
+        """A heartbeat without a reply may still arrive, at a paused node when it resumes."""
+        late = NEVER
+        for beat in self.beats:
+            late |= between(beat.begin, beat.end + (2 * TIMEOUT if beat.reply is Reply.NONE else 0))
+            for pause in self.cluster.history.faults_of(beat.node, Effect.PAUSE):
+                if beat.begin < pause.end and beat.end > pause.begin:
+                    late |= between(pause.end - 0.5, pause.end + 1)
+        return late
+
+    def heard(self, nodes: tuple[str, ...], *replies: Reply) -> Spans:
+        """One of the nodes has had a heartbeat that has a second or more to run."""
+        lifetime = TTL if self.instance.kind.check == "ttl" else LEASE
+        return union(between(each.end + 0.1, each.begin + lifetime - 1)
+                     for each in self.beats if each.node in nodes and each.reply in replies)
+
+    def contact(self, node: str) -> Spans:
+        """The node hears or reaches the instance."""
+        if self.instance.kind.beats:
+            return self.healthy & self.heard((node,), Reply.ACCEPTED)
+        return self.healthy & ~self.cluster.cut[node, self.instance.machine]
+
+    def paths(self, node: str) -> list[Spans]:
+        """For each group of the zone's nodes: `node` can call them all, and one has contact.
+
+        So a path outlasts a client's failover within the group.
+        """
+        contacts = {each: self.contact(each) for each in self.nodes}
+        return [
+            intersection(self.cluster.talks(node, each) for each in group)
+            & union(contacts[each] for each in group)
+            for size in range(len(self.nodes))
+            for group in itertools.combinations(self.nodes, size + 1)]
+
+    def shown_at(self, node: str) -> Spans:
+        """The last list that the node's long poll has brought has the instance."""
+        shown, before = NEVER, False
+        for reading in self.cluster.history.readings:
+            if reading.node == node and reading.protocol == "poll":
+                listed = not reading.addresses.isdisjoint(self.addresses)
+                if listed != before:
+                    shown = shown | onward(reading.end) if listed else shown & ~onward(reading.end)
+                before = listed
+        return shown
