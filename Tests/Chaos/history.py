@@ -6,6 +6,8 @@ from cast import Instance, State
 
 # The calls of the first host to the second.
 Link = tuple[str, str]
+# Seconds that the start or end of a failure or death takes at most. More is a stall.
+EDGE = 0.3
 
 
 class Effect(enum.Enum):

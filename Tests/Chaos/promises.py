@@ -59,6 +59,8 @@ class Promises:
         healings = life.whole.starts() & onward(1)
         self.aftermath = life.whole.since(healings) & healings.extended(AFTERMATH)
         self.paths = {node: life.paths(node) for node in NODES}
+        self.hidden = self.may_be_hidden()
+        self.overdue = self.past_deadline()
 
     def demands(self, node: str) -> Iterator[Demand]:
         def demand(guarantee: Guarantee, when: Spans, wanted: bool, complaint: str) -> Demand:
@@ -76,7 +78,7 @@ class Promises:
                      "is missing, though the node can call one that hears or reaches it")
         yield demand(Guarantee.UNEARNED, learnt & ~self.aftermath, False,
                      "fails, was out, and is listed again")
-        yield demand(Guarantee.UNEARNED, self.overdue() & ~learnt, False,
+        yield demand(Guarantee.UNEARNED, self.overdue & ~learnt, False,
                      "fails, and is listed beyond the deadline")
         yield from self.newest()
 
@@ -91,20 +93,23 @@ class Promises:
         return (self.aftermath & untroubled & self.calling).since(
             self.aftermath.starts() & rightly.delayed(0.1))
 
+    def may_be_hidden(self) -> Spans:
+        remove_after = self.life.instance.remove_after
+        if remove_after is None:
+            return NEVER
+        return (~self.due).since(union(
+            (~union(self.paths[node]) & self.cluster.up[node]).lasted(remove_after - 1)
+            for node in NODES))
+
     def vouched(self, node: str) -> Spans:
         """While a path lasts, once the instance is listed or has had time to come back."""
-        hidden = NEVER
-        if remove_after := self.life.instance.remove_after:
-            hidden = (~self.due).since(union(
-                (~union(self.paths[each]) & self.cluster.up[each]).lasted(remove_after - 1)
-                for each in NODES))
         paths = [path & self.known for path in self.paths[node]]
         return union(
             path.since(self.due | path.lasted(MOMENT) & self.life.shown[node]
-                       | path.lasted(BACK_BY_PATH) & ~hidden | path.lasted(BACK_FROM_HIDING))
+                       | path.lasted(BACK_BY_PATH) & ~self.hidden | path.lasted(BACK_FROM_HIDING))
             for path in paths)
 
-    def overdue(self) -> Spans:
+    def past_deadline(self) -> Spans:
         """The instance has failed for so long that a healthy network has taken it out."""
         life, cluster = self.life, self.cluster
         watched = cluster.whole & (life.whole | life.dead.extended(0.5)) & ~cluster.stalled
@@ -123,13 +128,15 @@ class Promises:
     def learnt(self, node: str) -> Spans:
         """While a failure lasts, once the node has the instance out and no peer a later pass."""
         life, cluster = self.life, self.cluster
+        # The node listed it just before, and the network was whole around the start.
         began_in_sight = life.failing.since(
             life.failing.starts().delayed(2) & (cluster.whole & ~cluster.stalled).lasted(4)
             & life.whole.lasted(2).delayed(2.6) & life.shown[node].delayed(2.6))
         reached = union(~cluster.cut[each, life.instance.machine] for each in life.nodes)
         seen = life.evident & reached & intersection(cluster.up.values()) & ~cluster.stalled
-        sure = began_in_sight | self.overdue()
+        sure = began_in_sight | self.overdue
         if self.kind.is_probed:
+            # Or it began in a partition, but has lasted so long that some node has seen it.
             sure |= seen.lasted(OUT_BY_PROBE + TIMEOUT + 5)
         running = ~cluster.killed[node].extended(MOMENT) & ~cluster.stalled
         out = ~life.shown[node] & ALWAYS.since(life.shown[node])

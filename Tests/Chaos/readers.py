@@ -86,11 +86,11 @@ class Reader:
                 addresses = frozenset(read())
             except (OSError, Refused) as error:
                 self.errors[protocol] = str(error)
-                continue
-            end = self.clock.now()
-            self.history.readings.append(Reading(self.node, protocol, begin, end, zones, addresses))
-            if end - begin > 2 * STALL:
-                self.slow.append((begin, end))
+            else:
+                self.history.readings.append(
+                    Reading(self.node, protocol, begin, self.clock.now(), zones, addresses))
+            if self.clock.now() - begin > 2 * STALL:
+                self.slow.append((begin, self.clock.now()))
 
     def follow(self) -> None:
         """A long poll sees every list, also one that lasts only for a moment."""

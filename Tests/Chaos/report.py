@@ -60,7 +60,8 @@ def story(history: History, instance: Instance, told: list[Event]) -> list[str]:
                 if listed != before:
                     events.append((reading.end, f"{node} lists {listed[0] if listed else 'none'}"))
                 before = listed
-    return [f"{time:6.1f}  {with_names(text)}" for time, text in sorted(events)]
+    return [f"{time:6.1f}  {with_names(text)}" for time, text in sorted(events)
+            if time <= history.seconds]
 
 
 def summary(rounds: int, judgements: Counter[Guarantee], violations: int) -> str:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from cast import MACHINES, NODES, ZONES, State, ip_of, within
 from clock import Clock
-from history import Effect, Fault, History, Link
+from history import EDGE, Effect, Fault, History, Link
 from network import Network, command
 from plan import Plan
 from processes import Launcher, Node
@@ -113,12 +113,12 @@ class Stage:
                 self.order(fault)
         ended = {fault: self.active.pop(fault) for fault in list(self.active)
                  if fault.end == moment}
-        # Providers first: the judges take a failure to begin and end without delay.
         failures = {each.subject: each.state for each in self.active
                     if each.effect is Effect.FAILURE}
         for name, provider in self.providers.items():
             provider.set(failures.get(name, provider.instance.born),
                          self.has(Effect.DEATH, provider.instance.machine))
+        provided = self.clock.now()
         links = frozenset(link for fault in self.active for link in fault.links)
         if links != self.links:
             self.network.cut(links)
@@ -127,10 +127,13 @@ class Stage:
             node.set(killed=self.has(Effect.KILL, name), paused=self.has(Effect.PAUSE, name),
                      full=self.has(Effect.FULL_DISK, name))
         end = self.clock.now()
-        if end - begin > 0.3:
+        # A slow step only widens what is recorded of a cut, but blurs a failure or a death.
+        is_death = any(each.effect is Effect.DEATH and moment in (each.begin, each.end)
+                       for each in self.plan.faults)
+        if (end if is_death else provided) - begin > EDGE:
             self.history.stalls.append((begin, end))
         for fault, began in ended.items():
-            self.record(fault, began, begin if fault.effect is Effect.FAILURE else end)
+            self.record(fault, began, provided if fault.effect is Effect.FAILURE else end)
 
     def has(self, effect: Effect, subject: str) -> bool:
         return any(each.effect is effect and each.subject == subject for each in self.active)
@@ -172,7 +175,8 @@ class Stage:
             self.record(fault, began, end + 1)
         stalls = history.stalls + [
             (begin, stop) for reader in self.readers for begin, stop in reader.slow
-            if not any(each.begin < stop and begin < each.end
+            # A node that starts lets its callers wait until it has joined.
+            if not any(each.begin < stop and begin < each.end + 2 * (each.effect is Effect.KILL)
                        for each in history.faults_of(reader.node, Effect.PAUSE, Effect.KILL))]
         return History(
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),

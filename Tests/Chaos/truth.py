@@ -3,7 +3,7 @@ import itertools
 from collections import defaultdict
 
 from cast import LEASE, MACHINES, NODES, TIMEOUT, TTL, Instance, State, within
-from history import Effect, Fault, History, Link, Reply, Write
+from history import EDGE, Effect, Fault, History, Link, Reply, Write
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 
 # Seconds that a store may take to sync a write, and to try again after a full disk.
@@ -16,7 +16,7 @@ def during(faults: list[Fault]) -> Spans:
 
 
 def surely_during(faults: list[Fault]) -> Spans:
-    return union(between(fault.begin + 0.3, fault.end - 0.3) for fault in faults)
+    return union(between(fault.begin + EDGE, fault.end - EDGE) for fault in faults)
 
 
 class Cluster:
