@@ -19,6 +19,21 @@ extension SideBySideTests {
             }
         }
 
+        /// Both responses, of one state of the registry. `fetch/all` shows when the node has
+        /// renewed its own instance, which it does every 30 s.
+        private func responses(to target: String, at node: NodeProcess) throws
+            -> (zipped: HTTPReply, plain: HTTPReply)
+        {
+            var before = try node.get(target)
+            for _ in 0..<2 {
+                let zipped = try node.get(target, ["Accept-Encoding: gzip"])
+                let plain = try node.get(target)
+                if plain.body == before.body { return (zipped, plain) }
+                before = plain
+            }
+            throw Failure("the response to \(target) keeps changing")
+        }
+
         /// The large ones are compressed away from the loop.
         @Test(arguments: [10, 100])
         func `a client that offers gzip gets the same bytes in one member`(count: Int) throws {
@@ -28,8 +43,7 @@ extension SideBySideTests {
                 "polls?env=dev&appid=demo.app&latest_timestamp=0", "fetch/all",
                 "polls?env=dev&appid=demo.app,none,other&latest_timestamp=0,0,0",
             ] {
-                let zipped = try node.get("/discovery/\(target)", ["Accept-Encoding: gzip"])
-                let plain = try node.get("/discovery/\(target)")
+                let (zipped, plain) = try responses(to: "/discovery/\(target)", at: node)
                 #expect(
                     zipped.header("Content-Encoding") == "gzip"
                         && plain.header("Content-Encoding") == nil)
