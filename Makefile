@@ -38,11 +38,12 @@ TSAN := --sanitize=thread --scratch-path .build-tsan
 
 # These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
-# These mostly wait, so many run at the same time.
+# These mostly wait, so several run at the same time.
 WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
-# Runs all tests that are built, with the command $(1).
-run_all = $(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' && \
-    $(1) --filter '$(WAITING_TESTS)' && $(1) --filter '$(TIMED_TESTS)'
+# The arguments of Tests/quietly.sh that run all tests that are built, with the command $(1).
+all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
+    "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \
+    "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
 
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
@@ -84,8 +85,7 @@ cluster: build
 
 # Build the examples, and run all tests of this package.
 test: deps
-	$(BUILD_TESTS)
-	$(call run_all,$(RUN_TESTS))
+	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
 
 # Upgrade three real nodes from the last release and go back, under load. Needs git history.
 test-upgrade: deps $(RELEASED_PROGRAM)
@@ -122,9 +122,8 @@ test-example: deps
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
-	$(BUILD_TESTS)
-	$(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' \
-	    --skip '^ClusterTests\.'
+	@Tests/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(RUN_TESTS) \
+	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
 # Run one suite or test, such as NAME=CoreTests.PollTests.
 test-only: deps
@@ -168,7 +167,8 @@ asan tsan: export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH = 3
 asan: deps
 	$(SWIFT) build --build-tests $(ASAN)
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
-	export ASAN_OPTIONS=detect_leaks=0; $(call run_all,$(SWIFT) test --skip-build $(ASAN))
+	export ASAN_OPTIONS=detect_leaks=0; \
+	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(ASAN))
 
 # Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
@@ -176,7 +176,7 @@ tsan: deps
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	export TSAN_OPTIONS="suppressions='$(CURDIR)/Tests/tsan.supp' \
 	    external_symbolizer_path='$(dir $(realpath $(shell command -v $(SWIFT))))llvm-symbolizer'" \
-	    && $(call run_all,$(SWIFT) test --skip-build $(TSAN) \
+	    && Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
 	        --skip '^ClusterTests\.|a key of any depth')
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
