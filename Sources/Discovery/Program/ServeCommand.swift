@@ -104,6 +104,8 @@ struct ServeCommand: ParsableCommand {
         } catch let problems as ConfigurationProblems {
             StandardStream.error.write(line: problems.description)
             throw ExitCode.failure
+        } catch is WritesNotStored {
+            throw ExitCode.failure
         }
     }
 

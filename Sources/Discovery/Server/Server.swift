@@ -6,8 +6,8 @@ internal import Logging
 /// Carries out the commands `serve`, `check-config` and `token`.
 package enum Server {
     /// Runs a node until it is stopped. `file` is the path of the configuration, if there is one.
-    /// Throws `ConfigurationProblems`, or the `LoopError` that kept the node from starting. Main
-    /// thread only.
+    /// Throws `ConfigurationProblems`, the `LoopError` that kept the node from starting, or
+    /// `WritesNotStored`. Main thread only.
     package static func run(
         file: String?, flags: ConfigurationFlags,
         protocols: [any RegistryProtocol.Type] = Protocols.builtIn

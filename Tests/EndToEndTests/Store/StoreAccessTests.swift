@@ -79,7 +79,8 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains("the file has store format 9") })
             #expect(try node.register("h3").code == 0)
             #expect(try !node.drain("h3"))
-            #expect(node.stop(within: 8) == .exited(0))
+            #expect(node.stop(within: 8) == .exited(1))
+            #expect(node.child.errors.lines.last?.hasSuffix("writes=2") == true)
             #expect(try Data(contentsOf: file) == bytes)
         }
     }

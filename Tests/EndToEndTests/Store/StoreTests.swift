@@ -187,6 +187,26 @@ extension SideBySideTests {
             #expect(node.stop(SIGKILL) != .none)
             #expect(try start().hostnames().count == 1_000)
         }
+
+        /// Defect: the node lost the writes without a word, and exited with 0.
+        @Test func `SIGTERM with a full disk says how many writes are lost, and fails`() throws {
+            let node = try start()
+            #expect(try node.register("stored").code == 0)
+            try node.waitUntilSaved()
+            try node.limitFiles(bytes: 0)
+            for host in (0..<25).map({ "h\($0)" }) + ["h0"] {
+                #expect(try node.register(host).code == 0)
+            }
+            #expect(node.stop() == .exited(1))
+            let last = node.child.errors.lines.last ?? ""
+            #expect(last.contains("writes were not stored") && last.hasSuffix("writes=25"))
+            #expect(try start().hostnames() == ["stored"])
+        }
+
+        @Test func `SIGTERM succeeds if a failing store lacks no write`() throws {
+            let node = try NodeProcess(flags: ["--store", "/proc/no-such-folder"])
+            #expect(node.stop() == .exited(0))
+        }
     }
 }
 

@@ -55,6 +55,13 @@ struct Saving {
         for key in keys { append(key, since: since) }
     }
 
+    /// The keys that wait or are being written. Copies the outboxes.
+    var owedKeys: [InstanceKey] {
+        var (rest, keys) = (self, underWay?.map(\.key) ?? [])
+        while let write = rest.popWrite() { keys.append(write.key) }
+        return keys
+    }
+
     mutating func popWrite() -> (key: InstanceKey, write: Outbox.Write)? {
         drains.popWrite() ?? outbox.popWrite()
     }
@@ -188,6 +195,18 @@ extension Node {
     package var unsavedCount: Int {
         if !saving.isOn || saving.isDone { return 0 }
         return max(1, waitingCount + (saving.underWay?.count ?? 0))
+    }
+
+    /// How many records a start would miss, or find in an older version. Unlike `unsavedCount` it
+    /// is exact, leaves out a transaction that has only the time, and walks all that waits.
+    package func countUnstored() -> Int {
+        guard saving.isOn else { return 0 }
+        var keys = Set(saving.owedKeys)
+        if saving.startsOver { keys.formUnion(registry.drains.keys + cancels.keys) }
+        if let next = saving.startsOver ? 0 : saving.nextSlot {
+            keys.formUnion(registry.slots[next...].compactMap { $0.instance?.key })
+        }
+        return keys.count { !$0.isOfNode }
     }
 
     /// Roughly how many records have not been handed to the store yet.

@@ -36,7 +36,8 @@ struct Daemon {
     private static let save = 10 * Duration.second
     private static let flushCheckMicroseconds: UInt32 = 10_000
 
-    /// Runs until SIGTERM or SIGINT. Throws if the node cannot start. Main thread only.
+    /// Runs until SIGTERM or SIGINT. Throws if the node cannot start, and `WritesNotStored` if it
+    /// ends before its store has everything. Main thread only.
     func run() throws {
         let signals = blockSignals()
         let terminal = InputTerminal()
@@ -69,6 +70,13 @@ struct Daemon {
         stop(group, context, services.store)
         services.store.close()
         services.audit.flush()
+        let unstored = context.queue.look { $0.countUnstored() }
+        guard unstored == 0 else {
+            logger.error(
+                "stopped, but acknowledged writes were not stored",
+                metadata: ["writes": "\(unstored)", "folder": "\(configuration.store.folder)"])
+            throw WritesNotStored()
+        }
         logger.notice("stopped")
     }
 
@@ -273,7 +281,8 @@ struct Daemon {
         }
         group.stop()
         group.join()
-        // Nothing changes any more, so the store catches up.
+        // Nothing changes any more, so the store catches up. It may have failed since the signal.
+        store.hurry()
         while context.queue.report(at: Clocks.now).unsaved > 0, store.isWorking,
             Clocks.now.monotonic - start < Daemon.save
         {
@@ -281,6 +290,9 @@ struct Daemon {
         }
     }
 }
+
+/// The node has stopped, and its store lacks writes. The log says how many.
+package struct WritesNotStored: Error {}
 
 /// Opens the node's listeners as soon as the node has joined, unless it is stopped before.
 private final class Opening: Sendable {

@@ -71,8 +71,8 @@ final class StoreWriter: Sendable {
         if !isWorking { queue.sync { attempt() } }
     }
 
-    /// Waits for the transaction under way, and leaves one tidy file behind.
-    func close() { state.withLock { $0.store = nil } }
+    /// Waits until the node has heard of the transaction under way. Leaves one tidy file behind.
+    func close() { queue.sync { state.withLock { $0.store = nil } } }
 
     private func load() throws(StoreError) {
         let input = try state.withLock { state throws(StoreError) -> Input? in
