@@ -32,6 +32,7 @@ extension Node {
     private mutating func run(
         _ query: Query, _ id: RequestID, _ batch: borrowing Batch, at now: Moment
     ) -> Outcome? {
+        if query.isFilteredLater, withholdsEmpty(at: now.monotonic) { return Node.notReady }
         switch query.scope {
         case .apps(let apps, let filter):
             guard let wait = query.wait else { return fetch(apps, filter, batch, at: now) }
@@ -41,6 +42,7 @@ extension Node {
         case .changes(let env): return readChanges(of: env, at: now)
         case .everything:
             if protectedUntil != nil { return Node.notReady }
+            if withholdsEmpty(at: now.monotonic), holdsOnlyNodes { return Node.notReady }
             fullCopy.waiting.append(.init(id: id))
             return nil
         }

@@ -12,6 +12,8 @@ package struct NodeReport: Sendable {
     package let overdue: Int
     package let isSelfPreserving: Bool
     package let isProtectedAtStart: Bool
+    /// Whether the node refuses to say "nothing"; see `EmptyStart`.
+    package let withholdsEmpty: Bool
     package let isStopping: Bool
     /// Whether the node does not listen yet, because it is still asking the other nodes what they
     /// hold.
@@ -55,7 +57,8 @@ extension Node {
             tombstonesDropped: tombstonesDropped, drains: drainCount, health: healthReport,
             expected: expectedCount,
             overdue: overdueCount, isSelfPreserving: isSelfPreserving,
-            isProtectedAtStart: isProtectedAtStart, isStopping: isStopping,
+            isProtectedAtStart: isProtectedAtStart,
+            withholdsEmpty: withholdsEmpty(at: now.monotonic), isStopping: isStopping,
             isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
             savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),
             membersRefused: membersRefused)

@@ -85,7 +85,12 @@ extension SideBySideTests {
                 try await Task.sleep(for: .milliseconds(500))
                 #expect(await hosts(consumer) == ["me"])
                 let node = try group.start(0)
-                #expect(try await eventuallyAsync(within: 15) { try node.hostnames() == ["me"] })
+                // Between the refused renewal and the register, a fetch is refused too.
+                #expect(
+                    try await eventuallyAsync(within: 15) {
+                        try node.get(NodeProcess.fetch(Self.appID)).code == 0
+                    })
+                #expect(try node.hostnames() == ["me"])
                 #expect(try node.register("other").code == 0)
                 #expect(
                     try await eventuallyAsync(within: 15) {

@@ -52,6 +52,7 @@ extension SideBySideTests {
             func heartbeat(dirty: Int) throws -> HTTPReply {
                 try node.send("PUT", "\(Self.instance)?status=UP&lastDirtyTimestamp=\(dirty)")
             }
+            #expect(try spring("UP", dirty: 9) == 204 && node.cancel("h:1").code == 0)
             #expect(try heartbeat(dirty: 10).status == 404 && spring("UP", dirty: 10) == 204)
             #expect(try [9, 10, 11].map { try heartbeat(dirty: $0).status } == [200, 200, 404])
             #expect(try heartbeat(dirty: 10).body.isEmpty)
@@ -121,6 +122,8 @@ extension SideBySideTests {
             for id in ["a", "b"] { try node.eureka(id) }
             #expect(try node.register("a", [("zone", "sh002"), ("status", "2")]).code == 0)
             #expect(try node.register("c", [("status", "2")]).code == 0)
+            // A client begins with the whole list. Otherwise it has one from before the start.
+            #expect(try node.get("/eureka/apps").status == 200)
             let before = try node.eurekaJSON("apps/delta")["applications"]["versions__delta"].string
             try node.send("DELETE", "/eureka/apps/DEMO.APP/b")
             let delta = try node.eurekaJSON("apps/delta")["applications"]

@@ -7,9 +7,13 @@ extension Node {
         if protectedUntil != nil { return Node.notReady }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
-        guard let wait else { return catalog(index, at: now) }
+        guard let wait else { return firstCatalog(index, at: now) }
         let latest = catalogs.latest(index)
         let endsWithList = wait.options.contains(.endsWithList)
+        if endsWithList {
+            if emptyStart.isFromBefore(known, present: latest) { emptyStart.isBehindClients = true }
+            if known <= 0, isWithheld(index, from: known, at: now) { return Node.notReady }
+        }
         if LatestTimestamp.isNews(latest, to: known),
             mayReport(index, to: known, countsNodes: !endsWithList, at: now)
         {
@@ -27,8 +31,20 @@ extension Node {
         return nil
     }
 
+    /// The outcome for a client that does not say what it holds.
+    private mutating func firstCatalog(_ index: UInt32, at now: Moment) -> Outcome {
+        if isWithheld(index, from: 0, at: now) { return Node.notReady }
+        if !emptyStart.hasGivenCatalog {
+            emptyStart.hasGivenCatalog = catalogs.hasApp(index, besides: nodesApp)
+        }
+        return catalog(index, at: now)
+    }
+
+    /// A client that asks for changes holds a catalog. If the changes do not lead to the node's, it
+    /// takes that instead, and would lose each app that has not registered again.
     mutating func readChanges(of env: [UInt8], at now: Moment) -> Outcome {
-        if protectedUntil != nil { return Node.notReady }
+        if !emptyStart.hasGivenCatalog { emptyStart.isBehindClients = true }
+        if protectedUntil != nil || withholdsEmpty(at: now.monotonic) { return Node.notReady }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
         return .catalog(catalogs.viewWithChanges(index, of: registry, at: now.monotonic))
@@ -45,7 +61,12 @@ extension Node {
             }
             budget -= 1
             let latest = catalogs.latest(index)
-            if LatestTimestamp.differ(latest, waiting.latest), latest != waiting.latestHere {
+            let isHeld =
+                catalogs.watchers.waiter(at: waiting.waiter).endsWithList
+                && !mayReportEmptying(to: waiting, at: now)
+                && isWithheld(index, from: waiting.latest, at: now)
+            if LatestTimestamp.differ(latest, waiting.latest), latest != waiting.latestHere, !isHeld
+            {
                 statistics.wokenByChange += 1
                 endCatalogWait(waiting.waiter, with: catalog(index, at: now))
             }
@@ -92,8 +113,18 @@ extension Node {
     private func mayReport(_ index: UInt32, to known: Int64, countsNodes: Bool, at now: Moment)
         -> Bool
     {
-        catalogs.hasApp(index, besides: countsNodes ? nil : nodesApp)
+        if !countsNodes, isWithheld(index, from: known, at: now) { return false }
+        return catalogs.hasApp(index, besides: countsNodes ? nil : nodesApp)
             || mayReportEmpty(to: known, at: now)
+    }
+
+    /// Whether the catalog would say "nothing" after an `EmptyStart`: of all apps, or of those in
+    /// the client's catalog from before the start.
+    @inline(__always)
+    private func isWithheld(_ index: UInt32, from known: Int64, at now: Moment) -> Bool {
+        withholdsEmpty(at: now.monotonic)
+            && (!catalogs.hasApp(index, besides: nodesApp)
+                || emptyStart.isFromBefore(known, present: catalogs.latest(index)))
     }
 
     private mutating func catalog(_ index: UInt32, at now: Moment) -> Outcome {

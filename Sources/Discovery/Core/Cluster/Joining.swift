@@ -24,6 +24,7 @@ extension Node {
     mutating func finishJoining(at now: Moment) {
         guard let joining = cluster.joining, joining.isOver(at: now.monotonic) else { return }
         cluster.joining = nil
+        emptyStart.portOpens(at: now.monotonic)
         if !cluster.settings.configured.isEmpty {
             let reachable = cluster.peers.count { $0.isConfigured && $0.isReachable }
             effects.append(
@@ -49,6 +50,7 @@ extension Node {
     mutating func finishLearning(at now: Moment) {
         cluster.joining?.waiting = []
         cluster.completeFrom = min(cluster.completeFrom, now.monotonic)
+        emptyStart.finish()
         if protectedUntil != nil {
             protectedUntil = nil
             effects.append(.note(.startupProtectionEnded))

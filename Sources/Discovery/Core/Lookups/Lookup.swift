@@ -1,4 +1,4 @@
-/// A question that turns the names of a foreign protocol into a key. It changes nothing, and is
+/// A question that turns the names of a foreign protocol into a key. It changes no record, and is
 /// answered at once.
 package enum Lookup: Sendable {
     /// The first of these apps that has instances, in this spelling or else in another case.
@@ -23,13 +23,17 @@ package struct LookupResult: Sendable {
     package var isAmbiguous = false
     /// False while the node may lack instances, so that finding none means nothing.
     package var isComplete = true
+    /// Until when no reader may be told that nothing was found, monotonic; see `EmptyStart`.
+    package var withholdsEmptyUntil = Int64.min
 
     package init() {}
 }
 
 extension Node {
-    /// `admits`: the apps that the caller may mean. Mutating only so that no call copies the node.
-    package mutating func lookUp(_ lookup: Lookup, admits: (AppKey) -> Bool) -> LookupResult {
+    /// `isForRenewal`: the caller renews what is found. `admits`: the apps that it may mean.
+    package mutating func lookUp(
+        _ lookup: Lookup, isForRenewal: Bool = false, admits: (AppKey) -> Bool
+    ) -> LookupResult {
         var result = LookupResult()
         result.isComplete = protectedUntil == nil && !isJoining
         var slots: [UInt32] = []
@@ -44,6 +48,8 @@ extension Node {
             slots = self.slots(
                 of: subject, for: host, upTo: reach, isHeartbeat: isHeartbeat, admits)
         }
+        if slots.isEmpty, isForRenewal { noteUnknown(lookup) }
+        result.withholdsEmptyUntil = withholdsEmptyUntil
         result.isAmbiguous = slots.count > 1
         guard slots.count == 1 else { return result }
         result.instance = registry.instance(at: slots[0])

@@ -74,10 +74,14 @@ package struct Query: Sendable {
 
     package var scope: Scope
     package var wait: Wait?
+    /// The encoder picks a part of a catalog or of all instances, so its response may be empty
+    /// although the outcome is not; see `EmptyStart`.
+    package var isFilteredLater: Bool
 
-    package init(_ scope: Scope, wait: Wait? = nil) {
+    package init(_ scope: Scope, wait: Wait? = nil, isFilteredLater: Bool = false) {
         self.scope = scope
         self.wait = wait
+        self.isFilteredLater = isFilteredLater
     }
 }
 

@@ -114,7 +114,8 @@ private struct EurekaRoutes {
         ) { request, path, _ in
             let list = EurekaList(kind: kind(path), format: Self.format(of: request))
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
-            return .operation(.query(Query(scope)), AnyEncoder(list))
+            let query = Query(scope, isFilteredLater: list.kind != .all && list.kind != .delta)
+            return .operation(.query(query), AnyEncoder(list))
         }
     }
 

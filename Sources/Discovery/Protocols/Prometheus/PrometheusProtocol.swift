@@ -14,7 +14,9 @@ package struct PrometheusProtocol: RegistryProtocol {
             ) {
                 request, _, batch throws(Rejection) in
                 let query = try TargetQuery(Parameters(queryOf: request), context.wire.limits)
-                return .operation(.query(Query(query.scope(in: &batch))), AnyEncoder(query))
+                var read = Query(query.scope(in: &batch))
+                if case .everything = read.scope { read.isFilteredLater = true }
+                return .operation(.query(read), AnyEncoder(query))
             }
         ]
     }

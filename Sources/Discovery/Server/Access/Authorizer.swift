@@ -59,13 +59,16 @@ struct Authorizer {
     func lookUp(_ lookup: Lookup, for caller: Caller?, _ policy: Policy, in queue: NodeQueue)
         throws(Rejection) -> LookupResult
     {
-        guard let caller, let principal = caller.restricted, rights.isEnforced else {
-            return queue.look { $0.lookUp(lookup) { _ in true } }
-        }
         let (isRead, isFree) = (policy.access == .read, policy.right == .nothing)
+        let isRenewal = isFree && !isRead
+        guard let caller, let principal = caller.restricted, rights.isEnforced else {
+            return queue.look { $0.lookUp(lookup, isForRenewal: isRenewal) { _ in true } }
+        }
         if case .host(let app, _) = lookup, !isRead, !isFree { try authorizeWrite(to: app, caller) }
         let own = queue.look {
-            $0.lookUp(lookup) { isRead ? principal.mayRead($0) : principal.mayWrite($0.packed) }
+            $0.lookUp(lookup, isForRenewal: isRenewal) {
+                isRead ? principal.mayRead($0) : principal.mayWrite($0.packed)
+            }
         }
         guard case .id(let env, let id, let host, .anyHost, let isHeartbeat) = lookup, !isRead,
             own.app == nil,

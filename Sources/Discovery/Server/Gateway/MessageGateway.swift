@@ -63,8 +63,10 @@ final class MessageGateway {
         if apps.isEmpty { return nil }
         let caller = authorizer.isChecked(Self.policy.right) ? caller(sender) : nil
         let found = try authorizer.lookUp(.app(apps), for: caller, Self.policy, in: context.queue)
+        let now = Int64(clamping: loop.monotonicNanoseconds)
+        let isWithheld = found.app == nil && now < found.withholdsEmptyUntil
         // The port is open during the bootstrap, when an app may be there in part.
-        guard found.isComplete else {
+        guard found.isComplete, !isWithheld else {
             throw Rejection("this node does not know all instances yet", refusal: .notReady)
         }
         guard let app = found.app else { return nil }

@@ -87,7 +87,7 @@ struct MetricsPage: Sendable {
         for (state, isSet) in [
             ("self_preservation", report.isSelfPreserving),
             ("startup", report.isProtectedAtStart), ("joining", report.isJoining),
-            ("stopping", report.isStopping),
+            ("empty_start", report.withholdsEmpty), ("stopping", report.isStopping),
         ] {
             text.gauge(
                 "discovery_protected",

@@ -1,0 +1,152 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Defect: a node that had started empty told clients that their instances were gone.
+@Suite struct EmptyStartTests {
+    private let test = TestNode()
+    private let env = Array("dev".utf8)
+    private let foreign: Query.Wait.Options = [.emptyIsChange, .endsWithList]
+    /// The timestamp of a list that the node has given before its restart.
+    private let earlier: Int64
+
+    init() {
+        var before = TestNode.start
+        before.wall -= Duration.hour
+        let node = TestNode(at: before)
+        _ = node.register("h1")
+        earlier = node.latest()
+    }
+
+    private func ask(_ query: Query) -> RequestID {
+        test.send { id, _ in .requested(id, .query(query)) }
+    }
+
+    private func code(_ scope: Query.Scope, isFilteredLater: Bool = false) -> Int? {
+        test.take(ask(Query(scope, isFilteredLater: isFilteredLater)))?.code
+    }
+
+    private func waitOnCatalog(since latest: Int64) -> RequestID {
+        let wait = Query.Wait(hold: 10 * Duration.second, options: foreign)
+        return ask(Query(.catalog(env: env, latest: latest), wait: wait))
+    }
+
+    private func heartbeat(_ lookup: Lookup) {
+        _ = test.node.lookUp(lookup, isForRenewal: true) { _ in true }
+    }
+
+    private var byHost: Lookup { .host(appKey("a.b"), hostname: Array("h1".utf8)) }
+    private var byID: Lookup { .id(env: env, id: Array("ttl".utf8), host: [], isHeartbeat: true) }
+
+    /// The codes of all reads that do not wait.
+    private func reads() -> [Int?] {
+        [
+            test.fetch()?.code, test.take(test.poll([("a.b", 0)], .needsInstance))?.code,
+            test.take(test.poll([("a.b", 0)], foreign))?.code, code(.catalog(env: env)),
+            test.take(waitOnCatalog(since: 0))?.code, code(.everything),
+        ]
+    }
+
+    private let nothing: [Int?] = [-404, -404, 0, 0, 0, 0]
+    private let refused = [Int?](repeating: -500, count: 6)
+
+    enum Sign: CaseIterable { case renewal, hostHeartbeat, idHeartbeat, poll, catalogWait, delta }
+
+    @Test(arguments: Sign.allCases)
+    func `after a sign no read says nothing, for the rest of the minute`(_ sign: Sign) {
+        test.announce("10.0.0.1:7171")
+        test.wait(20 * Duration.second)
+        #expect(reads() == nothing)
+        switch sign {
+        case .renewal: #expect(test.renew("h1")?.code == -404)
+        case .hostHeartbeat: heartbeat(byHost)
+        case .idHeartbeat: heartbeat(byID)
+        case .poll: _ = test.poll([("a.b", earlier)])
+        case .catalogWait: _ = waitOnCatalog(since: earlier)
+        case .delta: #expect(code(.changes(env: env)) == -500)
+        }
+        #expect(reads() == refused)
+        test.wait(39 * Duration.second)
+        #expect(reads() == refused && test.fetch(app: "infra.discovery")?.code == 0)
+        test.wait(Duration.second)
+        #expect(reads() == nothing && code(.changes(env: env)) == 0)
+    }
+
+    @Test func `what clients have learnt from this node is no sign`() {
+        _ = test.register("h1", metadata: [(ExternalIDs.idsKey, "ttl")])
+        let full = test.latest()
+        #expect(code(.catalog(env: env)) == 0 && code(.changes(env: env)) == 0)
+        _ = test.cancel("h1")
+        _ = test.renew("h1")
+        for lookup in [byHost, byID] { heartbeat(lookup) }
+        _ = test.poll([("a.b", full), ("infra.discovery", earlier)])
+        let empty = test.take(test.poll([("new", 0)], foreign))?.view?.latest
+        _ = test.poll([("new", empty ?? 1)], foreign)
+        #expect(reads() == nothing)
+    }
+
+    @Test func `other nodes and other requests than heartbeats give no sign`() {
+        _ = test.renew("h1", sender: .ownZone)
+        for lookup in [byHost, byID] { _ = test.node.lookUp(lookup) { _ in true } }
+        #expect(reads() == nothing)
+    }
+
+    @Test func `what has registered again is served, but replaces no earlier catalog`() {
+        let wait = waitOnCatalog(since: earlier)
+        _ = test.register("h2")
+        #expect(reads() == [0, 0, 0, 0, 0, 0])
+        #expect(test.fetch(statuses: 2)?.code == 0 && test.fetch(zone: "sh002")?.code == -500)
+        #expect(code(.changes(env: env)) == -500)
+        #expect(code(.everything, isFilteredLater: true) == -500)
+        test.wait(10 * Duration.second)
+        #expect(test.take(wait)?.code == -500)
+    }
+
+    @Test func `a poll leaves a missing app out, unless its client would forget that`() {
+        _ = test.renew("h1")
+        let apps: [(String, Int64)] = [("a.b", 0), ("other", 0)]
+        let held = [test.poll(apps), test.poll(apps, .includesUnchanged)]
+        _ = test.register("h1")
+        let arriving = [test.poll(apps), test.poll(apps, .includesUnchanged)]
+        #expect((held + arriving).map { test.take($0)?.code } == [0, -500, 0, -500])
+    }
+
+    @Test func `a held poll hears of an emptying only if it had this node's list`() {
+        _ = test.register("h1")
+        _ = test.renew("lost")
+        let own = test.poll([("a.b", test.latest())])
+        let other = test.poll([("a.b", test.latest() + Duration.second)])
+        _ = test.cancel("h1")
+        test.wait(30 * Duration.second)
+        #expect(test.take(own)?.view?.instanceCount == 0 && test.take(other)?.code == -304)
+    }
+
+    @Test func `a short lease does not shorten the minute`() {
+        let node = TestNode { $0.lease = 3 * Duration.second }
+        let (plain, waiting) = (
+            node.poll([("a.b", earlier)]), node.poll([("a.b", earlier)], foreign)
+        )
+        node.wait(30 * Duration.second)
+        #expect(node.take(plain)?.code == -304 && node.take(waiting)?.code == -500)
+    }
+
+    @Test(arguments: [true, false])
+    func `a peer that knows all instances ends it`(_ isComplete: Bool) throws {
+        let node = TestNode { $0.cluster.configured = [.init(address: "d2", zone: "sh001")] }
+        node.send { _, _ in .started }
+        _ = node.renew("h1")
+        let call = try #require(node.takeCalls().first)
+        let reply = PeerReply(node: NodeID(2), outcome: .answered(.same(isComplete: isComplete)))
+        node.send { _, _ in .peerReplied(call.id, reply) }
+        #expect(node.fetch()?.code == (isComplete ? -404 : -500))
+    }
+
+    @Test func `a node that has restored its instances has not started empty`() {
+        let node = TestNode { $0.hasStore = true }
+        let stored = record("h1", app: "other", version: 1)
+        let row = Transaction.Row(key: stored.key, record: stored, heard: nil)
+        node.send { _, _ in .restored(Transaction(time: node.now.wall, rows: [row])) }
+        _ = node.renew("h1")
+        #expect(node.fetch()?.code == -404)
+    }
+}

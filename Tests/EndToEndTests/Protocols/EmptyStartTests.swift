@@ -1,0 +1,90 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// Defect: a node that had started empty made Eureka's clients drop all their instances.
+    @Suite(.serialized) struct EmptyStartTests {
+        private static let appReads = [
+            "/discovery/fetch?env=dev&appid=demo.app&status=1",
+            "/discovery/fetchs?env=dev&appid=demo.app&status=1",
+            "/discovery/poll?env=dev&appid=demo.app&latest_timestamp=0", "/discovery/fetch/all",
+            "/v1/health/service/demo.app", "/v1/catalog/services", "/eureka/apps",
+            "/eureka/apps/DEMO.APP", "/prometheus/targets?env=dev&appid=demo.app",
+        ]
+        /// Reads that pick a part of the whole registry.
+        private static let filteredReads = ["/eureka/vips/demo.app", "/prometheus/targets?env=dev"]
+        private static let allReads = Set(appReads + filteredReads + ["Envoy", "DNS"])
+
+        /// The reads that the node refuses, each as its protocol does it.
+        private func refused(by node: NodeProcess) throws -> Set<String> {
+            var refused = try (Self.appReads + Self.filteredReads).filter { target in
+                let reply = try node.get(target)
+                return try target.hasPrefix("/discovery/")
+                    ? reply.code == -500 : reply.status == 503
+            }
+            let envoy = try node.post(
+                "/v3/discovery:endpoints", #"{"resource_names":["demo.app"]}"#)
+            if envoy.status == 503 { refused.append("Envoy") }
+            let serverFailure = 2
+            if try DNSClient(node).ask("demo.app.app.discovery", .srv).code == serverFailure {
+                refused.append("DNS")
+            }
+            return Set(refused)
+        }
+
+        enum Sign: CaseIterable {
+            case renewal, poll, eurekaDelta, eurekaHeartbeat, consulHeartbeat, consulIndex, envoy
+        }
+
+        @Test(arguments: Sign.allCases)
+        func `once a client knows more, no protocol says that there is nothing`(_ sign: Sign) throws
+        {
+            let before = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try before.register("h1").code == 0)
+            let latest = try before.get(Self.appReads[0]).json["data"]["latest_timestamp"].int
+            #expect(before.stop(SIGKILL) != .none)
+
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try refused(by: node) == [])
+            try give(sign, to: node, latest: latest)
+            #expect(try refused(by: node) == Self.allReads)
+            #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
+            #expect(try node.adminPage("/readyz").status == 200)
+
+            #expect(try node.register("h1").code == 0)
+            #expect(try refused(by: node) == Set(Self.filteredReads))
+            #expect(try node.get("/eureka/apps/delta").status == 503)
+        }
+
+        /// Heartbeats get the response on which their clients register again.
+        private func give(_ sign: Sign, to node: NodeProcess, latest: Int) throws {
+            switch sign {
+            case .renewal: #expect(try node.renew("h1").code == -404)
+            case .poll:
+                let target = "/discovery/polls?env=dev&appid=demo.app&latest_timestamp=\(latest)"
+                #expect(try node.get(target, ["x1-bmspy-timeout: 100"]).code == -304)
+            case .eurekaDelta: #expect(try node.get("/eureka/apps/delta").status == 503)
+            case .eurekaHeartbeat:
+                #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/h1").status == 404)
+            case .consulHeartbeat: #expect(try node.agent("check/pass/service:h1").status == 500)
+            case .consulIndex:
+                let target = "/v1/health/service/demo.app?index=\(latest)&wait=10ms"
+                #expect(try node.get(target).status == 503)
+            case .envoy:
+                let body = #"{"resource_names":["demo.app"],"version_info":"\#(latest)"}"#
+                #expect(try node.post("/v3/discovery:endpoints", body).status == 503)
+            }
+        }
+
+        @Test func `the clients of a new node are never refused`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.eureka("e").status == 204 && node.get("/eureka/apps").status == 200)
+            #expect(try node.get("/eureka/apps/delta").status == 200)
+            #expect(try node.send("DELETE", "/eureka/apps/DEMO.APP/e").status == 200)
+            #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/e").status == 404)
+            #expect(try node.agent("check/deregister/unknown").status == 200)
+            #expect(try refused(by: node) == [])
+        }
+    }
+}
