@@ -15,15 +15,18 @@ extension SideBySideTests {
 
         init() throws { folder = try TemporaryFolder() }
 
-        private func fixture(_ format: StoreFormat, _ ending: String) -> URL {
-            Repository.root.appending(
-                path: "Tests/EndToEndTests/Fixtures/store-format\(format.rawValue).\(ending)")
+        static func fixture(_ name: String, _ ending: String) -> URL {
+            Repository.root.appending(path: "Tests/EndToEndTests/Fixtures/\(name).\(ending)")
+        }
+
+        private func install(_ format: StoreFormat) throws {
+            try Self.install("store-format\(format.rawValue)", in: folder)
         }
 
         /// Puts the fixture into the folder, as if its node had stopped a moment ago.
-        private func install(_ format: StoreFormat) throws {
+        static func install(_ name: String, in folder: TemporaryFolder) throws {
             let path = folder.path(of: "registry.db")
-            try FileManager.default.copyItem(atPath: fixture(format, "db").path, toPath: path)
+            try FileManager.default.copyItem(atPath: fixture(name, "db").path, toPath: path)
             let now = Int(Date().timeIntervalSince1970) * 1_000_000_000
             try Database(writing: path).run(
                 """
@@ -34,7 +37,8 @@ extension SideBySideTests {
 
         private func expectWhole(_ format: StoreFormat) throws {
             let node = try NodeProcess(flags: ["--store", folder.path])
-            let recorded = try String(contentsOf: fixture(format, "json"), encoding: .utf8)
+            let file = Self.fixture("store-format\(format.rawValue)", "json")
+            let recorded = try String(contentsOf: file, encoding: .utf8)
             /// Leaves out the times that count from the start of the node.
             func timeless(_ text: String) -> String {
                 text.replacing(/"(renew|begin|end)_timestamp":[0-9]+/, with: "")

@@ -1,0 +1,82 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension SideBySideTests {
+    /// Release 1.1.0 wrote store-1.1.0.db for clients of Consul and Eureka, and gave the responses
+    /// in store-1.1.0.json. The node here may not call loopback, so it makes no HTTP check.
+    @Suite struct ReleasedStoreTests {
+        private let folder: TemporaryFolder
+
+        init() throws {
+            folder = try TemporaryFolder()
+            try StoreFixtureTests.install("store-1.1.0", in: folder)
+        }
+
+        private func start() throws -> NodeProcess {
+            try NodeProcess(NodeProcess.foreignProtocols, flags: ["--store", folder.path])
+        }
+
+        /// The places where `present` lacks what `recorded` has. It may have further members.
+        private func losses(of recorded: Any, in present: Any?, at path: String) -> [String] {
+            switch (recorded, present) {
+            case (let recorded as [String: Any], let present as [String: Any]):
+                // These count from the start of the node.
+                let times = ["renew_timestamp", "latest_timestamp"]
+                return recorded.filter { !times.contains($0.key) }.flatMap { name, value in
+                    losses(of: value, in: present[name], at: "\(path).\(name)")
+                }
+            case (let old as [Any], let new as [Any]) where old.count == new.count:
+                return old.indices.flatMap {
+                    losses(of: old[$0], in: new[$0], at: "\(path)[\($0)]")
+                }
+            default:
+                let (was, now) = ("\(recorded)", present.map { "\($0)" } ?? "missing")
+                return was == now ? [] : ["\(path) was \(was), and is \(now)"]
+            }
+        }
+
+        @Test func `a store of 1.1.0 opens whole, also a second time`() throws {
+            let file = try Data(contentsOf: StoreFixtureTests.fixture("store-1.1.0", "json"))
+            let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
+            #expect(recorded.count == 4)
+            for _ in 0..<2 {
+                let node = try start()
+                for (target, response) in recorded {
+                    let body = try node.get(target, ["Accept: application/json"]).body
+                    let present = try JSONSerialization.jsonObject(with: Data(body))
+                    #expect(losses(of: response, in: present, at: target) == [])
+                }
+                #expect(try node.metric("discovery_tombstones") == 1)
+                #expect(try node.metric("discovery_store_failures_total") == 0)
+                #expect(node.stop() == .exited(0))
+            }
+        }
+
+        @Test func `the clients of 1.1.0 go on with their IDs, checks and orders`() throws {
+            let node = try start()
+            func passing() throws -> Set<String> {
+                let entries = try node.get("/v1/health/service/web?passing").json.list
+                return Set(try entries.map { try $0["Service"]["ID"].string })
+            }
+            func status(_ id: String) throws -> String {
+                try node.eurekaJSON("apps/ORDERS/\(id)")["instance"]["status"].string
+            }
+            let before: Set = ["plain", "ttl-passing", "http-passing"]
+            #expect(try passing() == before)
+            for id in ["ttl-critical", "ttl-never"] {
+                #expect(try node.agent("check/pass/service:\(id)").status == 200)
+            }
+            #expect(try node.agent("service/maintenance/maintained?enable=false").status == 200)
+            let after = before.union(["ttl-critical", "ttl-never", "maintained"])
+            #expect(try eventually { try passing() == after })
+
+            #expect(try node.send("PUT", "/eureka/apps/ORDERS/overridden").status == 200)
+            #expect(try status("overridden") == "OUT_OF_SERVICE" && status("forced") == "UP")
+            for id in ["overridden", "forced"] {
+                #expect(try node.send("DELETE", "/eureka/apps/ORDERS/\(id)/status").status == 200)
+            }
+            #expect(try status("overridden") == "UP" && status("forced") == "DOWN")
+        }
+    }
+}
