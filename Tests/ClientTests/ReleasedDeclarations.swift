@@ -174,4 +174,25 @@ public enum ReleasedDeclarations {
         let _: [Instance] = try await registry.instances(of: "")
         await registry.setReachable(true)
     }
+
+    // MARK: Added by c9872b8
+
+    @inlinable public static func checks() {
+        hashable(HealthCheck.self)
+        let checks: [HealthCheck] = [
+            .http(""),
+            .http(
+                "", interval: .zero, timeout: .zero, failures: 1, successes: 1,
+                verifiesCertificate: false),
+            .tcp(), .tcp(nil), .tcp("", interval: .zero, timeout: .zero, failures: 1, successes: 1),
+            .ttl(.zero),
+        ]
+        _ = Registration(appID: "", addresses: [""], checks: checks)
+        _ = Registration(appID: "", addresses: [""], lease: nil)
+        _ = Registration(
+            appID: "", addresses: [""], version: "", metadata: ["": ""], status: .up,
+            checks: checks, lease: .zero)
+        write(\Registration.checks, [HealthCheck].self)
+        write(\Registration.lease, Duration?.self)
+    }
 }

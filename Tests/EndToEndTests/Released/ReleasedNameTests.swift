@@ -21,6 +21,24 @@ extension SideBySideTests {
             #expect(try node.adminPage("/unknown").status == 404)
         }
 
+        /// The status cannot tell: these protocols give 404 and 500 for names that are unknown.
+        @Test func `every released route of another protocol is served`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            func served(_ name: String) throws -> Int {
+                let samples = try node.metrics().samples.filter { sample in
+                    let route = sample.labels["route"] ?? ""
+                    return sample.name == "discovery_requests_total" && route.hasPrefix("\(name)/")
+                        && !route.hasSuffix("/unsupported")
+                }
+                return samples.reduce(0) { $0 + Int($1.value) }
+            }
+            for row in try Released.rows("protocol-routes.txt") {
+                let before = try served(row[0])
+                try node.send(row[1], row[2])
+                #expect(try eventually { try served(row[0]) == before + 1 }, "\(row)")
+            }
+        }
+
         @Test func `every released metric is shown, with its type`() throws {
             // Some metrics need a peer, a certificate, or rights that end.
             let certificate = try TestCertificate("node")

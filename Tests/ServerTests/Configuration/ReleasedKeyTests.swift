@@ -13,7 +13,10 @@ import Testing
     ]
 
     private func load(_ line: String, key: String) throws -> Configuration.Loaded {
-        let others = Self.base.filter { $0.key != key }.map { "\($0.key) = \"\($0.value)\"" }
+        var others = Self.base.filter { $0.key != key }.map { "\($0.key) = \"\($0.value)\"" }
+        // The port of a protocol needs the protocol.
+        others += ["consul", "envoy", "eureka"].filter { key == "\($0).listen" }
+            .map { "\($0).enabled = true" }
         return try Samples.load((others + [line]).joined(separator: "\n"))
     }
 
