@@ -22,10 +22,9 @@ FROM ?= 1
 # Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
 # and leaves the package's own build out of date.
 EXAMPLE_BUILD ?= .build-example
-# The commit of the last release, 1.0.0, and where it is built.
-RELEASED := b72df83
-RELEASED_TREE := .build-released/$(RELEASED)
-RELEASED_PROGRAM := $(RELEASED_TREE)/.build/release/discovery
+# The commits of the releases that upgrades start from, 1.0.0 and 1.1.0, and their programs.
+RELEASED := b72df83 c9872b8
+released_program = .build-released/$(1)/.build/release/discovery
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
@@ -87,16 +86,18 @@ cluster: build
 test: deps
 	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
 
-# Upgrade three real nodes from the last release and go back, under load. Needs git history.
-test-upgrade: deps $(RELEASED_PROGRAM)
-	$(BUILD_TESTS)
-	DISCOVERY_RELEASED='$(abspath $(RELEASED_PROGRAM))' $(RUN_TESTS) --filter RollingUpgradeTests
+# Upgrade three real nodes from each release and go back, under load. Needs git history.
+test-upgrade: deps $(foreach commit,$(RELEASED),$(call released_program,$(commit)))
+	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(foreach commit,$(RELEASED),"From $(commit)" \
+	    "DISCOVERY_RELEASED='$(abspath $(call released_program,$(commit)))' \
+	    $(RUN_TESTS) --filter RollingUpgradeTests")
 
-$(RELEASED_PROGRAM): | deps
-	mkdir -p $(RELEASED_TREE)
-	git archive -o $(RELEASED_TREE).tar $(RELEASED)
-	tar -x -f $(RELEASED_TREE).tar -C $(RELEASED_TREE)
-	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery --package-path $(RELEASED_TREE)
+$(call released_program,%): | deps
+	mkdir -p .build-released/$*
+	git archive -o .build-released/$*.tar $*
+	tar -x -f .build-released/$*.tar -C .build-released/$*
+	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery \
+	    --package-path .build-released/$*
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed

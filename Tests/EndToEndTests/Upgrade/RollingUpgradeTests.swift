@@ -2,10 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The program of the last release, which `make test-upgrade` builds.
+/// The program of a release. `make test-upgrade` builds each, and runs these tests with it.
 private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
-/// Three real nodes go from the last release to this one and back, one by one, under load.
+/// Three real nodes go from a release to this one and back, one by one, under load.
 @Suite(.serialized, .onOwnThread, .enabled(if: released != nil)) struct RollingUpgradeTests {
     private typealias Command = SideBySideTests.ClientCommandTests
 
@@ -15,7 +15,15 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     private let folder: TemporaryFolder
     private let living = (0..<30).map { "living\($0)" }
 
-    init() throws { folder = try TemporaryFolder() }
+    /// Release 1.0 has store format 1 and exchange version 1. Later ones need no conversion.
+    private let isFromFirstRelease: Bool
+
+    init() throws {
+        folder = try TemporaryFolder()
+        let program = try ChildProcess(try #require(released), ["--version"])
+        try #require(program.waitForEnd(within: 10) == .exited(0))
+        isFromFirstRelease = program.output.text.hasPrefix("discovery 1.0.")
+    }
 
     private func startGroup(_ zones: [String]) throws -> NodeGroup {
         let seats = try zones.indices.map { index in
@@ -73,8 +81,9 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
             let node = try group.start(index, program: back == nil ? nil : released)
             isNew[index] = back == nil
             #expect(eventually { workload.lists(from: port) > lists })
-            #expect(node.child.errors.text.contains("the store is migrated") == (back == nil))
-            #expect(node.child.errors.text.contains("store has a problem") == (back == .noStep))
+            let log = node.child.errors.text
+            #expect(log.contains("the store is migrated") == (isFromFirstRelease && back == nil))
+            #expect(log.contains("store has a problem") == (isFromFirstRelease && back == .noStep))
             let check = ["upgrade-check", "--count", "3"]
             #expect(
                 try eventually(within: 20) { try Command.run(check, node).code == 0 })
@@ -89,7 +98,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(workload.renewals > 1_000)
     }
 
-    @Test func `the last release shows critical and permanent instances`() throws {
+    @Test func `the release shows critical and permanent instances`() throws {
         let (group, port) = (try startGroup(["sh001", "sh001"]), try ReservedPort())
         #expect(try group[0].stop() == .exited(0))
         let (new, old) = (try group.start(0), try group[1])
@@ -125,6 +134,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     }
 
     private func prepare(_ way: WayBack, _ store: String) throws {
+        guard isFromFirstRelease else { return }
         switch way {
         case .downgradeStore:
             #expect(try Command.run(["downgrade-store", "--store", store]).code == 0)
@@ -175,7 +185,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         for (index, node) in group.nodes.enumerated() where isNew[index] {
             for other in isNew.indices where other != index {
                 let version = try node.peerMetric("exchange_version", group.seats[other])
-                #expect(version == (isNew[other] ? 2 : 1))
+                #expect(version == (isNew[other] || !isFromFirstRelease ? 2 : 1))
             }
         }
     }
