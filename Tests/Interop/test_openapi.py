@@ -139,8 +139,10 @@ def test_lists_in_every_form(programs, tmp_path, shape):
 
 
 def test_what_is_missing_unchanged_drained_or_critical(api):
-    for route in ["renew", "cancel", "undrain", "fetch", "poll", "balance"]:
+    for route in ["cancel", "undrain", "fetch", "poll", "balance", "renew"]:
         assert api.call(route, -404, {**KEY, "status": 1}) is None
+    # The renewal has shown the new node that it lacks instances.
+    assert api.call("fetch", -500, {**KEY, "status": 1}) is None
     declared = {"discovery.check": "ttl=1s"}
     api.call("register", 0, {**INSTANCE, "appid": "checked", "metadata": json.dumps(declared)})
     api.call("register", 0, {**INSTANCE, "metadata": '{"discovery.lease":"permanent"}'})
