@@ -65,7 +65,6 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
         try:
             stage.set_up(LIBRARY_CLIENTS if os.environ.get("INTEROP_TOOLS") else OWN_CLIENTS)
             stage.play()
-            outcome.errors += stage.unread()
         except RuntimeError as error:
             outcome.errors.append(str(error))
         history = stage.finish()
@@ -133,7 +132,7 @@ def main() -> int:
             break
     word = "FAILED" if failed else "passed"
     if not failed and not all(judgements[each] for each in Guarantee):
-        word = "FAILED, a guarantee was never judged"
+        word = "FAILED, stalls or too short a run have left a guarantee unjudged"
     print(f"chaos {word}: {report.summary(index + 1, judgements, len(outcome.verdict.violations))}")
     return 0 if word == "passed" else 1
 

@@ -24,8 +24,12 @@ def describe(fault: Fault) -> str:
 
 def timeline(history: History) -> list[str]:
     lines = [(fault.begin, describe(fault)) for fault in history.faults]
-    lines += [(begin, f"{begin:6.1f} -{end:6.1f}  the machine stalls")
-              for begin, end in history.stalls]
+    stalls: list[tuple[float, float]] = []
+    for begin, end in sorted(history.stalls):
+        if stalls and begin <= stalls[-1][1] + 1:
+            begin, end = stalls[-1][0], max(end, stalls.pop()[1])
+        stalls.append((begin, end))
+    lines += [(begin, f"{begin:6.1f} -{end:6.1f}  the machine stalls") for begin, end in stalls]
     return [line for _, line in sorted(lines)]
 
 

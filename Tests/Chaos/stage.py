@@ -17,7 +17,8 @@ from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
 from web import Connection, Refused
 
-SET_UP_SECONDS = 60
+# For the set-up, and for the last lists. Only a very busy machine needs more than a few.
+PATIENCE_SECONDS = 60
 
 
 class Stage:
@@ -70,7 +71,7 @@ class Stage:
                 and each.instance.address(each.port) not in everywhere]
 
     def wait_for(self, obstacles: Callable[[], list[str]]) -> None:
-        deadline = time.monotonic() + SET_UP_SECONDS
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while True:
             self.require_running()
             try:
@@ -80,7 +81,7 @@ class Stage:
             if not left:
                 return
             if time.monotonic() > deadline:
-                raise RuntimeError(f"the set-up does not end: {'; '.join(left)}")
+                raise RuntimeError(f"after {PATIENCE_SECONDS} s: {'; '.join(left)}")
             time.sleep(0.2)
 
     def require_running(self) -> None:
@@ -102,7 +103,7 @@ class Stage:
             clock.sleep(moment - clock.now())
             self.step(moment)
         clock.sleep(plan.seconds - clock.now())
-        self.require_running()
+        self.wait_for(self.unread)
 
     def step(self, moment: float) -> None:
         self.require_running()
@@ -185,7 +186,7 @@ class Stage:
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""
         recent = {(each.node, each.protocol) for each in self.history.readings
-                  if each.end > self.plan.seconds - 20}
+                  if each.end > self.plan.seconds - 5}
         return [f"{reader.node} gives no list by {protocol}: {reader.errors.get(protocol)}"
                 for reader in self.readers for protocol in PROTOCOLS
                 if (reader.node, protocol) not in recent]
