@@ -55,13 +55,15 @@ final class CheckRig {
     @discardableResult
     func register(
         _ host: String, _ checks: String..., lease: String = "permanent", zone: String = "sh001",
-        at address: String = "d1", more: [(String, String)] = [], from source: UInt64 = 7
+        at address: String = "d1", more: [(String, String)] = [], from source: UInt64 = 7,
+        address url: String? = nil
     ) -> Outcome? {
         let metadata =
             checks.enumerated().map { ("discovery.check.\($0)", $1) } + [("discovery.lease", lease)]
         var registration = Registration(
             key: key(host, zone: zone),
-            content: content(addrs: ["http://\(host):80"], metadata: metadata + more), status: .up)
+            content: content(addrs: [url ?? "http://\(host):80"], metadata: metadata + more),
+            status: .up)
         registration.channel = Channel(id: 1, source: (0, source))
         let id = self[address].send { id, _ in .requested(id, .register(registration)) }
         cluster.settle()
@@ -88,6 +90,14 @@ final class CheckRig {
             if let result { node.send { _, _ in .checked(run.id, result) } }
         }
     }
+
+    /// Cuts every node of one group off from every node of the other.
+    func split(_ some: [String], _ others: [String]) {
+        for one in some { for other in others { cluster.cut(one, other) } }
+    }
+
+    /// Whether each node lists the instance as up, in the order of their addresses.
+    func lists(_ host: String) -> [Bool] { nodes.map { $0.listed.contains(host) } }
 
     /// By node, in the order of their addresses.
     func states(_ host: String, zone: String = "sh001") -> [Health.State?] {

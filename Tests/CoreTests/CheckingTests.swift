@@ -43,15 +43,15 @@ import Testing
         #expect(rig["d1"].latest() > before && rig["d1"].node.healthReport.warning == 1)
     }
 
-    @Test func `a check that cannot be made leaves a critical state for a while`() {
+    @Test func `a check that cannot be made lets no failing instance in`() {
         rig.results["a"] = .status(503)
         rig.register("a", "/ interval=1s")
         rig.run(seconds: 0.5)
         rig.results["a"] = .skipped("no file is left")
-        rig.run(seconds: 4)
-        #expect(rig.states("a") == [.critical])
+        rig.run(seconds: 20) { #expect(rig.states("a") == [.critical]) }
+        rig.results = [:]
         rig.run(seconds: 2)
-        #expect(rig.states("a") == [.warning])
+        #expect(rig.states("a") == [.passing])
     }
 
     @Test func `localhost is another host for each source`() {
@@ -178,6 +178,35 @@ import Testing
     @Test func `TTLs that run out everywhere take nobody out`() {
         silence(0, of: 5, "ttl=3s")
         #expect(rig["d1"].listed.count == 5 && rig["d1"].node.healthReport.warning == 5)
+    }
+
+    @Test func `the TTLs of one dead machine are one silent machine`() {
+        for index in 0..<4 { rig.register("dead\(index)", "ttl=3s", address: "http://m:8\(index)") }
+        for index in 0..<3 { rig.register("h\(index)", "ttl=3s") }
+        rig.run(seconds: 6) { for index in 0..<3 { _ = rig["d1"].renew("h\(index)") } }
+        #expect(rig["d1"].listed == ["h0", "h1", "h2"])
+    }
+
+    @Test func `doubt lets in neither what has never passed, nor what has failed or died before`() {
+        rig.results = ["new": silent, "sick": .status(503), "dead": silent]
+        for host in ["sick", "dead"] { rig.register(host, "/ interval=2s failures=1") }
+        rig.register("new", "/ interval=2s initial=critical")
+        rig.run(seconds: 10)
+        rig.results["sick"] = silent
+        silence(4, of: 4)
+        #expect(rig["d1"].node.healthReport.isInDoubt)
+        #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
+    }
+
+    @Test func `the end of doubt takes nobody out whose next run is still to come`() {
+        for index in 0..<5 {
+            rig.register("h\(index)", "/ interval=\(index < 3 ? 2 : 30)s failures=1")
+        }
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 40)
+        rig.answer = nil
+        rig.run(seconds: 10) { #expect(rig["d1"].listed.count == 5) }
+        #expect(rig["d1"].node.healthReport.warning == 0)
     }
 
     // MARK: Bounds

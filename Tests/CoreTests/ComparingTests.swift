@@ -15,7 +15,7 @@ struct ComparingTests {
         switch exchange {
         case .entries(let entries): entries.instances.count
         case .changes(let changes): changes.records.count + changes.renewals.count
-        case .compare, .events: 0
+        case .compare, .events, .inquiries: 0
         }
     }
 
@@ -23,7 +23,7 @@ struct ComparingTests {
         switch reply {
         case .entries(let told): told.wanted.count + told.records.count
         case .changes(let reply): reply.wanted.count + reply.newer.count
-        case .same, .sums, .later, .events: 0
+        case .same, .sums, .later, .events, .testimonies: 0
         }
     }
 
@@ -198,7 +198,7 @@ struct ComparingTests {
         let slow = cluster.record("d2")
         slow.answer = { exchange in
             switch exchange {
-            case .changes, .events: Recorder.agree(exchange)
+            case .changes, .events, .inquiries: Recorder.agree(exchange)
             case .compare: .answered(.sums(Array(repeating: 7, count: 16), isComplete: true))
             case .entries: nil
             }
@@ -220,7 +220,7 @@ struct ComparingTests {
     private func answer(_ differences: Differences) -> (Exchange) -> PeerReply.Outcome? {
         return { exchange in
             switch exchange {
-            case .changes, .events: return Recorder.agree(exchange)
+            case .changes, .events, .inquiries: return Recorder.agree(exchange)
             case .compare: return .answered(.sums(Array(repeating: 7, count: 16), isComplete: true))
             case .entries(let entries):
                 var differences = differences

@@ -126,6 +126,27 @@ import Testing
         #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownedChecks == 1)
     }
 
+    @Test func `the time in which an instance was silent goes on over a restart`() throws {
+        let rig = CheckRig()
+        rig.register("a", "ttl=3s")
+        rig.run(seconds: 5)
+        let next = restart(rig["d1"], away: 2 * Duration.minute)
+        let since = try #require(next.node.checks[0].outSince)
+        #expect(next.now.monotonic - since > 2 * Duration.minute)
+    }
+
+    @Test func `a hidden instance stays hidden over a restart, until it renews`() {
+        let rig = CheckRig()
+        rig.register("a", "ttl=3s", more: [(Declarations.removeAfterKey, "5s")])
+        rig.run(seconds: 10)
+        let next = restart(rig["d1"], away: Duration.second)
+        #expect(next.held("a")?.isHidden == true)
+        next.announce("d1")
+        _ = next.renew("a")
+        next.wait(Duration.second)
+        #expect(next.held("a")?.status == .up && next.held("a")?.isHidden == false)
+    }
+
     @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
         let node = started()
         _ = node.register("db", metadata: permanent)

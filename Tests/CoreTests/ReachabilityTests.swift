@@ -133,16 +133,16 @@ struct ReachabilityTests {
         cluster.wait(Duration.minute)
         // Before d1 was announced d2 might have been itself: it was asked twice at the start.
         let times = Array(asked(since: start).dropFirst())
-        #expect((22...42).contains(times.count), "asked \(times.count) times in a minute")
+        #expect((32...62).contains(times.count), "asked \(times.count) times in a minute")
         let pauses = zip(times, times.dropFirst()).map { $1 - $0 }
         let first = [Duration.second / 2, Duration.second, 2 * Duration.second]
         for (index, pause) in pauses.enumerated() {
-            let longest = index < first.count ? first[index] : 3 * Duration.second
+            let longest = index < first.count ? first[index] : 2 * Duration.second
             #expect((longest / 2...longest).contains(pause), "pause \(index)")
         }
         cluster.wait(Duration.hour)
         let late = asked(since: cluster.now.monotonic - Duration.minute)
-        #expect((20...41).contains(late.count), "asked \(late.count) times in the last minute")
+        #expect((30...61).contains(late.count), "asked \(late.count) times in the last minute")
     }
 
     @Test func `a node that shuts this one out is asked as rarely as one that is dead`() {
@@ -153,7 +153,7 @@ struct ReachabilityTests {
         cluster.wait(10 * Duration.second)
         other.forget()
         cluster.wait(Duration.minute)
-        #expect((20...41).contains(other.exchanges.count))
+        #expect((30...61).contains(other.exchanges.count))
     }
 
     @Test func `a node that refuses everything is reported, and later gets what it missed`() throws

@@ -26,6 +26,7 @@ final class Recorder {
             var differences = Differences()
             differences.partCount = entries.parts.count
             return .answered(.entries(differences))
+        case .inquiries: return .answered(.testimonies([]))
         case .events: return .answered(.events([]))
         }
     }

@@ -299,7 +299,7 @@ struct TellingTests {
         #expect(refusals(node) == [key("h1")])
         peer.answer = { exchange in
             switch exchange {
-            case .changes, .events: return Recorder.agree(exchange)
+            case .changes, .events, .inquiries: return Recorder.agree(exchange)
             case .compare:
                 return .answered(.sums(Array(repeating: 7, count: 16), isComplete: true))
             case .entries(let entries):

@@ -27,6 +27,10 @@ final class TestCluster {
     var notAdmitted: Set<String> = []
     /// The nodes that speak exchange version 2. Two of them speak it with each other.
     var current: Set<String> = []
+    /// The nodes that announce no capabilities, like release 1.1.
+    var withoutWitness: Set<String> = []
+    /// Directed pairs of which only the calls of the first fail.
+    var firewalls: Set<String> = []
     /// Further addresses of nodes.
     var aliases: [String: String] = [:]
     /// Every message that left a node.
@@ -217,15 +221,15 @@ final class TestCluster {
         _ caller: TestNode, in version: ExchangeVersion = .v1
     ) {
         let seconds = wall / Duration.second * Duration.second
-        feed(
-            caller,
-            .peerReplied(
-                call.id, PeerReply(node: id, wall: seconds, version: version, outcome: outcome)))
+        var reply = PeerReply(node: id, wall: seconds, version: version, outcome: outcome)
+        reply.capabilities = withoutWitness.contains(call.address) ? [] : .all
+        feed(caller, .peerReplied(call.id, reply))
     }
 
     private func deliver(_ call: PeerCall, from address: String, to caller: TestNode) {
         let pending = Pending(from: address, call: call, due: now.monotonic + call.timeout)
-        if cuts.contains("\(address)>\(call.address)") { return fail(call, "cut off", caller) }
+        let way = "\(address)>\(call.address)"
+        if cuts.contains(way) || firewalls.contains(way) { return fail(call, "cut off", caller) }
         if let recorder = recorders[call.address] {
             guard let outcome = recorder.receive(call.exchange) else {
                 unanswered.append(pending)
@@ -243,7 +247,7 @@ final class TestCluster {
             return fail(call, "refused", caller)
         }
         let id = callee.node.id
-        if notAdmitted.contains("\(address)>\(call.address)") {
+        if notAdmitted.contains(way) {
             return reply(.notAdmitted("code -403"), from: id, at: callee.now.wall, to: call, caller)
         }
         let version: ExchangeVersion = current.isSuperset(of: [address, name]) ? .v2 : .v1

@@ -15,6 +15,11 @@ extension FuzzTests {
             for record in changes.records { check(record) }
             for key in changes.unreadable { checkKey(key.instance.packed, 4) }
         case .compare: break
+        case .inquiries(let inquiries):
+            for inquiry in inquiries {
+                checkKey(inquiry.key.packed, 4)
+                #expect(inquiry.ageMax ?? 0 >= 0)
+            }
         case .entries(let entries):
             for entry in entries.instances { checkKey(entry.key.instance.packed, 4) }
             #expect(Set(entries.parts).count == entries.parts.count)
@@ -31,6 +36,8 @@ extension FuzzTests {
             for record in reply.newer { check(record) }
             for key in reply.refused { checkKey(key.instance.packed, 4) }
         case .same, .sums, .later: break
+        case .testimonies(let testimonies):
+            for testimony in testimonies { checkText(testimony.reason) }
         case .entries(let differences):
             for key in differences.wanted { checkKey(key.instance.packed, 4) }
             for record in differences.records { check(record) }

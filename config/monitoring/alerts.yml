@@ -26,7 +26,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: most hosts that this node checks are silent"
+          summary: "{{ $labels.instance }}: most machines with checks in a zone are silent"
       - alert: DiscoveryChecksNotMade
         expr: >-
           increase(discovery_check_runs_total{result="skipped"}[10m]) > 0 or

@@ -66,7 +66,7 @@ extension Node {
 
     private mutating func copy(_ slot: Int, at now: Moment) {
         let held = registry.slots[slot]
-        guard let instance = held.instance else { return }
+        guard let instance = held.instance, !instance.isHidden else { return }
         fullCopy.rows.append(RegistryView.Row(instance: instance, renewed: held.renewed))
         fullCopy.silences.append(leases.silence(of: UInt32(slot), at: now.monotonic))
     }

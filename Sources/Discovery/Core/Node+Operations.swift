@@ -65,6 +65,9 @@ extension Node {
         case .compare(let sum):
             effects.append(
                 .answer(id, .exchanged(compare(with: sum, in: version, at: now), version)))
+        case .inquiries(let inquiries):
+            let testimonies = testify(inquiries, at: now.monotonic)
+            effects.append(.answer(id, .exchanged(.testimonies(testimonies), version)))
         case .entries(let entries): comparisons.add((entries, version), for: id, of: batch)
         case .events(let query):
             eventQuestions.add(EventQuestion(query: query, version: version), for: id, of: batch)

@@ -33,6 +33,8 @@ package struct HealthReport: Sendable {
     package let critical: Int
     package let warning: Int
     package let permanent: Int
+    package let hidden: Int
+    package let suspected: Int
     /// Checks that this node makes, and runs of them that wait for a socket or for the rate limit.
     package let ownedChecks: Int
     package let waitingChecks: Int
@@ -41,11 +43,12 @@ package struct HealthReport: Sendable {
 
 extension Node {
     package var healthReport: HealthReport {
-        let hidden = verdicts.keys.compactMap(checks.index).map { checks[$0].state }
+        let crashed = verdicts.keys.compactMap(checks.index).map { checks[$0].state }
         return HealthReport(
-            critical: verdicts.count + checks.criticalCount - hidden.count { $0 == .critical },
-            warning: checks.warningCount - hidden.count { $0 == .warning },
-            permanent: permanents.count, ownedChecks: checks.ownedCount,
+            critical: verdicts.count + checks.criticalCount - crashed.count { $0 == .critical },
+            warning: checks.warningCount - crashed.count { $0 == .warning },
+            permanent: permanents.count, hidden: hidden.values.reduce(0) { $0 + $1.count },
+            suspected: suspicions.count, ownedChecks: checks.ownedCount,
             waitingChecks: checks.queue.count, isInDoubt: doubt.isOn && !checks.isEmpty)
     }
 

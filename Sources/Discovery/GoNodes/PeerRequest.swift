@@ -84,6 +84,7 @@ package struct PeerAnswer: Equatable, Sendable {
     package var wall: Int64?
     /// The highest version that both nodes speak. Means nothing without `node`.
     package var version: ExchangeVersion
+    package var capabilities: Capabilities = []
     package var outcome: Outcome
 
     package init(

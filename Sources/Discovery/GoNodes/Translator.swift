@@ -130,6 +130,7 @@ package struct Translator {
             if differences?.wanted.isEmpty == false { verifySoon(call.address) }
             let reply = differences.map { ExchangeReply.entries($0) } ?? .later
             finish(call, PeerReply(outcome: .answered(reply)))
+        case .inquiries: send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         // A Go node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))
         }
@@ -313,7 +314,9 @@ package struct Translator {
             case .noAnswer(let reason), .unable(let reason): .failed(reason)
             case .answered, .all: .failed("the answer does not fit the question")
             }
-        return PeerReply(
+        var reply = PeerReply(
             node: answer.node, wall: answer.wall, version: version, outcome: outcome)
+        reply.capabilities = answer.capabilities
+        return reply
     }
 }

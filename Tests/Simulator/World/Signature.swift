@@ -24,6 +24,7 @@ enum Signature {
         case .entries(let entries):
             entries.instances.reduce(6) { Names.fold($1.key.packed, from: $0) ^ $1.digest }
         case .events(let query): Names.fold(query.app.packed, from: 7)
+        case .inquiries(let inquiries): inquiries.reduce(8) { Names.fold($1.key.packed, from: $0) }
         }
     }
 
@@ -42,6 +43,7 @@ enum Signature {
         case .exchange(.compare): "compare"
         case .exchange(.entries): "entries"
         case .exchange(.events): "events"
+        case .exchange(.inquiries): "inquiries"
         }
     }
 
@@ -63,6 +65,9 @@ enum Signature {
             return "\(name)\(changes.isSameZone ? "" : " across zones")"
                 + (renewals.isEmpty ? "" : " renew \(renewals.joined(separator: " "));")
                 + text(changes.records)
+        case .exchange(.inquiries(let inquiries)):
+            let list = inquiries.map { Names.text($0.key) + ($0.ageMax == nil ? "" : "?") }
+            return "\(name) \(list.joined(separator: " "))"
         case .exchange(.compare(let sum)): return "\(name) \(String(sum, radix: 16))"
         case .exchange(.entries(let entries)):
             let list = entries.instances.map {
@@ -99,6 +104,11 @@ enum Signature {
         case .all(let holdings): return "\(text(holdings.records))"
         case .exchanged(.changes(let reply)):
             return "wants \(reply.wanted), heard \(reply.heard.count), newer\(text(reply.newer))"
+        case .exchanged(.testimonies(let testimonies)):
+            return testimonies.map { testimony in
+                "\(testimony.inquiry): \(testimony.isRecent ? "" : "earlier ")"
+                    + testimony.findings.map { "\($0)" }.joined(separator: " ")
+            }.joined(separator: ", ")
         case .exchanged(.later): return "later"
         case .exchanged(.same): return "same"
         case .exchanged(.sums): return "sums"

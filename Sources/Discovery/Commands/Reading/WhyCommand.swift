@@ -175,6 +175,8 @@ struct InstanceStory {
         let silent = instance["silent_milliseconds"].integer / 1000
         if let (since, evidence) = evidence(instance["critical"]) {
             return "\(hostname) is critical since \(since), and takes no traffic: \(evidence)."
+                + (instance["hidden"] == .boolean(true)
+                    ? " It is left out of all lists until it answers again." : "")
         }
         if instance["drained"] == .boolean(true) {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text

@@ -97,7 +97,8 @@ struct RegisterCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --permanent and --check: cancel the instance once it is critical for this long.",
+            "With --permanent and --check: cancel the instance once it has failed for this long, "
+                + "or hide it while it is silent for longer.",
             valueName: "time"))
     var removeAfter: String?
 

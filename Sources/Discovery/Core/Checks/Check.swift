@@ -21,6 +21,8 @@ package struct Check: Equatable, Sendable {
     package var method = "GET"
     /// Whether a new instance is critical until its checks have passed.
     package var startsCritical = false
+    /// Whether crash detection has added the check; see `PermanentPorts.swift`.
+    var isImplicit = false
 
     /// Only methods that change nothing: a client could otherwise use a node to stop other
     /// services.
@@ -32,6 +34,10 @@ package struct Check: Equatable, Sendable {
         let name = host.contains(":") ? "[\(host)]" : host
         return (kind, port) == (.http, 80) || (kind, port) == (.https, 443)
             ? name : "\(name):\(port)"
+    }
+
+    static func isLoopback(_ host: String) -> Bool {
+        host == "localhost" || host == "::1" || host.hasPrefix("127.")
     }
 
     /// Names the check in evidence. The query is left out.

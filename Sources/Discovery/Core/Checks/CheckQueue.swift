@@ -1,5 +1,14 @@
 /// Bounds the runs of checks in number and rate, overall and for each target.
 struct CheckQueue {
+    /// In the order in which they are served. The last two get only half of the sockets.
+    enum Lane: Int, CaseIterable {
+        case usual
+        /// The run may well time out.
+        case slow
+        /// The instance has been silent for long. However many such there are, they delay no other.
+        case dead
+    }
+
     struct Item {
         let timer: UInt32
         /// `CheckedInstance.serial` when the run was due.
@@ -19,9 +28,8 @@ struct CheckQueue {
     static let targetWindow = 100 * Duration.millisecond
 
     private let socketsMax: Int
-    private var usual = Queue<Item>()
-    /// Checks whose last run was slow. They get only half of the sockets.
-    private var slow = Queue<Item>()
+    /// By lane.
+    private var waiting = Lane.allCases.map { _ in Queue<Item>() }
     /// The tables are never walked: their order differs from run to run.
     private var flights: [UInt64: Item] = [:]
     private var flightsByTarget: [UInt64: Int] = [:]
@@ -33,25 +41,27 @@ struct CheckQueue {
 
     init(socketsMax: Int) { self.socketsMax = socketsMax }
 
-    var count: Int { usual.count + slow.count }
+    var count: Int { waiting.reduce(0) { $0 + $1.count } }
 
     /// When `pop` has an item; nil if none waits, or only the end of a run makes room.
     var nextDue: Int64? {
-        guard isUsualReady || isSlowReady else { return nil }
+        guard readyLane != nil else { return nil }
         return spent < Self.costPerWindow ? .min : windowEnd
     }
 
-    private var isUsualReady: Bool { !usual.isEmpty && flights.count < socketsMax }
-    private var isSlowReady: Bool { !slow.isEmpty && flights.count < socketsMax / 2 }
-
-    mutating func append(_ item: Item, isSlow: Bool) {
-        if isSlow { slow.append(item) } else { usual.append(item) }
+    private var readyLane: Lane? {
+        if !waiting[Lane.usual.rawValue].isEmpty, flights.count < socketsMax { return .usual }
+        guard flights.count < socketsMax / 2 else { return nil }
+        if !waiting[Lane.slow.rawValue].isEmpty { return .slow }
+        return waiting[Lane.dead.rawValue].isEmpty ? nil : .dead
     }
+
+    mutating func append(_ item: Item, to lane: Lane) { waiting[lane.rawValue].append(item) }
 
     mutating func pop(at now: Int64) -> Item? {
         if now >= windowEnd { (windowEnd, spent) = (now.addingSaturated(Self.window), 0) }
-        guard spent < Self.costPerWindow else { return nil }
-        return isUsualReady ? usual.popFirst() : isSlowReady ? slow.popFirst() : nil
+        guard spent < Self.costPerWindow, let lane = readyLane else { return nil }
+        return waiting[lane.rawValue].popFirst()
     }
 
     /// Returns the id of the run; nil if its target has had enough.

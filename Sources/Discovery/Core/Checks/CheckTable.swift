@@ -1,45 +1,12 @@
-/// An instance with checks, as every node holds it.
-struct CheckedInstance {
-    /// What the owner knows of one check.
-    struct Progress {
-        /// When the check runs next, or when the present run was due, monotonic.
-        var due: Int64
-        /// Nil until this node has results enough. Until then `health` stands for it.
-        var state: Health.State?
-        var reason = ""
-        /// Results in a row that were worse than the state; below 0: better.
-        var streak = 0
-        /// Since when nothing answers, monotonic.
-        var silentSince: Int64?
-        /// Whether the last run may have waited for a time-out, or for a name server.
-        var isSlow = false
+/// The instances with checks, and their timers. Entries have dense indices of their own, so an
+/// instance without checks costs nothing here.
+struct CheckTable {
+    enum Timer {
+        case run(index: Int, check: Int)
+        /// The next look at a suspicion, or at the duty as a witness.
+        case review(index: Int)
     }
 
-    let slot: UInt32
-    let checks: [Check]
-    var removeAfter: Int64?
-    /// As in `Record.State`.
-    fileprivate(set) var source: [UInt8] = []
-    fileprivate(set) var headers: [CheckHeader] = []
-    fileprivate(set) var health: Health?
-    /// When this node took the present state of `health`, or a later register, monotonic.
-    fileprivate(set) var changed: Int64 = 0
-    /// One for each check while this node is the owner; otherwise empty.
-    var progress: [Progress] = []
-    /// Tells results that still matter from those of an earlier owner or instance.
-    fileprivate(set) var serial: UInt64 = 0
-    /// The share of the entry in `CheckTable.digest`.
-    fileprivate var digest: UInt64 = 0
-
-    init(slot: UInt32, checks: [Check]) { (self.slot, self.checks) = (slot, checks) }
-
-    var state: Health.State { health?.state ?? .passing }
-    var isOwned: Bool { !progress.isEmpty }
-}
-
-/// The instances with checks, and the timers of those that this node owns. Entries have dense
-/// indices of their own, so an instance without checks costs nothing here.
-struct CheckTable {
     private(set) var entries: [CheckedInstance?] = []
     private var vacant: [Int] = []
     /// By slot. Never walked: the order differs from run to run.
@@ -47,14 +14,18 @@ struct CheckTable {
     private var wheel: TimerWheel
     private var lastSerial: UInt64 = 0
     var queue: CheckQueue
-    /// The digest of all states other than passing. Nodes that agree on them have the same.
+    /// The digest of all evidence other than passing. Nodes that agree on it have the same.
     private(set) var digest: UInt64 = 0
     private(set) var warningCount = 0
     private(set) var criticalCount = 0
-    /// Checks, not instances.
+    /// Checks, not instances. The probes of crash detection are only in the first.
     private(set) var checkCount = 0
+    private(set) var declaredCount = 0
     private(set) var ownedCount = 0
     private var headerBytes = 0
+
+    /// One for each check, and the review.
+    private static let timersPerEntry = Declarations.checksMax + 1
 
     init(socketsMax: Int, now: Int64) {
         wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 2_048, now: now)
@@ -64,6 +35,9 @@ struct CheckTable {
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
     var byteCount: Int { checkCount * 600 + headerBytes }
+    /// What counts against the limit for instances. A store of a release without implicit checks
+    /// must still fit.
+    var declaredBytes: Int { declaredCount * 600 + headerBytes }
     var allIndices: [Int] { entries.indices.filter { entries[$0] != nil } }
 
     var nextDue: Int64? {
@@ -75,89 +49,95 @@ struct CheckTable {
     func index(of slot: UInt32) -> Int? { isEmpty ? nil : indices[slot] }
 
     subscript(index: Int) -> CheckedInstance {
-        get {
-            guard let entry = entries[index] else { preconditionFailure("the entry is vacant") }
-            return entry
-        }
-        set { entries[index] = newValue }
+        guard let entry = entries[index] else { preconditionFailure("the entry is vacant") }
+        return entry
+    }
+
+    /// The way to change an entry, which keeps the counts and the digest right.
+    mutating func update(_ index: Int, _ change: (inout CheckedInstance) -> Void) {
+        guard var entry = entries[index].take() else { preconditionFailure("the entry is vacant") }
+        count(entry, by: -1)
+        change(&entry)
+        count(entry, by: 1)
+        entries[index] = entry
+    }
+
+    /// No count depends on the progress.
+    mutating func update(
+        _ index: Int, _ check: Int, _ change: (inout CheckedInstance.Progress) -> Void
+    ) {
+        guard var progress = entries[index]?.progress[check] else { return }
+        change(&progress)
+        entries[index]?.progress[check] = progress
     }
 
     mutating func insert(_ entry: CheckedInstance) -> Int {
         let index = vacant.popLast() ?? entries.count
         if index == entries.count { entries.append(entry) } else { entries[index] = entry }
         indices[entry.slot] = index
-        checkCount += entry.checks.count
+        count(entry, by: 1)
         return index
     }
 
-    mutating func remove(_ slot: UInt32) {
-        guard let index = index(of: slot) else { return }
-        disown(index)
-        count(index, by: -1)
-        checkCount -= self[index].checks.count
-        headerBytes -= self[index].headers.byteCount
-        (entries[index], indices[slot]) = (nil, nil)
+    mutating func remove(_ index: Int) {
+        stop(index)
+        wheel.cancel(Self.timer(index, Declarations.checksMax))
+        count(self[index], by: -1)
+        (indices[self[index].slot], entries[index]) = (nil, nil)
         vacant.append(index)
     }
 
-    /// Takes what a register has brought besides its content.
-    mutating func setSource(from state: Record.State, of index: Int) {
-        headerBytes += state.checkHeaders.byteCount - self[index].headers.byteCount
-        self[index].source = state.source
-        self[index].headers = state.checkHeaders
-    }
-
-    /// A new process has all of `removeAfter` to come up.
-    mutating func restartClock(of index: Int, at now: Int64) { self[index].changed = now }
-
-    mutating func set(_ health: Health, of index: Int, key: InstanceKey, at now: Int64) {
-        count(index, by: -1)
-        if health.state != self[index].state { self[index].changed = now }
-        self[index].health = health
-        let stamp = ByteHash.join(UInt64(bitPattern: health.since), UInt64(health.state.rawValue))
-        self[index].digest =
-            health.state == .passing
-            ? 0 : ByteHash.join(ByteHash.common.wide(key.packed.span), stamp)
-        count(index, by: 1)
-    }
-
-    private mutating func count(_ index: Int, by difference: Int) {
-        digest ^= self[index].digest
-        if self[index].state == .warning { warningCount += difference }
-        if self[index].state == .critical { criticalCount += difference }
+    private mutating func count(_ entry: CheckedInstance, by sign: Int) {
+        let declared = entry.isImplicit ? 0 : sign * entry.checks.count
+        digest ^= entry.digest
+        checkCount += sign * entry.checks.count
+        declaredCount += declared
+        if entry.isOwned { ownedCount += declared }
+        headerBytes += sign * entry.headers.byteCount
+        if entry.state == .warning { warningCount += sign }
+        if entry.state == .critical { criticalCount += sign }
     }
 
     // MARK: Timers
 
     /// Starts all checks of the entry anew, each at `due`.
-    mutating func own(_ index: Int, due: Int64, now: Int64) {
-        disown(index)
+    mutating func start(_ index: Int, due: Int64, now: Int64) {
         lastSerial += 1
-        self[index].serial = lastSerial
-        self[index].progress = self[index].checks.map { _ in CheckedInstance.Progress(due: due) }
-        ownedCount += self[index].checks.count
-        for check in self[index].checks.indices { schedule(index, check, at: due, now: now) }
+        let checks = self[index].checks
+        entries[index]?.serial = lastSerial
+        entries[index]?.progress = checks.map { _ in CheckedInstance.Progress(due: due) }
+        for check in checks.indices { schedule(index, check, at: due, now: now) }
     }
 
-    mutating func disown(_ index: Int) {
+    mutating func stop(_ index: Int) {
         for check in self[index].progress.indices { wheel.cancel(Self.timer(index, check)) }
-        ownedCount -= self[index].progress.count
-        self[index].progress = []
-        self[index].serial = 0
+        entries[index]?.progress = []
+        entries[index]?.serial = 0
     }
 
     mutating func schedule(_ index: Int, _ check: Int, at due: Int64, now: Int64) {
         entries[index]?.progress[check].due = due
+        entries[index]?.progress[check].isRunning = false
         wheel.catchUp(to: now)
         wheel.schedule(Self.timer(index, check), at: due)
     }
 
-    /// The next check that is due.
-    mutating func popDue(at now: Int64) -> (index: Int, check: Int)? {
+    /// `due` must be within the wheel's horizon of 100 s.
+    mutating func scheduleReview(_ index: Int, at due: Int64, now: Int64) {
+        wheel.catchUp(to: now)
+        wheel.schedule(Self.timer(index, Declarations.checksMax), at: due)
+    }
+
+    func isReviewScheduled(_ index: Int) -> Bool {
+        wheel.isScheduled(Self.timer(index, Declarations.checksMax))
+    }
+
+    mutating func popDue(at now: Int64) -> Timer? {
         while let timer = wheel.popDue(at: now) {
             let (index, check) = Self.place(of: timer)
+            if check == Declarations.checksMax { return .review(index: index) }
             let due = self[index].progress[check].due
-            if due <= now { return (index, check) }
+            if due <= now { return .run(index: index, check: check) }
             schedule(index, check, at: due, now: now)
         }
         return nil
@@ -170,10 +150,10 @@ struct CheckTable {
     }
 
     static func timer(_ index: Int, _ check: Int) -> UInt32 {
-        UInt32(index * Declarations.checksMax + check)
+        UInt32(index * timersPerEntry + check)
     }
 
     private static func place(of timer: UInt32) -> (index: Int, check: Int) {
-        (Int(timer) / Declarations.checksMax, Int(timer) % Declarations.checksMax)
+        (Int(timer) / timersPerEntry, Int(timer) % timersPerEntry)
     }
 }

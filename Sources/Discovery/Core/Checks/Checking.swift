@@ -1,31 +1,50 @@
-/// Runs the checks that this node owns, and turns their results into states.
+/// Runs the checks for which this node is the owner or a witness. Evidence goes on to `Reporting`,
+/// and silence to `Node+Suspicions`.
 extension Node {
     /// How much later than the client's own node the owner may hear of a renewal.
     private static let renewalSlack = 500 * Duration.millisecond
-    /// How often a TTL that has run out is looked at.
-    private static let ttlPause = 500 * Duration.millisecond
     /// So long after a register, one failure is enough: the instance has never passed.
     private static let probation = 10 * Duration.second
-
-    /// An instance that cannot be checked stays critical for so many runs, but not for good.
-    private static let skipsMax = 5
+    /// The least time between two runs that are slowed down.
+    private static let slowInterval = Duration.minute
 
     /// Handles the checks that are due, and begins the runs for which there is room.
     mutating func advanceChecks(to now: Moment) {
-        while let (index, check) = checks.popDue(at: now.monotonic) {
-            let entry = checks[index]
-            let declared = entry.checks[check]
-            if declared.kind == .ttl {
-                checkTTL(index, check, at: now)
-            } else if checkRule != nil {
-                let item = CheckQueue.Item(
-                    timer: CheckTable.timer(index, check), serial: entry.serial,
-                    target: ByteHash.join(hostHash(of: declared, in: entry), UInt64(declared.port)),
-                    cost: declared.kind == .https ? CheckQueue.tlsCost : 1)
-                checks.queue.append(item, isSlow: entry.progress[check].isSlow)
+        while let timer = checks.popDue(at: now.monotonic) {
+            switch timer {
+            case .run(let index, let check): run(index, check, at: now)
+            case .review(let index): review(index, at: now)
             }
         }
         while let item = checks.queue.pop(at: now.monotonic) { begin(item, at: now.monotonic) }
+    }
+
+    private mutating func run(_ index: Int, _ check: Int, at now: Moment) {
+        let entry = checks[index]
+        let declared = entry.checks[check]
+        if declared.kind == .ttl { return checkTTL(index, check, at: now) }
+        if let obstacle = obstacle(to: declared, of: entry) {
+            return finish(index, check, .skipped(obstacle), at: now)
+        }
+        let machine = machineHash(Array(declared.host.utf8), source: entry.source)
+        let item = CheckQueue.Item(
+            timer: CheckTable.timer(index, check), serial: entry.serial,
+            target: ByteHash.join(machine, UInt64(declared.port)),
+            cost: declared.kind == .https ? CheckQueue.tlsCost : 1)
+        checks.update(index, check) { $0.isRunning = true }
+        // A witness is asked because the check has timed out elsewhere.
+        let isSlow = entry.progress[check].isSlow || !entry.isOwned
+        let isDead = Node.isSettled(outSince: entry.outSince, at: now.monotonic)
+        checks.queue.append(item, to: !isSlow ? .usual : isDead ? .dead : .slow)
+    }
+
+    /// Why this node does not even try the check; nil if it does.
+    private func obstacle(to check: Check, of entry: CheckedInstance) -> String? {
+        if checkRule == nil { return "this node makes no checks" }
+        if Check.isLoopback(check.host), isOfAnotherNode(entry.source) {
+            return "only the node that took the register can call its loopback address"
+        }
+        return check.isImplicit && !mayProbe(entry) ? "crash detection may not call it" : nil
     }
 
     private mutating func begin(_ item: CheckQueue.Item, at now: Int64) {
@@ -34,8 +53,8 @@ extension Node {
             let pause = cluster.random.jittered(Duration.second, downTo: 10)
             return checks.schedule(index, check, at: now + pause, now: now)
         }
+        checks.update(index, check) { $0.due = now }
         let entry = checks[index]
-        checks[index].progress[check].due = now
         let run = CheckRun(
             id: id, check: entry.checks[check], source: address(in: entry.source),
             headers: entry.headers.filter { $0.check == check })
@@ -50,124 +69,140 @@ extension Node {
         if inputAge > 0 {
             return checks.schedule(index, check, at: now.monotonic, now: now.monotonic)
         }
-        // The jitter spreads checks that began together.
-        let pause = cluster.random.jittered(checks[index].checks[check].interval, downTo: 95)
-        checks.schedule(
-            index, check, at: checks[index].progress[check].due + pause, now: now.monotonic)
-        statistics.checks[Finding(result).outcome, default: 0] += 1
-        judge(index, check, Finding(result), at: now)
+        let outcome = result.classified.outcome
+        if checks[index].isImplicit {
+            statistics.countProbe(outcome)
+        } else {
+            statistics.checks[outcome, default: 0] += 1
+        }
+        finish(index, check, result, at: now)
     }
 
-    /// After a start or a stop of this node, the client has a whole TTL to be heard.
+    /// Takes in the result of a run, and schedules the next.
+    private mutating func finish(
+        _ index: Int, _ check: Int, _ result: CheckRun.Result, at now: Moment
+    ) {
+        let before = checks[index].progress[check]
+        record(result, index, check, began: before.due, at: now)
+        // The jitter spreads checks that began together.
+        let pause = cluster.random.jittered(interval(index, check, at: now), downTo: 95)
+        let due = before.due < before.wanted ? now.monotonic : before.due + pause
+        checks.schedule(index, check, at: due, now: now.monotonic)
+        follow(index, check, after: before, at: now)
+    }
+
+    /// The owner goes on at full pace while the guarantees hold, so that it notices a healing.
+    private func interval(_ index: Int, _ check: Int, at now: Moment) -> Int64 {
+        let entry = checks[index]
+        let usual = entry.checks[check].interval
+        if entry.isImplicit {
+            return crashProbeInterval(of: entry, isNew: isNew(entry, at: now)) ?? usual
+        }
+        guard let silence = entry.silence, silence.isHidden,
+            !entry.isOwned || now.monotonic - silence.since >= settings.protectionCeiling
+        else { return usual }
+        return max(usual, Node.slowInterval)
+    }
+
+    /// Has the probes of the entry run at `time` or later, unless they have.
+    mutating func requireRuns(of index: Int, since time: Int64, at now: Int64) {
+        let entry = checks[index]
+        for (check, progress) in entry.progress.enumerated()
+        where entry.checks[check].kind != .ttl && progress.began < time {
+            checks.update(index, check) { $0.wanted = max($0.wanted, min(time, now)) }
+            if !progress.isRunning, progress.due > now {
+                checks.schedule(index, check, at: now, now: now)
+            }
+        }
+    }
+
+    // MARK: TTLs
+
+    /// The timer notices that a TTL runs out, and `heartbeatArrived` that it is renewed.
     private mutating func checkTTL(_ index: Int, _ check: Int, at now: Moment) {
+        let before = checks[index].progress[check]
         let (lease, ttl) = (leases[checks[index].slot], checks[index].checks[check].interval)
         let allowed = ttl + (lease.isHere ? 0 : Node.renewalSlack)
         let isInTime = now.monotonic < lease.renewed + allowed
-        let due = isInTime ? lease.renewed + allowed : now.monotonic + Node.ttlPause
+        // After a start or a stop of this node, the client has a whole TTL to be heard.
+        let end = isInTime ? lease.renewed + allowed : leases.listeningSince + allowed
+        let due = end > now.monotonic ? end : now.monotonic + ttl
         checks.schedule(index, check, at: due, now: now.monotonic)
-        if isInTime {
-            judge(index, check, Finding(.connected), at: now)
-        } else if now.monotonic >= leases.listeningSince + allowed {
-            let length = DurationText.text(milliseconds: Int(ttl / Duration.millisecond))
-            judge(index, check, Finding(.silent("of \(length) has run out")), at: now)
+        if !isInTime, now.monotonic < end { return }
+        let result = isInTime ? .connected : CheckRun.Result.silent(Node.expiry(of: ttl))
+        record(result, index, check, began: now.monotonic, at: now)
+        follow(index, check, after: before, at: now)
+    }
+
+    static func expiry(of ttl: Int64) -> String {
+        "of \(DurationText.text(milliseconds: Int(ttl / Duration.millisecond))) has run out"
+    }
+
+    /// Called when the client of an instance was heard, here or at another node.
+    mutating func heartbeatArrived(for slot: UInt32, at now: Int64) {
+        guard let index = checks.index(of: slot) else { return }
+        let entry = checks[index]
+        for check in entry.checks.indices where entry.checks[check].kind == .ttl {
+            if entry.silence?.check == check || entry.hasUnconfirmedEvidence {
+                checks.scheduleReview(index, at: now, now: now)
+            }
+            if !entry.progress.isEmpty, entry.progress[check].outcome != .passed {
+                checks.schedule(index, check, at: now, now: now)
+            }
         }
     }
 
-    private mutating func judge(_ index: Int, _ check: Int, _ finding: Finding, at now: Moment) {
-        let (declared, held) = (checks[index].checks[check], checks[index].state)
-        var progress = checks[index].progress[check]
-        progress.silentSince =
-            finding.outcome == .silent ? progress.silentSince ?? now.monotonic : nil
-        progress.isSlow = finding.outcome == .silent || finding.outcome == .skipped
-        checks[index].progress[check] = progress
-        let isDoubted = isDoubted(index, check, at: now.monotonic)
-        let (old, new) = (progress.state ?? held, isDoubted ? .warning : finding.state)
+    // MARK: Results
+
+    /// Changes the outcome of the check once there are enough such results in a row.
+    private mutating func record(
+        _ result: CheckRun.Result, _ index: Int, _ check: Int, began: Int64, at now: Moment
+    ) {
+        let (entry, (outcome, text)) = (checks[index], result.classified)
+        let declared = entry.checks[check]
+        var progress = entry.progress[check]
+        let assumed = entry.isOutBySilence ? .critical : entry.acceptedState
+        let (old, new) = (progress.outcome?.severity ?? assumed, outcome.severity)
         progress.streak = new > old ? max(progress.streak, 0) + 1 : min(progress.streak, 0) - 1
+        let isFirst = progress.outcome == nil
         let isDecided =
-            switch finding.outcome {
+            switch outcome {
             case _ where new == old: true
-            case .skipped where new < old:
-                -progress.streak >= max(declared.successes, Node.skipsMax)
-            case .failed where isOnProbation(index, check, at: now): true
-            default:
-                new > old
-                    ? progress.streak >= declared.failures
-                    : isDoubted || -progress.streak >= declared.successes
+            case .failed where isFirst && !entry.isImplicit && isNew(entry, at: now): true
+            // The node that asks a witness has counted already.
+            case .silent where isFirst && !entry.isOwned: true
+            case .skipped where isFirst && !entry.isOwned: true
+            default: abs(progress.streak) >= (new > old ? declared.failures : declared.successes)
             }
         if isDecided {
-            (progress.state, progress.streak) = (new, 0)
-            let doubt = isDoubted ? ", but most hosts are silent, so this may be the network" : ""
-            progress.reason = new == .passing ? "" : "\(declared.subject) \(finding.text)\(doubt)"
+            (progress.outcome, progress.streak) = (outcome, 0)
+            progress.reason = outcome == .passed ? "" : "\(declared.subject) \(text)"
         }
-        checks[index].progress[check] = progress
-        conclude(index, at: now)
+        progress.began = began
+        progress.isSlow = outcome == .silent || outcome == .skipped
+        checks.update(index, check) { $0 = progress }
+        if progress.isSlow, declared.kind != .ttl {
+            checks.update(index) { $0.failingSince = now.monotonic }
+        }
     }
 
-    private func isOnProbation(_ index: Int, _ check: Int, at now: Moment) -> Bool {
-        let entry = checks[index]
+    private func isNew(_ entry: CheckedInstance, at now: Moment) -> Bool {
         let age = now.wall.subtractingSaturated(registry.instance(at: entry.slot).upSince)
-        return entry.progress[check].state == nil && age.magnitude < Node.probation
+        return age.magnitude < Node.probation
     }
 
-    /// The instance has the worst state of its checks. It gets better only when all have spoken.
-    private mutating func conclude(_ index: Int, at now: Moment) {
-        let entry = checks[index]
-        guard let worst = entry.progress.max(by: { $0.state ?? .passing < $1.state ?? .passing }),
-            let state = worst.state
-        else { return }
-        let isComplete = entry.progress.allSatisfy { $0.state != nil }
-        // The first evidence replaces the reason of a start, although the state stays.
-        let isFirst = entry.health?.reason.elementsEqual(Node.awaitingFirstPass.utf8) == true
-        if state > entry.state || (state < entry.state && isComplete)
-            || (isFirst && state == .critical)
-        {
-            return report(state, of: index, because: worst.reason, at: now)
+    /// Acts on a result. `before`: the progress without it. The instance may be gone afterwards.
+    private mutating func follow(
+        _ index: Int, _ check: Int, after before: CheckedInstance.Progress, at now: Moment
+    ) {
+        let finding = checks[index].progress[check].finding
+        // A port that was never open may be behind a firewall.
+        if finding == .silent, !checks[index].isImplicit || checks[index].latest != nil {
+            suspect(index, at: now.monotonic)
         }
-        guard state == .critical, let limit = entry.removeAfter,
-            now.monotonic - entry.changed >= limit,
-            worst.silentSince == nil || !isInDoubt(at: now.monotonic)
-        else { return }
-        let old = registry.instance(at: entry.slot)
-        let version = nextVersion(after: old.version, at: now)
-        remove(entry.slot, cancelled: version, at: now)
-        effects.append(.note(.removed(old.key)))
-        let length = DurationText.text(milliseconds: Int(limit / Duration.millisecond))
-        remember(
-            .cancelled, old.key, version: version, origin: selfOrigin,
-            text: Array("it was critical for \(length)".utf8), at: now.wall)
-        tell([old.key], from: .client, at: now.monotonic)
-    }
-}
-
-/// The kinds of results that are counted.
-package enum CheckOutcome: String, CaseIterable, Sendable {
-    case passed, warned, failed, silent, skipped
-}
-
-/// What one result says by itself.
-private struct Finding {
-    let outcome: CheckOutcome
-    let text: String
-
-    init(_ result: CheckRun.Result) {
-        (outcome, text) =
-            switch result {
-            case .connected, .status(200..<300): (.passed, "")
-            case .status(429): (.warned, "answers 429")
-            case .status(let code) where (300..<400).contains(code):
-                (.warned, "answers \(code), and redirects are not followed")
-            case .status(let code): (.failed, "answers \(code)")
-            case .failed(let text): (.failed, text)
-            case .silent(let text): (.silent, text)
-            case .skipped(let text): (.skipped, "is not checked: \(text)")
-            }
-    }
-
-    var state: Health.State {
-        switch outcome {
-        case .passed: .passing
-        case .warned, .skipped: .warning
-        case .failed, .silent: .critical
+        if finding != before.finding || before.began < before.wanted {
+            announceFindings(of: index, at: now.monotonic)
         }
+        reportEvidence(of: index, at: now)
     }
 }

@@ -23,7 +23,10 @@ package struct Declarations: Equatable, Sendable {
 
     package private(set) var lifetime = Lifetime.nodeLease
     package private(set) var checks: [Check] = []
-    /// How long a permanent instance may be critical before it is cancelled, nanoseconds.
+    /// `checks`, or the implicit one of a permanent instance that has none.
+    private(set) var checksToRun: [Check] = []
+    /// How long a permanent instance may fail before it is cancelled, or be silent before it is
+    /// hidden, nanoseconds.
     package private(set) var removeAfter: Int64?
     /// What is wrong with the first malformed entry. Such entries are left out: a client is
     /// refused, but a Go node takes anything.
@@ -44,6 +47,9 @@ package struct Declarations: Equatable, Sendable {
                 problem = problem ?? "metadata \(Malformed.quote(entry.key)): \(error.message)"
             }
         }
+        let implicit =
+            lifetime == .permanent && checks.isEmpty ? Check.implicit(for: addresses) : nil
+        checksToRun = implicit.map { [$0] } ?? checks
         if removeAfter != nil, lifetime != .permanent || checks.isEmpty {
             removeAfter = nil
             problem =

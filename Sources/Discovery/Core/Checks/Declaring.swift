@@ -63,33 +63,58 @@ extension Node {
             permanents.remove(slot)
             grantLease(slot, declared, lease)
         }
-        if before.checks != declared.checks {
-            checks.remove(slot)
+        if before.checksToRun != declared.checksToRun {
+            removeChecks(of: slot)
             showHealth(of: slot, at: now)
         }
-        addChecks(of: slot, declared)
+        addChecks(of: slot, declared, at: now.monotonic)
     }
 
     /// `noteSource` follows, and picks the owner.
-    mutating func addChecks(of slot: UInt32, _ declared: Declarations) {
-        if declared.checks.isEmpty { return }
+    mutating func addChecks(of slot: UInt32, _ declared: Declarations, at now: Int64) {
+        if declared.checksToRun.isEmpty { return }
+        let key = registry.instance(at: slot).key
+        let zone = Roster.zone(key.packed.span.extracting(key.zone.range))
         let index =
             checks.index(of: slot)
-            ?? checks.insert(CheckedInstance(slot: slot, checks: declared.checks))
-        checks[index].removeAfter = declared.removeAfter
+            ?? checks.insert(
+                CheckedInstance(slot: slot, checks: declared.checksToRun, zone: zone, at: now))
+        checks.update(index) { $0.removeAfter = declared.removeAfter }
+    }
+
+    mutating func removeChecks(of slot: UInt32) {
+        guard let index = checks.index(of: slot) else { return }
+        forgetHidden(index)
+        suspicions[index] = nil
+        checks.remove(index)
     }
 
     /// Called when a new version is stored. `isNewProcess`: it comes from a register.
     mutating func noteSource(
-        in state: Record.State, of slot: UInt32, isNewProcess: Bool, at now: Int64
+        in state: Record.State, of slot: UInt32, isNewProcess: Bool, at now: Moment
     ) {
         guard let index = checks.index(of: slot) else { return }
-        if !state.source.isEmpty { checks.setSource(from: state, of: index) }
-        if isNewProcess { checks.restartClock(of: index, at: now) }
-        assign(index, due: now, at: now)
-        if isNewProcess, checks[index].isOwned, checks[index].state != .passing {
-            checks.own(index, due: now, now: now)
+        let time = now.monotonic
+        setSource(from: state, of: index)
+        assign(index, due: time, at: time)
+        let mayBeHidden = checks[index].removeAfter != nil
+        if mayBeHidden ? isNewProcess : checks[index].silence?.isHidden == true {
+            restartSilence(of: index, at: now)
         }
+        guard isNewProcess else { return }
+        checks.update(index) { $0.failingSince = time }
+        if !checks[index].progress.isEmpty, checks[index].state != .passing {
+            checks.start(index, due: time, now: time)
+        }
+    }
+
+    /// Takes what a register has brought besides its content.
+    mutating func setSource(from state: Record.State, of index: Int) {
+        if !state.source.isEmpty {
+            checks.update(index) { ($0.source, $0.headers) = (state.source, state.checkHeaders) }
+        }
+        let machine = machineHash(of: checks[index], state.content)
+        checks.update(index) { $0.machine = machine }
     }
 
     /// The address that the instance was registered from, if it has checks.

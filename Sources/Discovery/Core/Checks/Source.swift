@@ -15,21 +15,29 @@ extension Channel {
 }
 
 extension Node {
-    /// The address in a source; empty if there is none, or if it means another machine here.
-    func address(in source: [UInt8]) -> [UInt8] {
+    /// Whether the address in the source means something only at another node.
+    func isOfAnotherNode(_ source: [UInt8]) -> Bool {
         source.count > 16 && !source[16...].elementsEqual(selfOrigin)
-            ? [] : Array(source.prefix(16))
     }
 
-    /// Tells the hosts of checks apart. `localhost` is another one for each source.
-    func hostHash(of check: Check, in entry: CheckedInstance) -> UInt64 {
-        let key = registry.instance(at: entry.slot).key
-        let bytes =
-            if check.kind == .ttl {
-                Array(key.packed[key.hostname.range])
-            } else {
-                check.host == "localhost" ? entry.source : Array(check.host.utf8)
-            }
+    /// The address in a source; empty if there is none, or if it means another machine here.
+    func address(in source: [UInt8]) -> [UInt8] {
+        isOfAnotherNode(source) ? [] : Array(source.prefix(16))
+    }
+
+    /// Tells machines apart. A loopback address is another one for each source.
+    func machineHash(_ host: [UInt8], source: [UInt8]) -> UInt64 {
+        let bytes = Check.isLoopback(String(decoding: host, as: UTF8.self)) ? host + source : host
         return registry.hash.wide(bytes.span)
+    }
+
+    /// The machine that the first probe calls, or else that of the instance's first address.
+    func machineHash(of entry: CheckedInstance, _ content: InstanceContent) -> UInt64 {
+        if let probe = entry.checks.first(where: { $0.kind != .ttl }) {
+            return machineHash(Array(probe.host.utf8), source: entry.source)
+        }
+        let address = content.addresses.first ?? []
+        return machineHash(
+            URLParts(address).map { Array($0.host) } ?? address, source: entry.source)
     }
 }

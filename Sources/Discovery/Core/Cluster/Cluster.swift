@@ -75,6 +75,7 @@ struct Cluster {
     func peer(awaiting call: UInt64) -> Int? {
         peers.indices.first {
             peers[$0].delivery?.call == call || peers[$0].question?.call == call
+                || peers[$0].inquiries.flight?.call == call
         }
     }
 
@@ -113,6 +114,8 @@ extension Node {
             if cluster.peers[peer].questionDue <= now.monotonic { ask(peer, at: now) }
         }
         for peer in cluster.peers.indices { deliver(to: peer, at: now) }
+        if checks.isEmpty { return }
+        for peer in cluster.peers.indices { sendInquiries(to: peer, at: now.monotonic) }
     }
 
     /// Whether the peer may be asked a question. A starting node asks only those configured nodes

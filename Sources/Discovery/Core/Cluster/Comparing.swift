@@ -40,11 +40,14 @@ extension Node {
     // MARK: Asking
 
     /// Asks the peer whether it holds the same as this node. A peer that is no target is only asked
-    /// whether it is reachable, unless this node is starting.
+    /// whether it is reachable, unless this node is starting, or misses a node: the usual ways may
+    /// be broken then.
     mutating func ask(_ peer: Int, at now: Moment) {
         let interval = cluster.settings.comparisonInterval
         let next = now.monotonic.addingSaturated(cluster.random.jittered(interval, downTo: 80))
-        let isCompared = cluster.joining != nil || cluster.peers[peer].target != nil
+        let isCompared =
+            cluster.joining != nil || cluster.peers[peer].target != nil
+            || (cluster.peers[peer].isCurrentRelease && cluster.peers.contains(where: \.isMissed))
         let kind = isCompared ? Question.Kind.sums : .greeting
         let exchange: Exchange =
             isCompared
@@ -53,22 +56,27 @@ extension Node {
         if isCompared { cluster.peers[peer].statistics.comparisons += 1 }
         // Comparisons cover neither verdicts nor renewals. The peer may know of renewals that this
         // node was never told of.
-        if cluster.peers[peer].target != nil {
-            resendVerdicts(to: peer, at: now.monotonic)
-            for slot in leases.late { cluster.peers[peer].outbox.renew(slot, at: now.monotonic) }
-        }
+        if cluster.peers[peer].target != nil { resendVerdicts(to: peer, at: now.monotonic) }
+        ask(peer, about: leases.late, at: now.monotonic)
         let question = Question(call: call(peer, exchange), kind: kind)
         cluster.peers[peer].asked(question, next: next, at: now.monotonic)
     }
 
-    /// Asks a peer whether it is reachable, unless something else shows that.
+    /// Asks a peer whether it is reachable, unless something else shows that. Only the response to
+    /// changes says whether the peer can call this node, so other responses do not do for long.
     mutating func ping(_ peer: Int, ifSilentFor interval: Int64, at now: Int64) {
         guard cluster.peers[peer].question == nil, cluster.peers[peer].comparison == nil,
             now - (cluster.peers[peer].lastAnswered ?? now) >= interval
+                || now - (cluster.peers[peer].lastChangesReply ?? now) >= 3 * interval
         else { return }
         let changes = Changes(isSameZone: cluster.peers[peer].zone == settings.zone)
         cluster.peers[peer].question = Question(
             call: call(peer, .changes(changes)), kind: .greeting)
+    }
+
+    /// Health is pushed. From a peer that cannot call this node it has to be fetched.
+    private func healthParts(of peer: Int) -> [UInt16] {
+        cluster.peers[peer].missesThisNode ? [registry.healthPart] : []
     }
 
     /// The states of checks have a bucket of their own, which version 1 lacks.
@@ -82,7 +90,8 @@ extension Node {
         switch (question.kind, reply) {
         case (.sums, .same(let isComplete)):
             cluster.peers[peer].statistics.skipped = 0
-            cluster.peers[peer].comparison = Comparison(isComplete: isComplete, parts: [])
+            cluster.peers[peer].comparison = Comparison(
+                isComplete: isComplete, parts: healthParts(of: peer))
         case (.sums, .sums(let sums, let isComplete)) where registry.canCompare(sums):
             let digest = sums.dropFirst(registry.bucketCount).first
             if let digest, digest != checks.digest { resendHealth(to: peer, at: now.monotonic) }
@@ -90,7 +99,8 @@ extension Node {
             if isAnotherTelling(than: peer) { return }
             cluster.peers[peer].statistics.skipped = 0
             cluster.peers[peer].comparison = Comparison(
-                isComplete: isComplete, parts: registry.parts(differingFrom: sums))
+                isComplete: isComplete,
+                parts: healthParts(of: peer) + registry.parts(differingFrom: sums))
         // An answer that waited while this process was stopped is too old to be merged.
         case (.entries, .entries(let differences)) where inputAge == 0:
             take(differences, from: peer, at: now)
@@ -269,6 +279,12 @@ extension Node {
         var differences = Differences()
         var size = 0
         parts: for part in entries.parts {
+            if part == registry.healthPart {
+                let room = cluster.settings.replyBytesMax - size
+                if room <= 0 { break }
+                differences.records += unwellRecords(bytesMax: room, at: now.monotonic)
+                size = cluster.settings.replyBytesMax
+            }
             for drain in registry.drains(in: part, at: now.monotonic) {
                 let told = theirs[drain.key]
                 if told?.digest == drain.digest { continue }

@@ -10,6 +10,8 @@ package enum Exchange: Equatable, Sendable {
     case entries(Entries)
     /// An operator's question: what does the receiver remember?
     case events(EventQuery)
+    /// Only for a node with `Capabilities.witness`.
+    case inquiries([Inquiry])
 }
 
 package enum ExchangeReply: Equatable, Sendable {
@@ -21,6 +23,7 @@ package enum ExchangeReply: Equatable, Sendable {
     case entries(Differences)
     /// The latest first.
     case events([Event])
+    case testimonies([Testimony])
     /// The node is reachable, but cannot answer this question at present.
     case later
 }
@@ -81,6 +84,8 @@ package struct ChangesReply: Equatable, Sendable {
     package var newer: [Record] = []
     /// Instances that the answering node did not take, because of its limits.
     package var refused: [InstanceKey] = []
+    /// The addresses of the nodes that the answering node calls in vain, if it has checks.
+    package var missed: [String] = []
 
     package init() {}
 }

@@ -45,6 +45,7 @@ extension Node {
             cluster.peers[peer].announced = member.version
         }
         chooseTargets(at: now.monotonic)
+        noteRosterChange(at: now.monotonic)
     }
 
     /// Makes the peers agree with the settings. A node that is no longer configured stays a member

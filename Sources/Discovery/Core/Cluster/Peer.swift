@@ -1,8 +1,8 @@
 /// Another node of the cluster as this node sees it, or an address that has never answered.
 ///
 /// `Node` reports events to the peer (`answered`, `failed`, `refusedAll`, `hungUp`). The peer
-/// derives its state from them, and the time of the next question. Two calls to a peer may be under
-/// way, one that tells changes and one that asks a question. So a long answer delays no write.
+/// derives its state from them, and the time of the next question. Three calls to a peer may be
+/// under way: changes, a question, and inquiries. So a long answer delays no write.
 struct Peer {
     enum State: Equatable {
         /// No node has answered at the address yet.
@@ -61,6 +61,11 @@ struct Peer {
     private(set) var node: NodeID?
     /// The exchange version of the last response. Means nothing without `node`.
     var version = ExchangeVersion.v1
+    var capabilities: Capabilities = []
+    /// Whether the peer has said that its calls to this node fail.
+    var missesThisNode = false
+    /// When the peer last had the occasion to say so, monotonic.
+    var lastChangesReply: Int64?
     /// Failed calls in a row.
     private(set) var failures = 0
     /// When the peer answered last, monotonic.
@@ -78,6 +83,7 @@ struct Peer {
     /// Changes that were sent to the peer and are not acknowledged yet.
     var delivery: Delivery?
     var question: Question?
+    var inquiries = InquiryQueue()
     /// The comparison that is under way.
     var comparison: Comparison?
     var statistics = PeerStatistics()
@@ -94,6 +100,9 @@ struct Peer {
     }
 
     var isReachable: Bool { state == .reachable }
+
+    /// Whether the last call has failed.
+    var isMissed: Bool { failures > 0 }
 
     var isRefusing: Bool { if case .refusing = state { true } else { false } }
 
@@ -115,6 +124,9 @@ struct Peer {
 
     /// Whether the peer is a Go node or of release 1.0, and so knows nothing of health.
     var isOlderRelease: Bool { isGoNode || (node != nil && version == .v1 && state != .thisNode) }
+
+    /// Whether the peer answers, and is of this release or a later one.
+    var isCurrentRelease: Bool { isReachable && capabilities.contains(.witness) }
 
     /// Whether the peer has not acknowledged what it was to be told of the key.
     func isOwed(_ key: InstanceKey) -> Bool {

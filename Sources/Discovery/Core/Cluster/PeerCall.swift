@@ -42,6 +42,8 @@ package struct PeerReply: Equatable, Sendable {
     package var wall: Int64?
     /// The version that the exchange was sent in. Means nothing without `node`.
     package var version: ExchangeVersion
+    /// Means nothing without `node`.
+    package var capabilities: Capabilities = []
     package var outcome: Outcome
 
     package init(

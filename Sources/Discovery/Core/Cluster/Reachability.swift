@@ -15,7 +15,7 @@ extension Node {
 
     private func timeout(of exchange: Exchange) -> Int64 {
         switch exchange {
-        case .changes, .compare, .events: cluster.settings.callTimeout
+        case .changes, .compare, .events, .inquiries: cluster.settings.callTimeout
         case .entries: cluster.settings.entriesTimeout
         }
     }
@@ -54,11 +54,16 @@ extension Node {
         if let question = cluster.peers[peer].question, question.call == call {
             return question.kind != .entries
         }
-        return cluster.peers[peer].delivery?.refusal != nil
+        return cluster.peers[peer].delivery.map { $0.call == call && $0.refusal != nil } == true
     }
 
     private mutating func noteVersion(of reply: PeerReply, by peer: Int, at now: Moment) {
         guard case .answered = reply.outcome, reply.node != nil else { return }
+        cluster.peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
+        if case .answered(.changes(let changes)) = reply.outcome {
+            cluster.peers[peer].missesThisNode = changes.missed.contains(self.address)
+            cluster.peers[peer].lastChangesReply = now.monotonic
+        }
         let address = cluster.peers[peer].address
         if reply.version.rawValue < cluster.peers[peer].version.rawValue,
             limitNotes.admits("version of \(address)", at: now.monotonic)
@@ -103,6 +108,11 @@ extension Node {
             } else {
                 refusedDelivery(delivery, by: peer, "an unexpected answer", at: now)
             }
+        } else if let flight = cluster.peers[peer].inquiries.flight, flight.call == call {
+            cluster.peers[peer].inquiries.flight = nil
+            if case .answered(.testimonies(let testimonies)) = outcome {
+                take(testimonies, to: flight, from: peer, at: now)
+            }
         } else if let question = cluster.peers[peer].question, question.call == call {
             cluster.peers[peer].question = nil
             if cluster.peers[peer].state == .thisNode {
@@ -131,6 +141,7 @@ extension Node {
         cluster.peers[peer].statistics.callsFailed += 1
         cluster.peers[peer].statistics.divergent = 0
         cluster.peers[peer].question = nil
+        cluster.peers[peer].inquiries = InquiryQueue()
         // Another announced node may take the place of an address that has never answered.
         if cluster.membersRefused > 0, cluster.peers[peer].state == .unknown {
             cluster.areMembersStale = true
@@ -151,6 +162,10 @@ extension Node {
         guard let transition else { return }
         let (address, zone) = (cluster.peers[index].address, cluster.peers[index].zone)
         chooseTargets(at: now.monotonic)
+        noteRosterChange(at: now.monotonic)
+        if transition == .found || transition == .recovered, !isJoining {
+            leases.lastReunion = now.monotonic
+        }
         switch transition {
         case .found: effects.append(.note(.peerFound(address, zone: zone)))
         case .recovered: effects.append(.note(.peerRecovered(address, zone: zone)))

@@ -25,11 +25,17 @@ extension Node {
         for peer in cluster.peers.indices { cluster.peers[peer].outbox.forgetRenewal(slot) }
     }
 
-    /// Asks the targets whether they know of later renewals of these instances, which are overdue
-    /// here. This helps if only the path by which renewals reach this node is broken.
-    mutating func askAbout(_ slots: [UInt32], at now: Int64) {
-        for peer in cluster.peers.indices where cluster.peers[peer].target != nil {
-            for slot in slots { cluster.peers[peer].outbox.renew(slot, at: now) }
+    /// Asks whether the peer knows of later renewals of these instances, which are overdue here.
+    /// This helps if only the path by which renewals reach this node is broken. A peer that is no
+    /// target is asked about the instances of its own zone.
+    mutating func ask(_ peer: Int, about slots: [UInt32], at now: Int64) {
+        let isTarget = cluster.peers[peer].target != nil
+        guard isTarget || cluster.peers[peer].isCurrentRelease else { return }
+        let zone = Array(cluster.peers[peer].zone.utf8)
+        for slot in slots {
+            let key = registry.instance(at: slot).key
+            guard isTarget || key.packed[key.zone.range].elementsEqual(zone) else { continue }
+            cluster.peers[peer].outbox.renew(slot, at: now)
         }
     }
 
@@ -41,7 +47,7 @@ extension Node {
         boundOutbox(of: peer, at: now)
         if cluster.peers[peer].resends.writeCount > 0 { takeResends(for: peer, at: now.monotonic) }
         guard let due = deliveryDue(of: peer), due <= now.monotonic else { return }
-        var changes = Changes(isSameZone: cluster.peers[peer].target == .ownZone)
+        var changes = Changes(isSameZone: cluster.peers[peer].zone == settings.zone)
         var size = 0
         let writes = takeWrites(from: peer, into: &changes, &size, at: now.monotonic)
         takeRenewals(from: peer, into: &changes, &size, at: now.monotonic)
@@ -269,7 +275,7 @@ extension Node {
         let sender: Sender = changes.isSameZone ? .ownZone : .otherZone
         var reply = ChangesReply()
         var size = 0
-        reply.refused = changes.unreadable
+        (reply.refused, reply.missed) = (changes.unreadable, missedPeers)
         for record in changes.records {
             statistics.recordsReceived += 1
             switch take(record, from: sender, at: now) {
@@ -320,14 +326,14 @@ extension Node {
         let merged = merge(record, at: now)
         switch merged {
         case .taken: tell([record.key], from: sender, at: now.monotonic)
-        case .same:
+        case .same where record.kind != .evicted:
             // If this node knows the record from a comparison, it has not told its zone yet.
             tell([record.key], from: sender, at: now.monotonic)
             // The record also says how long ago its client was heard of, which may be news.
             if record.state != nil, let slot = registry.find(record.key.packed.span) {
                 renew(slot, silence: record.silence, from: sender, at: now)
             }
-        case .stale, .refused: break
+        case .same, .stale, .refused: break
         }
         return merged
     }

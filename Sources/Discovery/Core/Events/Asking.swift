@@ -119,11 +119,18 @@ extension Node {
         guard !query.hostname.isEmpty, let app = registry.findApplication(key.packed.span) else {
             return []
         }
-        return registry.applications[Int(app)].zones.prefix(EventReport.rowsMax).compactMap {
-            zone in
+        var zones = registry.applications[Int(app)].zones.map(\.name)
+        for index in registry.applications[Int(app)].hiddenCount > 0
+            ? hidden.values.joined().sorted() : []
+        {
+            let key = registry.instance(at: checks[index].slot).key
+            let zone = Array(key.packed[key.zone.range])
+            if key.app == query.app, !zones.contains(zone) { zones.append(zone) }
+        }
+        return zones.prefix(EventReport.rowsMax).compactMap { zone in
             let key = InstanceKey(
                 env: Array(key.packed[key.env.range]), appid: Array(key.packed[key.appid.range]),
-                zone: zone.name, hostname: query.hostname)
+                zone: zone, hostname: query.hostname)
             guard let key, let slot = registry.find(key.packed.span) else { return nil }
             let instance = registry.instance(at: slot)
             let silence = leases.silence(of: slot, at: now)
@@ -131,7 +138,7 @@ extension Node {
                 key: key, status: instance.status, isDrained: instance.isDrained,
                 silence: silence, isOverdue: silence >= leases.overdueAfter(of: slot),
                 health: health(of: slot), isPermanent: permanents.contains(slot),
-                checker: checker(of: slot))
+                isHidden: instance.isHidden, checker: checker(of: slot))
         }
     }
 }

@@ -112,6 +112,7 @@ package struct EventReport: Equatable, Sendable {
         /// Nil if the instance passes.
         package var health: Health?
         package var isPermanent = false
+        package var isHidden = false
         /// host:port of the node that makes the checks of the instance.
         package var checker: String?
     }

@@ -55,6 +55,7 @@ extension Node {
     /// Called when the client was heard, here or at another node. Ends an earlier verdict.
     @inline(__always)
     mutating func reviewVerdict(on slot: UInt32, at now: Moment) {
+        if !suspicions.isEmpty { heartbeatArrived(for: slot, at: now.monotonic) }
         guard !verdicts.isEmpty, let held = verdicts[slot],
             leases[slot].renewed >= held.time
         else { return }

@@ -47,13 +47,15 @@ extension Node {
     /// Lets consumers see what `health(of:)` says.
     mutating func showHealth(of slot: UInt32, at now: Moment) {
         let old = registry.instance(at: slot)
-        let new = old.showing(health(of: slot))
+        let isHidden = checks.index(of: slot).map { checks[$0].silence?.isHidden } == true
+        let new = old.showing(health(of: slot), isHidden: isHidden)
         registry.replace(slot, with: new, renewed: nil)
         let app = registry.slots[Int(slot)].app
-        if new.face == old.face {
+        if new.face == old.face, new.isHidden == old.isHidden {
             registry.dropViews(app)
         } else {
             publish(app, version: now.wall, at: now)
+            if isHidden { tidy(app) }
         }
         if old.isToldAsCritical || isToBeToldAsCritical(slot) { retell(slot, at: now.monotonic) }
     }
@@ -120,7 +122,6 @@ extension Node {
         guard showing.nextReview <= now.monotonic else { return }
         showing.nextReview = now.monotonic + Duration.second
         if !checks.isEmpty { reviewOwners(at: now) }
-        if doubt.isOn { _ = isInDoubt(at: now.monotonic) }
         noteOlderPeers()
         if exchange(&showing.isOutdated, with: false) {
             showing.emptyApps = []

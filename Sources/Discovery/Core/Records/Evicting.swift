@@ -18,7 +18,9 @@ extension Node {
 
     private mutating func findOverdue(at now: Int64) {
         leases.check(at: now, notes: &effects)
-        askAbout(leases.newlyOverdue, at: now)
+        for peer in cluster.peers.indices where !leases.newlyOverdue.isEmpty {
+            ask(peer, about: leases.newlyOverdue, at: now)
+        }
         for slot in leases.newlyOverdue {
             noteSilence(of: slot)
             noteVacancy(of: slot, at: now)
@@ -33,6 +35,9 @@ extension Node {
             .evicted, key, version: version, origin: leases.isHeardHere(slot) ? selfOrigin : [],
             silence: leases.silence(of: slot, at: now.monotonic),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [], at: now.wall)
+        if !key.isOfNode, cluster.peers.contains(where: { $0.isMissed || $0.isOwed(key) }) {
+            keepLapsed(record(at: slot, now.monotonic).unmarked, at: now.monotonic)
+        }
         remove(slot, cancelled: nil, at: now)
         evictions.bury(key, version: version, at: now.monotonic)
     }

@@ -1,7 +1,7 @@
 /// Takes in the records of other nodes. There is no other way in for them.
 ///
-/// Merging is commutative, associative and idempotent: whatever the order in which records arrive,
-/// and however often, all nodes end up with the same.
+/// The higher version wins, whatever the order in which records arrive, and however often. Where
+/// that would be wrong, a node issues a version above both, and tells all nodes of it.
 extension Node {
     enum Merged {
         /// The record was newer, and is stored now.
@@ -44,7 +44,7 @@ extension Node {
         let status = state.status
         let marked = state.removeMark()
         // A Go node takes a register for a renewal, so what it gives back is no sign of life.
-        if marked == .critical, state.health?.state != .critical {
+        if marked == .critical, state.health?.state != .critical, state.silenceReport == nil {
             if let known, registry.instance(at: known).isCritical {
                 (record.silence, state.registered) = (
                     Duration.day, registry.instance(at: known).registered
@@ -56,12 +56,18 @@ extension Node {
             }
         }
         record.kind = .instance(state)
+        let wasEvicted = known == nil && evictions.version(of: record.key, at: now.monotonic) != nil
         var merged = merge(record, known, at: now)
         guard let slot = known ?? registry.find(record.key.packed.span) else { return merged }
         switch (merged, mergeHealth(state, into: slot, at: now)) {
         case (.same, let other): merged = other
-        case (.stale, .taken): tell([record.key], from: .client, at: now.monotonic)
+        case (.stale, .taken), (.taken, .stale):
+            tell([record.key], from: .client, at: now.monotonic)
         default: break
+        }
+        // Evidence that came while the instance was evicted was dropped. The peers send it back.
+        if wasEvicted, checks.index(of: slot) != nil {
+            tell([record.key], from: .client, at: now.monotonic)
         }
         let held = registry.instance(at: slot)
         // An older node keeps the mark if a client sets the status there. And a Go node takes the
@@ -149,6 +155,14 @@ extension Node {
         var record = record
         let silence = max(0, record.silence).addingSaturated(inputAge)
         record.silence = min(silence, Duration.day)
+        if slot == nil, let revived = revive(for: record, at: now) { return revived }
+        if let slot, state.amendment != nil,
+            let rebased = record.rebased(
+                on: self.record(at: slot, now.monotonic).unmarked, settings),
+            let merged = reinstate(rebased, at: now)
+        {
+            return merged
+        }
         guard let refusal = put(record, state, at: now) else { return .taken }
         if case .refused(.overloaded, let sentence) = refusal {
             effects.append(.note(.limitReached(sentence)))
@@ -172,7 +186,8 @@ extension Node {
             instance, origin: registry.origins[instance.origin],
             silence: leases.silence(of: slot, at: now),
             checked: checks.index(of: slot).map { checks[$0] },
-            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0)
+            amendment: amendments.isEmpty ? nil : amendments[slot],
+            isWaitingForGoNodes: instance.isDrained && upCount(beside: slot) > 0, at: now)
     }
 
     func cancel(of key: InstanceKey, version: Int64, at now: Int64) -> Record {

@@ -33,6 +33,10 @@ package struct Record: Equatable, Sendable {
         /// them. The source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
+        /// How long ago `health` was first reported, nanoseconds.
+        package var healthAge: Int64 = 0
+        package var silenceReport: SilenceReport?
+        package var amendment: Amendment?
         /// The headers of checks are taken only together with a source.
         package var checkHeaders: [CheckHeader] = []
 
@@ -62,6 +66,19 @@ package struct Record: Equatable, Sendable {
     package var silence: Int64
     /// Whether this is the cancel of a permanent instance, which is remembered for longer.
     package var isLasting = false
+    /// For an eviction in the store; see `LapsedRecords`.
+    package var lapsed: Lapsed?
+
+    /// Indirect, so that records stay small.
+    package indirect enum Lapsed: Equatable, Sendable {
+        case instance(State)
+
+        package var state: State {
+            switch self {
+            case .instance(let state): state
+            }
+        }
+    }
 
     package init(
         key: InstanceKey, version: Int64, kind: Kind, origin: [UInt8] = [], silence: Int64 = 0
@@ -89,14 +106,17 @@ package struct Record: Equatable, Sendable {
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
             + (state?.health.map { $0.reason.count + $0.observer.count + 32 } ?? 0)
+            + (state?.silenceReport.map { $0.health.reason.count + 64 } ?? 0)
             + (state?.checkHeaders.byteCount ?? 0)
+            + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
+            + (lapsed?.state.content.packed.count ?? 0)
     }
 }
 
 extension Record {
     init(
-        _ instance: Instance, origin: [UInt8], silence: Int64, checked: CheckedInstance? = nil,
-        isWaitingForGoNodes: Bool = false
+        _ instance: Instance, origin: [UInt8], silence: Int64, checked: CheckedInstance?,
+        amendment: Amendment?, isWaitingForGoNodes: Bool = false, at now: Int64
     ) {
         var state = State(
             content: instance.isToldAsCritical ? instance.shown : instance.content,
@@ -107,9 +127,15 @@ extension Record {
                 instance.isCritical ? state.content : instance.shown.removing(Health.markKey)
         }
         if let checked {
-            (state.source, state.health) = (checked.source, checked.health)
+            (state.source, state.health) = (checked.source, checked.latest?.health)
+            state.healthAge = checked.latest.map { now - $0.reported } ?? 0
             state.checkHeaders = checked.headers
+            if checked.isOutBySilence, let held = checked.silence {
+                state.silenceReport = .init(
+                    health: held.health, check: held.check, age: now - held.since)
+            }
         }
+        state.amendment = amendment
         self.init(
             key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
             silence: silence)

@@ -31,7 +31,9 @@ extension Node {
         if silence < min(leases.overdueAfter(of: slot), settings.overdueAfter) {
             return .stale(self.record(at: slot, now.monotonic))
         }
-        if silence < leases.length(of: slot) { return .same }
+        if silence < leases.length(of: slot) || leases.awaitsRenewals(at: now.monotonic) {
+            return .same
+        }
         effects.append(.note(.evictedElsewhere(record.key, silence: silence)))
         evict(slot, version: record.version, at: now)
         return .taken
@@ -70,6 +72,8 @@ extension Node {
         let age = evictions.age(of: key, at: now.monotonic)
         if evicted < version, silence <= age { return nil }
         evictions.raise(key, to: version)
+        // Release 1.0 knows only the node's lease, and would answer with the instance again.
+        if (0..<settings.overdueAfter).contains(silence), hasOlderPeers { return .same }
         return eviction(of: key, at: now).map { .stale($0) } ?? .same
     }
 

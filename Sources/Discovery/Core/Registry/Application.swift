@@ -10,6 +10,8 @@ struct Application {
     /// Sorted by name. An empty zone stays until its waiters have been told.
     private(set) var zones: [ZoneGroup] = []
     private(set) var instanceCount = 0
+    /// Hidden instances are in no zone, and count only here.
+    var hiddenCount = 0
     /// The exclusive or of the `face` of every instance.
     private(set) var content: UInt64 = 0
     private(set) var schedule: ZoneSchedule?

@@ -8,6 +8,8 @@ extension Registry {
     var total: UInt64 { sums.total ^ drains.sum }
     var partSums: [UInt64] { sums.parts + [drains.sum] }
     var bucketCount: Int { drainPart + 1 }
+    /// The bucket of the states of checks, in which the registry holds nothing.
+    var healthPart: UInt16 { UInt16(bucketCount) }
     private var drainPart: Int { sums.parts.count }
 
     func canCompare(_ other: [UInt64]) -> Bool {
@@ -34,6 +36,7 @@ extension Registry {
     /// The bytes that the keys of a part take in a message.
     func keyBytes(in part: UInt16) -> Int {
         if Int(part) < drainPart { return sums.keyBytes(in: part) }
+        if part == healthPart { return 0 }
         return drains.keys.reduce(0) { $0 + $1.packed.count + 16 }
     }
 

@@ -24,6 +24,7 @@ extension Node {
             if let state = record.state, !takesInstances,
                 declarations(of: record.key, state.content).lifetime != .permanent
             {
+                if away < settings.protectionCeiling { keepLapsed(record, at: now.monotonic) }
                 continue
             }
             // Merging an eviction is about an instance that is here.
@@ -31,6 +32,10 @@ extension Node {
                 if registry.holds(record.key) { continue }
                 evictions.bury(
                     record.key, version: record.version, age: record.silence, at: now.monotonic)
+                guard let state = record.lapsed?.state else { continue }
+                keepLapsed(
+                    Record(key: record.key, version: record.version, kind: .instance(state)),
+                    at: now.monotonic)
             } else if case .taken = merge(record, at: now), record.state != nil {
                 restored += 1
             }
@@ -79,6 +84,15 @@ extension Node {
     /// The record of a row, with the time since its client was heard of.
     private func record(of row: Transaction.Row, away: Int64, at now: Moment) -> Record? {
         guard var record = row.record else { return nil }
+        // The row was written at some time before the node went away.
+        if var state = record.state, state.health != nil || state.silenceReport != nil {
+            state.healthAge = Duration.day
+            if let report = state.silenceReport {
+                let age = now.wall.subtractingSaturated(report.health.since)
+                state.silenceReport?.age = max(report.age, age)
+            }
+            record.kind = .instance(state)
+        }
         if away < 0 {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
             record.silence = row.key.isDrain ? 0 : Node.awayMax

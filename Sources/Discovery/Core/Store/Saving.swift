@@ -172,7 +172,8 @@ extension Node {
     func holdsAll(at now: Int64) -> Bool { saving.hasRestoredAll || cluster.completeFrom <= now }
 
     func row(of key: InstanceKey, at now: Moment) -> Transaction.Row {
-        guard let record = record(of: key, at: now.monotonic) ?? tombstone(of: key, at: now) else {
+        let held = record(of: key, at: now.monotonic)
+        guard let record = held ?? lapsed.completing(tombstone(of: key, at: now)) else {
             return Transaction.Row(key: key, record: nil, heard: nil)
         }
         return Transaction.Row(

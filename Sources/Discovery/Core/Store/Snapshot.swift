@@ -10,6 +10,8 @@ package struct Snapshot: Sendable {
     private let drains: Drains
     private let cancels: Tombstones
     private let evictions: Tombstones
+    private let lapsed: LapsedRecords
+    private let amendments: [UInt32: Amendment]
     private let ring: EventRing
     private let overdueAfter: Int64
     /// Monotonic.
@@ -22,6 +24,7 @@ package struct Snapshot: Sendable {
         (slots, origins) = (node.registry.slots, node.registry.origins)
         (leases, checks, drains) = (node.leases, node.checks, node.registry.drains)
         (cancels, evictions, ring) = (node.cancels, node.evictions, node.events)
+        (lapsed, amendments) = (node.lapsed, node.amendments)
         (overdueAfter, moment) = (node.settings.overdueAfter, now.monotonic)
         time = now.wall
         missing = node.holdsAll(at: now.monotonic) ? 0 : .max
@@ -39,7 +42,9 @@ package struct Snapshot: Sendable {
             guard let record, !record.key.isOfNode else { return }
             try visit(Transaction.Row(record.unmarked, at: time, overdueAfter: overdueAfter))
         }
-        for key in evictions.keys { try add(evictions.record(of: key, .evicted, at: moment)) }
+        for key in evictions.keys {
+            try add(lapsed.completing(evictions.record(of: key, .evicted, at: moment)))
+        }
         for key in cancels.keys { try add(cancels.record(of: key, .cancelled, at: moment)) }
         for key in drains.keys { try add(drains.record(of: key, at: moment)) }
         for (slot, held) in slots.enumerated() {
@@ -48,7 +53,8 @@ package struct Snapshot: Sendable {
             let checked = checks.index(of: UInt32(slot)).map { checks[$0] }
             try add(
                 Record(
-                    instance, origin: origins[instance.origin], silence: silence, checked: checked))
+                    instance, origin: origins[instance.origin], silence: silence, checked: checked,
+                    amendment: amendments[UInt32(slot)], at: moment))
         }
     }
 }

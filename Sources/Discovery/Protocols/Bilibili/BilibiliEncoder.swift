@@ -99,6 +99,7 @@ struct PeerEncoder: ResponseEncoder {
         let status = BilibiliHeads.status(0)
         let identity = [
             (NodeHeader.name, NodeHeader.value(id)), (VersionsHeader.name, VersionsHeader.value),
+            (CapabilitiesHeader.name, CapabilitiesHeader.value),
         ]
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,

@@ -95,7 +95,7 @@ extension Policy.Right {
 extension Policy.Backlog {
     fileprivate init?(_ exchange: Exchange) {
         switch exchange {
-        case .changes, .compare: return nil
+        case .changes, .compare, .inquiries: return nil
         case .entries: self = .comparisons
         case .events: self = .questions
         }

@@ -45,6 +45,14 @@ struct NodeLog: Sendable {
             fields["reason"] = "\(String(decoding: health.reason, as: UTF8.self))"
             fields["seen_by"] = "\(String(decoding: health.observer, as: UTF8.self))"
             logger.info("the checks of an instance have a new state", metadata: fields)
+        case .hidden(let key):
+            logger.info(
+                "instance hidden: it has been silent for its remove_after",
+                metadata: fields(of: key))
+        case .reinstated(let instance):
+            logger.info(
+                "instance reinstated: another node had missed its last register",
+                metadata: fields(of: instance.key))
         case .doubtChanged(isOn: true, let silent, let hosts):
             logger.warning(
                 "most hosts that this node checks are silent, so silence takes no instance out",

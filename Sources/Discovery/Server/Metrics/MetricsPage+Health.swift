@@ -14,13 +14,20 @@ extension MetricsPage {
             "discovery_instances_permanent", help: "Instances that need no renewals.",
             report.health.permanent)
         text.gauge(
+            "discovery_instances_hidden",
+            help: "Instances that are in no list, because they have been silent for long.",
+            report.health.hidden)
+        text.gauge(
+            "discovery_instances_suspected",
+            help: "Instances about which this node asks the witnesses.", report.health.suspected)
+        text.gauge(
             "discovery_checks", help: "Checks that this node makes.", report.health.ownedChecks)
         text.gauge(
             "discovery_checks_waiting", help: "Checks that are due, and wait for a limit.",
             report.health.waitingChecks)
         text.gauge(
             "discovery_checks_doubted",
-            help: "1 while most hosts that this node checks are silent.",
+            help: "1 while most machines with checks in a zone are silent.",
             report.health.isInDoubt ? 1 : 0)
         for outcome in CheckOutcome.allCases {
             text.counter(

@@ -189,7 +189,9 @@ final class PeerCaller {
             question, status: status, contentType: type.utf8.span, body: body.span, now: wall,
             limits: limits)
         let version = VersionsHeader.read(reply.header("Discovery-Exchange"))
-        answered(id, PeerAnswer(node: node, wall: date, version: version, outcome: outcome))
+        var answer = PeerAnswer(node: node, wall: date, version: version, outcome: outcome)
+        answer.capabilities = CapabilitiesHeader.read(reply.header("Discovery-Capabilities"))
+        answered(id, answer)
     }
 
     private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: Int64) {

@@ -21,6 +21,7 @@ package enum EventWriter {
             out.append(number: row.silence / Duration.millisecond)
             if let health = row.health { append(health, to: &out) }
             if row.isPermanent { out.append(#","permanent":true"#) }
+            if row.isHidden { out.append(#","hidden":true"#) }
             if let checker = row.checker.map({ Array($0.utf8) }) {
                 out.append(#","checked_by":"#)
                 out.append(quoted: checker.span)

@@ -16,7 +16,7 @@ enum RecordReader {
         var message = message
         var (packed, origin) = (0..<0, 0..<0)
         var (version, silence): (Int64, Int64) = (0, 0)
-        var kind: Record.Kind?
+        var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
         var (isOverLimits, isLasting) = (false, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
@@ -28,7 +28,8 @@ enum RecordReader {
                 let state = try state(value.reader(), bytes, limits)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
-            case .evicted: kind = .evicted
+            case .evicted:
+                (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
             case .drain: kind = .drained(try drain(value.reader(), bytes))
             case .critical: kind = try critical(value.reader(), bytes)
             }
@@ -40,6 +41,7 @@ enum RecordReader {
             key: try key(packed, bytes), version: version, kind: kind,
             origin: try text(origin, bytes), silence: silence)
         record.isLasting = isLasting && kind == .cancelled
+        if kind == .evicted { record.lapsed = lapsed }
         if record.drain != nil { record.key = record.key.drain }
         if case .critical = kind { record.key = record.key.health }
         return .record(record)
@@ -80,7 +82,8 @@ enum RecordReader {
         var message = message
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
-        var (registered, upSince): (Int64, Int64) = (0, 0)
+        var (registered, upSince, healthAge): (Int64, Int64, Int64) = (0, 0, 0)
+        var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
@@ -89,6 +92,9 @@ enum RecordReader {
             case .content: packed = try value.range()
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
+            case .healthAge: healthAge = try value.varint(Int64.self)
+            case .silence: silence = try Self.silence(value.reader(), bytes)
+            case .amendment: amendment = try Self.amendment(value.reader(), bytes)
             case .checkHeaders:
                 headers.append(try header(value.reader(), bytes))
                 if headers.byteCount > CheckHeader.bytesMax { return nil }
@@ -103,7 +109,51 @@ enum RecordReader {
             state.source = bytes.copy(source)
         }
         (state.health, state.checkHeaders) = (health, headers)
+        (state.healthAge, state.silenceReport) = (healthAge, silence)
+        state.amendment = amendment
         return state
+    }
+
+    private static func amendment(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Amendment {
+        var (message, amendment) = (message, Amendment(registerVersion: 0))
+        var room = Amendment.keyBytesMax
+        while let (field, value) = try message.next(Schema.Amendment.self, bytes) {
+            switch field {
+            case .registerVersion: amendment.registerVersion = try value.fixed64(Int64.self)
+            case .hasStatus: amendment.hasStatus = try value.flag()
+            case .keys:
+                let key = try value.range()
+                room -= key.count
+                if room >= 0, !key.isEmpty { amendment.keys.append(bytes.copy(key)) }
+            }
+        }
+        return amendment
+    }
+
+    private static func lapsed(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
+    ) throws(Rejection) -> Record.Lapsed? {
+        var (message, lapsed) = (message, Record.Lapsed?.none)
+        while let (_, value) = try message.next(Schema.Evicted.self, bytes) {
+            lapsed = try state(value.reader(), bytes, limits).map { .instance($0) }
+        }
+        return lapsed
+    }
+
+    private static func silence(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> SilenceReport? {
+        var (message, health, check, age) = (message, Health?.none, 0, 0 as Int64)
+        while let (field, value) = try message.next(Schema.Silence.self, bytes) {
+            switch field {
+            case .health: health = try Self.health(value.reader(), bytes)
+            case .check: check = try value.varint(Int.self)
+            case .age: age = try value.varint(Int64.self)
+            }
+        }
+        return health.map { SilenceReport(health: $0, check: check, age: age) }
     }
 
     private static func header(

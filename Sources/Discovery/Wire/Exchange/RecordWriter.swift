@@ -14,7 +14,11 @@ enum RecordWriter {
             out.append(Field.cancelled) {
                 if record.isLasting { $0.append(Schema.Cancelled.isLasting, varint: 1) }
             }
-        case .evicted: out.append(Field.evicted) { _ in }
+        case .evicted:
+            out.append(Field.evicted) { out in
+                guard let state = record.lapsed?.state else { return }
+                out.append(Schema.Evicted.instance) { append(state, to: &$0) }
+            }
         case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
         case .critical(let reason):
             out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason) }
@@ -46,6 +50,21 @@ enum RecordWriter {
                 out.append(Schema.CheckHeader.check, varint: UInt64(header.check))
                 out.append(Schema.CheckHeader.name, bytes: header.name.utf8)
                 out.append(Schema.CheckHeader.value, bytes: header.value.utf8)
+            }
+        }
+        out.append(Field.healthAge, duration: state.healthAge)
+        if let silence = state.silenceReport {
+            out.append(Field.silence) { out in
+                out.append(Schema.Silence.health) { append(silence.health, to: &$0) }
+                out.append(Schema.Silence.check, varint: UInt64(silence.check))
+                out.append(Schema.Silence.age, duration: silence.age)
+            }
+        }
+        if let amendment = state.amendment {
+            out.append(Field.amendment) { out in
+                out.append(Schema.Amendment.registerVersion, fixed64: amendment.registerVersion)
+                out.append(Schema.Amendment.hasStatus, flag: amendment.hasStatus)
+                for key in amendment.keys { out.append(Schema.Amendment.keys, bytes: key) }
             }
         }
     }

@@ -8,6 +8,7 @@ enum Schema {
         case compare = 2
         case entries = 3
         case events = 4
+        case inquiries = 5
     }
 
     enum Response: UInt8, ProtobufField {
@@ -17,6 +18,7 @@ enum Schema {
         case differences = 4
         case later = 5
         case events = 6
+        case testimonies = 7
     }
 
     enum Changes: UInt8, ProtobufField {
@@ -58,6 +60,7 @@ enum Schema {
         case heard = 2
         case newer = 3
         case refused = 4
+        case missed = 5
     }
 
     enum Heard: UInt8, ProtobufField {
@@ -79,6 +82,27 @@ enum Schema {
 
     enum Events: UInt8, ProtobufField {
         case events = 1
+    }
+
+    /// `Request.inquiries` and `Response.testimonies`.
+    enum List: UInt8, ProtobufField {
+        case items = 1
+    }
+
+    enum Inquiry: UInt8, ProtobufField {
+        case key = 1
+        case signature = 2
+        case ageMax = 3
+        case isSuspected = 4
+        case hasNews = 5
+    }
+
+    enum Testimony: UInt8, ProtobufField {
+        case inquiry = 1
+        case findings = 2
+        case isRecent = 3
+        case reason = 4
+        case outFor = 5
     }
 
     /// A record has one of the fields from `instance` on, which is its kind.
@@ -106,6 +130,25 @@ enum Schema {
         case source = 5
         case health = 6
         case checkHeaders = 7
+        case healthAge = 8
+        case silence = 9
+        case amendment = 10
+    }
+
+    enum Amendment: UInt8, ProtobufField {
+        case registerVersion = 1
+        case hasStatus = 2
+        case keys = 3
+    }
+
+    enum Silence: UInt8, ProtobufField {
+        case health = 1
+        case check = 2
+        case age = 3
+    }
+
+    enum Evicted: UInt8, ProtobufField {
+        case instance = 1
     }
 
     enum CheckHeader: UInt8, ProtobufField {

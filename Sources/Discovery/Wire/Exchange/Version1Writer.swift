@@ -43,6 +43,8 @@ enum Version1Writer {
             out.append(bigEndian: query.since)
             out.append(contentsOf: query.app.packed)
             append(text: query.hostname, &out)
+        // Only after a downgrade. The response to a ping tells that the node is no witness.
+        case .inquiries: append(.changes(Changes(isSameZone: true)), to: &out)
         }
     }
 
@@ -63,7 +65,7 @@ enum Version1Writer {
             out.append(count: differences.partCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later: begin(.laterReply, &out)
+        case .later, .testimonies: begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)
             begin(.eventsReply, &out)

@@ -23,6 +23,7 @@ struct Version2Reader {
                 case .compare: try compare(value.reader(), bytes)
                 case .entries: .entries(try entries(value.reader(), bytes))
                 case .events: .events(try eventQuery(value.reader(), bytes))
+                case .inquiries: .inquiries(try InquiryCoding.inquiries(value.reader(), bytes))
                 }
         }
         return exchange
@@ -43,6 +44,8 @@ struct Version2Reader {
                 reply = .sums(buckets, isComplete: isComplete)
             case .differences: reply = .entries(try differences(value.reader(), bytes))
             case .later: reply = .later
+            case .testimonies:
+                reply = .testimonies(try InquiryCoding.testimonies(value.reader(), bytes))
             case .events: reply = .events(try events(value.reader(), bytes))
             }
         }
@@ -142,6 +145,8 @@ struct Version2Reader {
             case .newer: try readRecord(value.reader(), bytes, into: &reply.newer)
             case .refused:
                 if let entry = try entry(value.reader(), bytes) { reply.refused.append(entry.key) }
+            case .missed:
+                reply.missed.append(String(decoding: bytes.copy(try value.range()), as: UTF8.self))
             }
         }
         return reply

@@ -9,6 +9,8 @@ enum Version2Writer {
         case .compare(let digest):
             out.append(Field.compare) { $0.append(Schema.Compare.digest, fixed64: digest) }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
+        case .inquiries(let inquiries):
+            out.append(Field.inquiries) { InquiryCoding.append(inquiries, to: &$0) }
         case .events(let query):
             out.append(Field.events) { out in
                 out.append(Schema.EventQuery.app, bytes: query.app.packed)
@@ -38,6 +40,8 @@ enum Version2Writer {
                 append(Schema.Differences.records, differences.records, to: &out)
             }
         case .later: out.append(Field.later) { _ in }
+        case .testimonies(let testimonies):
+            out.append(Field.testimonies) { InquiryCoding.append(testimonies, to: &$0) }
         case .events(let events):
             out.append(Field.events) { out in
                 for event in events {
@@ -93,6 +97,7 @@ enum Version2Writer {
         }
         append(Field.newer, reply.newer, to: &out)
         append(Field.refused, reply.refused, to: &out)
+        for address in reply.missed { out.append(Field.missed, bytes: address.utf8) }
     }
 
     private static func append(

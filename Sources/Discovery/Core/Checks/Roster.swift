@@ -1,0 +1,95 @@
+/// The nodes that can make checks, as one node sees them. Zones are hashes of their names.
+struct Roster {
+    struct Member: Equatable {
+        let id: NodeID
+        let zone: UInt64
+        let address: String
+        let isWitness: Bool
+        /// False if its calls to this node fail: then this node would never get its results.
+        let callsThisNode: Bool
+    }
+
+    /// The nodes of one zone, or all.
+    private struct Group {
+        /// The addresses of the reachable witnesses.
+        var witnesses: [String] = []
+        var changed: Int64
+        var majoritySince: Int64?
+    }
+
+    /// The reachable nodes that can make checks, and this node while it serves.
+    private(set) var members: [Member] = []
+    /// The zones with a node that could make checks, reachable or not. No result depends on the
+    /// table's order.
+    private var zones: [UInt64: Group] = [:]
+    private var all: Group
+    /// Whether owners are to be chosen again.
+    var hasNewMembers = false
+
+    init(now: Int64) { all = Group(changed: now) }
+
+    static func zone(_ name: Span<UInt8>) -> UInt64 { ByteHash.common.wide(name) }
+
+    /// `sizes`: how many nodes each zone has, reachable or not.
+    mutating func update(_ new: [Member], sizes: [UInt64: Int], at now: Int64) {
+        func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
+            let witnesses = members.filter(\.isWitness).map(\.address)
+            return Group(
+                witnesses: witnesses,
+                changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
+                majoritySince: members.count * 2 > size ? old?.majoritySince ?? now : nil)
+        }
+        if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
+        members = new
+        all = updated(all, new, size: sizes.values.reduce(0, +))
+        zones = Dictionary(
+            uniqueKeysWithValues: sizes.map { zone, size in
+                (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
+            })
+    }
+
+    /// Other zones step in only for a zone without nodes: if one is cut off, they could not reach
+    /// its instances either.
+    private func serves(_ member: Member, _ entry: CheckedInstance) -> Bool {
+        member.zone == entry.zone || zones[entry.zone] == nil
+    }
+
+    /// The node that the source names, in any zone: only it can call that address.
+    private func host(of entry: CheckedInstance) -> Member? {
+        guard entry.source.count > 16 else { return nil }
+        return members.first { entry.source[16...].elementsEqual($0.address.utf8) }
+    }
+
+    /// Rendezvous hashing, so a node that comes or goes moves only its own share.
+    func owner(
+        of entry: CheckedInstance, key: InstanceKey, among admits: (Member) -> Bool = { _ in true }
+    ) -> Member? {
+        if let host = host(of: entry), admits(host) { return host }
+        let hash = ByteHash.common.wide(key.packed.span)
+        var best: (member: Member, rank: UInt64)?
+        // Release 1.1 knows no implicit checks.
+        for member in members
+        where serves(member, entry) && member.callsThisNode && admits(member)
+            && (member.isWitness || !entry.isImplicit)
+        {
+            let rank = ByteHash.join(hash, member.id.rawValue)
+            if rank >= best?.rank ?? 0 { best = (member, rank) }
+        }
+        return best?.member
+    }
+
+    /// The reachable nodes that can find out for themselves whether the instance answers.
+    func witnesses(of entry: CheckedInstance) -> [Member] {
+        let host = host(of: entry)
+        return members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
+    }
+
+    /// When the nodes to ask about the zone's instances last changed, monotonic.
+    func lastChange(in zone: UInt64) -> Int64 {
+        guard let group = zones[zone], !group.witnesses.isEmpty else { return all.changed }
+        return group.changed
+    }
+
+    /// Since when most nodes that serve the zone have been reachable; nil if they are not.
+    func majoritySince(in zone: UInt64) -> Int64? { (zones[zone] ?? all).majoritySince }
+}

@@ -1,0 +1,15 @@
+package import DiscoveryCore
+
+/// The header in which a node's responses list what it can do: `Discovery-Capabilities: witness`.
+package enum CapabilitiesHeader {
+    package static let name = "Discovery-Capabilities"
+    package static let value = names.map(\.name).joined(separator: ", ")
+
+    private static let names: [(name: String, capability: Capabilities)] = [("witness", .witness)]
+
+    /// Releases before 1.2 send no such header. Names of later ones are skipped.
+    package static func read(_ value: String?) -> Capabilities {
+        let listed = (value ?? "").split { $0 == "," || $0.isWhitespace }
+        return Capabilities(names.filter { listed.contains($0.name[...]) }.map(\.capability))
+    }
+}

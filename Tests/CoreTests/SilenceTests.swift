@@ -1,0 +1,339 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// What nodes make of silence, in a whole network and in a broken one.
+@Suite struct SilenceTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]]) {
+        $0.protectionCeiling = 2 * Duration.minute
+    }
+    private let silent = CheckRun.Result.silent("does not answer")
+    private let probe = "/ interval=2s failures=1"
+    private let removal = [(Declarations.removeAfterKey, "10s")]
+    private let everywhere = [true, true, true, true]
+    private let nowhere = [false, false, false, false]
+
+    init() { rig.run(seconds: 5) }
+
+    /// Only these nodes get an answer.
+    private func reach(from nodes: String...) {
+        rig.answer = { [silent] node, _ in nodes.contains(node) ? .status(200) : silent }
+    }
+
+    private var inquiryCount: Int {
+        rig.cluster.traffic.count { if case .inquiries = $0.exchange { true } else { false } }
+    }
+
+    @Test func `a healthy cluster sends no inquiries, and makes each check once`() {
+        rig.register("a", probe, "ttl=3s")
+        rig.run(seconds: 20) { _ = rig["d2"].renew("a") }
+        #expect(inquiryCount == 0 && Set(rig.runs.map(\.node)).count == 1)
+        #expect((10...11).contains(rig.runs.count))
+    }
+
+    @Test func `an instance that is silent to all is out everywhere, with one event`() {
+        rig.register("a", probe)
+        rig.run(seconds: 1)
+        reach()
+        rig.run(seconds: 3)
+        #expect(rig.lists("a") == nowhere && agree(rig.nodes))
+        #expect(Set(rig.cluster.order.map { rig.mark("a", at: $0) }).count == 1)
+        let events = rig.nodes.flatMap { $0.node.events.events(from: 0) }
+        #expect(events.count { $0.kind == .critical } == 1)
+    }
+
+    @Test func `the witnesses rest again once the instance answers`() {
+        rig.register("a", probe)
+        reach()
+        rig.run(seconds: 30)
+        rig.answer = nil
+        rig.run(seconds: 2.5)
+        #expect(rig.lists("a") == everywhere)
+        rig.run(seconds: 20)
+        let before = inquiryCount
+        rig.runs = []
+        rig.run(seconds: 20)
+        #expect(inquiryCount == before && Set(rig.runs.map(\.node)).count == 1)
+    }
+
+    @Test(arguments: ["d1", "d2", "d3"])
+    func `one node that reaches an instance keeps it in, and reports its failure`(node: String) {
+        rig.register("a", probe)
+        reach(from: node)
+        rig.run(seconds: 20) { #expect(rig.lists("a") == everywhere) }
+        rig.answer = { [silent] asking, _ in asking == node ? .status(503) : silent }
+        rig.run(seconds: 3)
+        #expect(rig.lists("a") == nowhere && rig.mark("a")?.contains("503") == true)
+    }
+
+    @Test func `heartbeats at one end of a cut link count at the other`() {
+        let hosts = (0..<12).map { "h\($0)" }
+        for host in hosts { rig.register(host, "ttl=3s") }
+        rig.cluster.cut("d1", "d2")
+        rig.run(seconds: 30) {
+            for host in hosts { _ = rig["d1"].renew(host) }
+            #expect(rig.nodes.allSatisfy { $0.listed.count == 12 })
+        }
+    }
+
+    @Test(arguments: [0.0, 0.7, 1.4])
+    func `what one side has concluded stays there, and a healing brings it back`(delay: Double) {
+        rig.register("a", probe, more: removal)
+        rig.run(seconds: 1)
+        rig.split(["d3"], ["d1", "d2", "e1"])
+        reach(from: "d1", "d2")
+        rig.run(seconds: 40 + delay)
+        #expect(rig.lists("a") == [true, true, false, true] && rig["d3"].hosts() == [])
+        (rig.cluster.cuts, rig.answer) = ([], nil)
+        for _ in 0..<40 {
+            rig.run(seconds: 0.1)
+            #expect(rig.lists("a").count { $0 } >= 3)
+        }
+        #expect(rig.lists("a") == everywhere)
+    }
+
+    @Test func `a node that returns to the silent side first waits for the other`() {
+        rig.register("a", probe)
+        rig.split(["d3"], ["d1", "d2", "e1"])
+        rig.split(["e1"], ["d1", "d2"])
+        reach(from: "d1", "d2")
+        rig.run(seconds: 20)
+        rig.cluster.cuts.subtract(["e1>d3", "d3>e1"])
+        rig.run(seconds: 3) { #expect(rig.lists("a")[3]) }
+        rig.cluster.cuts = []
+        rig.run(seconds: 10) { #expect(rig.lists("a")[3]) }
+    }
+
+    @Test(arguments: [200, 503])
+    func `evidence from the other side moves no traffic if it is outdated`(status: Int) {
+        rig.results["a"] = .status(status)
+        rig.register("a", "/ interval=10s failures=1")
+        rig.run(seconds: 1)
+        rig.split(["d3"], ["d1", "d2", "e1"])
+        rig.answer = { node, _ in .status(node == "d3" ? 703 - status : status) }
+        rig.run(seconds: 25)
+        let isUp = status == 200
+        #expect(rig.lists("a") == [isUp, isUp, !isUp, isUp])
+        (rig.cluster.cuts, rig.answer) = ([], nil)
+        for _ in 0..<100 {
+            rig.run(seconds: 0.1)
+            #expect(rig.lists("a").count { $0 == isUp } >= 3)
+        }
+        #expect(rig.lists("a") == (isUp ? everywhere : nowhere))
+    }
+
+    @Test func `a node that reaches no witness goes by what its peers have heard`() {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1", "e2"]])
+        rig.register("a", probe)
+        rig.cluster.cut("d1", "e2")
+        rig.run(seconds: 15)
+        rig.results["a"] = silent
+        rig.run(seconds: 5)
+        #expect(rig.lists("a") == [false, false, false])
+        rig.results = [:]
+        rig.run(seconds: 5)
+        #expect(rig.lists("a") == [true, true, true])
+    }
+
+    @Test func `a node that cannot be called makes the checks itself`() {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        let hosts = (0..<10).map { "h\($0)" }
+        for host in hosts { rig.register(host, probe) }
+        rig.cluster.firewalls = ["d1>d2"]
+        rig.run(seconds: 10)
+        rig.answer = { _, _ in .status(503) }
+        rig.run(seconds: 3)
+        #expect(rig["d2"].listed == [] && rig["d1"].listed == [])
+    }
+
+    @Test func `a zone that cannot be called fetches failures and silence`() {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
+        for host in ["a", "b", "c"] { rig.register(host, probe) }
+        rig.cluster.firewalls = ["d1>e1"]
+        rig.run(seconds: 10)
+        rig.results = ["a": .status(503), "b": silent]
+        rig.run(seconds: 15)
+        #expect(rig["e1"].listed == ["c"])
+        rig.results = [:]
+        rig.run(seconds: 25)
+        #expect(rig["e1"].listed == ["a", "b", "c"])
+    }
+
+    @Test func `a pass from before a pause brings no dead instance back`() {
+        let hosts = (0..<9).map { "h\($0)" }
+        for host in hosts { rig.register(host, "http://m/\(host) interval=2s failures=1") }
+        rig.run(seconds: 3)
+        rig.cluster.stop("d2")
+        let held = exchange(&rig["d2"].checks, with: [])
+        rig.results["m"] = silent
+        rig.run(seconds: 25)
+        #expect(rig["d1"].listed == [])
+        rig.cluster.resume("d2")
+        // Its runs are under way, and have no result yet.
+        rig["d2"].checks += held
+        rig.answer = { [silent] node, _ in node == "d2" ? nil : silent }
+        rig.run(seconds: 8) { #expect(rig["d1"].listed == []) }
+    }
+
+    @Test func `a node that was away does not doubt what the others know to be dead`() {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
+        for index in 0..<5 { rig.register("h\(index)", probe) }
+        rig.cluster.cut("d1", "e1")
+        rig.results = ["h0": silent, "h1": silent]
+        rig.run(seconds: 80)
+        rig.results["h2"] = silent
+        rig.run(seconds: 5)
+        rig.cluster.cuts = []
+        rig.run(seconds: 12)
+        #expect(rig.nodes.map(\.listed) == [["h3", "h4"], ["h3", "h4"]])
+    }
+
+    @Test func `nodes of release 1.1 are sent silence as a report`() {
+        let hosts = ["a", "b"]
+        rig.cluster.withoutWitness = ["e1"]
+        rig.run(seconds: 11)
+        for host in hosts { rig.register(host, probe) }
+        rig.results["a"] = silent
+        rig.run(seconds: 3)
+        #expect(rig["e1"].listed == ["b"])
+        rig.results = [:]
+        rig.run(seconds: 3)
+        #expect(rig["e1"].listed == hosts)
+    }
+
+    // MARK: Hiding and removal
+
+    @Test(arguments: ["/ interval=2s failures=1", "ttl=2s"])
+    func `silence hides an instance, and an answer brings it back`(check: String) {
+        rig.register("a", check, more: removal)
+        reach()
+        rig.run(seconds: 9)
+        #expect(rig.nodes.allSatisfy { $0.hosts() == ["a"] } && rig.lists("a") == nowhere)
+        rig.run(seconds: 5)
+        #expect(rig.nodes.allSatisfy { $0.hosts() == [] && $0.node.healthReport.hidden == 1 })
+        rig.run(seconds: 60)
+        rig.answer = nil
+        rig.run(seconds: 3) { #expect(rig["d1"].renew("a")?.code == 0) }
+        #expect(rig.lists("a") == everywhere)
+    }
+
+    @Test func `only the owner checks a hidden instance at full pace`() {
+        rig.register("a", probe, more: removal)
+        reach()
+        rig.run(seconds: 20)
+        rig.runs = []
+        rig.run(seconds: 40)
+        #expect(Set(rig.runs.map(\.node)).count == 1 && rig.runs.count >= 20)
+    }
+
+    @Test func `silence removes after the ceiling, and only with most nodes of the zone`() {
+        rig.register("a", probe, more: removal)
+        rig.split(["d3"], ["d1", "d2", "e1"])
+        reach()
+        rig.run(seconds: 115)
+        #expect(rig.states("a") == [.critical, .critical, .critical, .critical])
+        rig.run(seconds: 40)
+        #expect(rig.states("a") == [nil, nil, .critical, nil])
+    }
+
+    @Test func `silence between two failures starts the time before the removal anew`() {
+        rig.results["a"] = .status(503)
+        rig.register("a", probe, more: removal)
+        rig.run(seconds: 5)
+        rig.results["a"] = silent
+        rig.run(seconds: 20)
+        rig.results["a"] = .status(503)
+        rig.run(seconds: 6)
+        #expect(rig["d1"].hosts() == ["a"])
+        rig.run(seconds: 8)
+        #expect(rig.states("a") == [nil, nil, nil, nil])
+    }
+
+    @Test func `a removal on one side does not end a later register on the other`() {
+        rig.results["old"] = .failed("refuses connections")
+        rig.register("a", probe, more: removal, address: "http://old:80")
+        rig.split(["d3"], ["d1", "d2", "e1"])
+        rig.run(seconds: 1)
+        rig.register("a", probe, more: removal, address: "http://new:80")
+        rig.run(seconds: 25)
+        #expect(rig["d3"].held("a") == nil)
+        rig.cluster.cuts = []
+        rig.run(seconds: 5)
+        #expect(rig.lists("a") == everywhere)
+    }
+
+    @Test func `a new instance at the address of a hidden one removes it`() {
+        for host in ["a", "b"] { rig.register(host, "ttl=2s", more: removal) }
+        rig.run(seconds: 15)
+        rig.register("c", "tcp", address: "grpc://a:80")
+        #expect(rig.states("a") == [nil, nil, nil, nil] && rig["d1"].held("b")?.isHidden == true)
+    }
+
+    @Test(arguments: ["http://127.0.0.1:80", "http://gateway:80"])
+    func `a replica with the same text as its address is no successor`(address: String) {
+        rig.register("a", "http://a/ interval=2s failures=1", more: removal, address: address)
+        rig.register("b", from: 8, address: address)
+        rig.results["a"] = silent
+        rig.run(seconds: 15)
+        rig.register("c", from: 9, address: address)
+        #expect(rig["d1"].held("a")?.isHidden == true)
+    }
+
+    @Test func `another app on another machine cannot remove a hidden instance`() {
+        rig.register("a", "ttl=2s", more: removal)
+        rig.run(seconds: 15)
+        var registration = Registration(
+            key: key("x", app: "other"), content: content(addrs: ["http://a:80"]), status: .up)
+        registration.channel = Channel(id: 2, source: (0, 8))
+        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+        #expect(rig["d1"].held("a")?.isHidden == true)
+    }
+
+    @Test func `a starting node never lists what is silent`() {
+        rig.register("a", probe)
+        reach()
+        rig.run(seconds: 5)
+        rig.cluster.kill("d2")
+        rig.start("d2")
+        rig.run(seconds: 15) { #expect(rig.lists("a") == nowhere) }
+    }
+}
+
+/// Crash detection for permanent instances without checks.
+@Suite struct PermanentPortTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2"]])
+    private let refused = CheckRun.Result.failed("refuses connections")
+
+    private func allowProbes() { for node in rig.nodes { node.allowProbes() } }
+
+    @Test func `a port that was open and refuses is critical until it accepts, at any owner`()
+        throws
+    {
+        allowProbes()
+        rig.register("a")
+        rig.run(seconds: 20)
+        #expect(rig.runs.count == 1)
+        rig.cluster.kill(try #require(rig.runs.last).node)
+        rig.results["a"] = refused
+        rig.run(seconds: 31)
+        #expect(rig.states("a") == [.critical])
+        rig.results = [:]
+        rig.run(seconds: 31)
+        #expect(rig.states("a") == [.passing])
+    }
+
+    @Test func `neither silence nor a port that was never open counts`() {
+        allowProbes()
+        rig.results["closed"] = refused
+        for host in ["closed", "silent"] { rig.register(host) }
+        rig.run(seconds: 1)
+        rig.results["silent"] = .silent("does not answer")
+        rig.run(seconds: 100) { #expect(rig["d1"].listed == ["closed", "silent"]) }
+    }
+
+    @Test func `without crash detection no port is probed`() {
+        rig.register("a")
+        rig.run(seconds: 40)
+        #expect(rig.runs.isEmpty && rig.states("a") == [.passing, .passing])
+    }
+}

@@ -1,0 +1,78 @@
+import DiscoveryCore
+import Testing
+
+@testable import DiscoveryWire
+
+/// What release 1.2 has added to version 2.
+@Suite struct InquiryCodingTests {
+    private let key: InstanceKey
+
+    init() throws {
+        key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
+    }
+
+    private func bytes(_ exchange: Exchange, in version: ExchangeVersion = .v2) -> [UInt8] {
+        var bytes: [UInt8] = []
+        ExchangeWriter.append(exchange, in: version, to: &bytes)
+        return bytes
+    }
+
+    @Test func `inquiries have the bytes of the manual`() throws {
+        var inquiry = Inquiry(key: key, signature: 7)
+        (inquiry.ageMax, inquiry.isSuspected, inquiry.hasNews) = (0, true, true)
+        let fields: [UInt8] = [0x11, 7, 0, 0, 0, 0, 0, 0, 0, 0x18, 0, 0x20, 1, 0x28, 1]
+        let start: [UInt8] = [2, 0x2A, 27, 0x0A, 25, 0x0A, 8]
+        #expect(bytes(.inquiries([inquiry])) == start + key.packed + fields)
+        let both = Exchange.inquiries([inquiry, Inquiry(key: key, signature: .max)])
+        let written = bytes(both)
+        #expect(try ExchangeReader.exchange(written.span) == both)
+    }
+
+    @Test func `version 1 is sent a ping instead`() throws {
+        let written = bytes(.inquiries([Inquiry(key: key, signature: 7)]), in: .v1)
+        #expect(try ExchangeReader.exchange(written.span) == .changes(Changes(isSameZone: true)))
+    }
+
+    @Test func `testimonies have the bytes of the manual, and an unknown finding says nothing`()
+        throws
+    {
+        var testimony = Testimony(findings: [.silent, .passing], reason: [120])
+        testimony.inquiry = 3
+        var written: [UInt8] = []
+        ExchangeWriter.append(.testimonies([testimony]), in: .v2, to: &written)
+        #expect(written == [2, 0x3A, 13, 0x0A, 11, 0x08, 3, 0x12, 2, 1, 4, 0x18, 1, 0x22, 1, 120])
+        written[10] = 99
+        testimony.findings[1] = .unable
+        #expect(try ExchangeReader.reply(written.span) == .testimonies([testimony]))
+    }
+
+    @Test func `a response names the nodes that are missed`() throws {
+        var (reply, written) = (ChangesReply(), [UInt8]())
+        reply.missed = ["a:1", "b:2"]
+        ExchangeWriter.append(.changes(reply), in: .v2, to: &written)
+        #expect(try ExchangeReader.reply(written.span) == .changes(reply))
+    }
+
+    @Test func `the store keeps silence, amendments and the instance of an eviction`() throws {
+        let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
+        var state = Record.State(
+            content: try #require(content), status: .up, registered: 1, upSince: 2)
+        let health = Health(.critical, reason: [114], observer: [110], since: 8)
+        (state.health, state.healthAge) = (health, 4)
+        state.silenceReport = SilenceReport(health: health, check: 1, age: 5)
+        state.amendment = Amendment(registerVersion: 6, hasStatus: true, keys: [[119], [120]])
+        var eviction = Record(key: key, version: 3, kind: .evicted)
+        eviction.lapsed = .instance(state)
+        for record in [Record(key: key, version: 3, kind: .instance(state)), eviction] {
+            let stored = StoredRecord.bytes(of: record, in: .v2)
+            #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
+        }
+    }
+
+    @Test(
+        arguments: [(nil, []), ("later", []), ("later, witness", .witness)]
+            as [(String?, Capabilities)])
+    func `unknown capabilities are skipped`(listed: String?, capabilities: Capabilities) {
+        #expect(CapabilitiesHeader.read(listed) == capabilities)
+    }
+}
