@@ -35,6 +35,10 @@ done
     [ -e "$root/$file" ] || rm "$scratch/tree/$file"
 done
 
+# The compiler spends most of its time on proving that no node is copied, which changes no result.
+sed -i 's/^package struct Node: ~Copyable {/package struct Node {/' \
+    "$scratch/tree/Sources/Discovery/Core/Node.swift"
+
 build() {
     "$swift" build -c release --product simulate --package-path "$scratch/tree" \
         --scratch-path "$scratch/build" >"$scratch/build.log" 2>&1

@@ -37,7 +37,10 @@ final class DrainChecker: Checker {
     /// The drains in effect, with their lengths.
     private func drains(of host: Host, _ world: World) -> [InstanceKey: Int64] {
         guard let own = host.own else { return [:] }
+        // A drain in a store begins again if the clock was set back, so nodes differ on its end.
+        let mayEndLate = world.options.faults.isSuperset(of: [.stores, .wallSteps])
         let entries = own.node.drains(at: host.clock.moment(at: world.now))
+            .filter { !mayEndLate || $0.drain.length == Duration.hour }
         return Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.drain.length) })
     }
 
@@ -53,7 +56,9 @@ final class DrainChecker: Checker {
             }
             for provider in world.providers {
                 guard let held = world.instance(provider.key, on: host) else { continue }
-                let isOut = drains[provider.key] != nil || held.isCritical
+                let isDrained = host.own?.node.drains(at: host.clock.moment(at: world.now))
+                    .contains { $0.key == provider.key }
+                let isOut = isDrained == true || held.isCritical
                 let expected = isOut ? .waiting : held.ownStatus
                 if held.status != expected {
                     return "\(host.name) shows \(Names.text(provider.key)) as \(held.status)"

@@ -8,13 +8,16 @@ import DiscoveryCore
 final class HealthChecker: Checker {
     let name = "health"
 
-    /// By provider: the hosts that have checked it since the nodes had to agree.
-    private var checkers: [Int: Set<Int>] = [:]
+    /// How long after the healing witnesses may still be making checks.
+    private static let aftermath = 45 * Duration.second
+
+    /// By provider: the hosts that have checked it since the nodes had to agree, and when last.
+    private var checkers: [Int: [Int: Int64]] = [:]
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .checked(let host, let provider) where world.phase == .settled:
-            checkers[provider, default: []].insert(host.index)
+            checkers[provider, default: [:]][host.index] = world.now
         case .ended where world.now - world.lastChange > world.options.convergenceBound:
             return world.providers.lazy.compactMap { self.fault(of: $0, world) }.first
         default: break
@@ -30,13 +33,24 @@ final class HealthChecker: Checker {
             return nil
         }
         if provider.neverWaits, held.ownStatus != .up { return "\(name) is stuck at status 2" }
-        guard provider.state == .alive || (provider.isPermanent && provider.state == .dead) else {
+        guard provider.state == .alive || (provider.profile.isPermanent && provider.state == .dead)
+        else {
             return nil
         }
-        if provider.hasCheck, let what = misowned(provider, among: aware) {
+        let profile = provider.profile
+        // All nodes of the zone check an instance that is silent.
+        let isSilent =
+            profile.service == .hanging || (profile.ttl != nil && provider.state == .dead)
+        if profile.probe != nil, !isSilent, let what = misowned(provider, among: aware, world) {
             return "\(name) \(what)"
         }
-        let fails = provider.hasCheck && (provider.state == .dead || world.isSick(provider.index))
+        // Only crash detection finds that such an instance has died, and it may have missed that.
+        if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
+        // Doubt may keep it in.
+        if isSilent, aware.contains(where: { $0.own?.node.healthReport.isInDoubt == true }) {
+            return nil
+        }
+        let fails = isSilent || provider.state == .dead || world.isSick(provider.index)
         let others = aware.first.flatMap {
             world.look(at: Names.app(provider.app), statuses: 1, on: $0)
         }
@@ -45,14 +59,14 @@ final class HealthChecker: Checker {
         {
             // Older nodes are not kept up to date on a silent instance with a TTL check.
             let isOlder = !aware.contains { $0 === host }
-            if isOlder, provider.state == .dead, provider.index % 6 == 3 { continue }
+            if isOlder, provider.state == .dead, profile.ttl != nil { continue }
             guard let status = status(of: provider.key, on: host, world) else {
-                if provider.state == .alive { continue }
+                if provider.state == .alive || profile.removeAfter != nil { continue }
                 return "\(host.name) lacks \(name), which is permanent"
             }
             // Nobody tells Go nodes of an app in which no instance takes traffic.
             if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
-            if status != (fails ? .waiting : held.ownStatus) {
+            if status != (fails || held.isDrained ? .waiting : held.ownStatus) {
                 return
                     "\(host.name) shows \(name) as \(status), which \(fails ? "fails" : "passes")"
             }
@@ -60,9 +74,10 @@ final class HealthChecker: Checker {
         return nil
     }
 
-    private func misowned(_ provider: Provider, among aware: [Host]) -> String? {
-        let hosts = checkers[provider.index] ?? []
-        if hosts.count != 1 { return "is checked by \(hosts.count) nodes" }
+    private func misowned(_ provider: Provider, among aware: [Host], _ world: World) -> String? {
+        guard let all = checkers[provider.index] else { return "is checked by no node" }
+        let hosts = Set(all.filter { $1 > world.healedAt + Self.aftermath }.keys)
+        if hosts.count > 1 { return "is checked by \(hosts.count) nodes" }
         let zone = String(decoding: provider.key.packed[provider.key.zone.range], as: UTF8.self)
         let near = aware.filter { $0.zoneName == zone }.map(\.index)
         return near.isEmpty || hosts.isSubset(of: near) ? nil : "is checked from another zone"

@@ -6,6 +6,8 @@ struct Network {
     private let hostCount: Int
     private var cuts: [Int]
     private var zoneCuts: [Int]
+    private var firewalls: [Int]
+    private var machineCuts: [Int]
     private var random: SplitMix64
     private var loss: Int
     private var clientLoss: Int
@@ -18,6 +20,8 @@ struct Network {
     init(_ options: Options, hostCount: Int) {
         self.hostCount = hostCount
         cuts = Array(repeating: 0, count: hostCount * hostCount)
+        firewalls = cuts
+        machineCuts = Array(repeating: 0, count: hostCount * options.providers)
         zoneCuts = Array(repeating: 0, count: Network.zonesMax * Network.zonesMax)
         random = SplitMix64(seed: options.seed, stream: 5)
         loss = options.faults.contains(.loss) ? options.loss : 0
@@ -29,7 +33,8 @@ struct Network {
     }
 
     mutating func heal() {
-        for index in cuts.indices { cuts[index] = 0 }
+        for index in cuts.indices { (cuts[index], firewalls[index]) = (0, 0) }
+        for index in machineCuts.indices { machineCuts[index] = 0 }
         for index in zoneCuts.indices { zoneCuts[index] = 0 }
         (loss, clientLoss, duplication, slowness, garbage) = (0, 0, 0, 0, 0)
     }
@@ -43,6 +48,28 @@ struct Network {
     mutating func cutZone(from: Int, to: Int, isCut: Bool) {
         let index = from * Network.zonesMax + to
         zoneCuts[index] = max(0, zoneCuts[index] + (isCut ? 1 : -1))
+    }
+
+    mutating func firewall(from: Int, to: Int, isOn: Bool) {
+        firewalls[from * hostCount + to] += isOn ? 1 : -1
+    }
+
+    mutating func cut(machine: Int, from host: Int, isCut: Bool) {
+        machineCuts[machine * hostCount + host] += isCut ? 1 : -1
+    }
+
+    func isCut(machine: Int, from host: Host) -> Bool {
+        machineCuts[machine * hostCount + host.index] > 0
+    }
+
+    /// Whether a firewall drops the calls of one host to another.
+    func dropsCalls(from: Host, to: Host) -> Bool {
+        from !== to && firewalls[from.index * hostCount + to.index] > 0
+    }
+
+    /// Whether calls get there, and their responses back.
+    func carriesCalls(from: Host, to: Host) -> Bool {
+        !isCut(from: from, to: to) && !isCut(from: to, to: from) && !dropsCalls(from: from, to: to)
     }
 
     func isCut(from: Host, to: Host) -> Bool {

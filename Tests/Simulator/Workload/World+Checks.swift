@@ -1,33 +1,19 @@
 import DiscoveryCore
 
-/// What providers declare in worlds with `checks`.
-extension Provider {
-    var hasCheck: Bool { index % 3 != 2 }
-    var isPermanent: Bool { index % 5 == 4 }
-    /// Such a provider never gives its instance the status waiting.
-    var neverWaits: Bool { index % 4 != 1 }
-
-    var declared: [InstanceContent.Entry] {
-        var pairs: [(String, String)] = []
-        if hasCheck {
-            let check = index % 3 == 0 ? "/health interval=3s" : "tcp interval=2s successes=2"
-            pairs.append((Declarations.checkKey, check))
-        }
-        if index % 6 == 3 { pairs.append((Declarations.checkKey + ".2", "ttl=45s")) }
-        if isPermanent || index % 5 == 2 {
-            pairs.append((Declarations.leaseKey, isPermanent ? Declarations.permanent : "100s"))
-        }
-        return pairs.map { .init(key: Array($0.utf8), value: Array($1.utf8)) }
-    }
-}
-
-/// Services that fail and recover.
+/// Services that fail and recover, and the checks that find it out.
 extension World {
+    private static let sicknessPeriod = 12 * Duration.second
+
     var hasChecks: Bool { options.faults.contains(.checks) }
 
-    /// Drawn anew every 12 s, until the faults end.
+    /// Drawn anew for each period, until the faults end.
     func isSick(_ provider: Int) -> Bool {
-        let period = (phase == .faults ? now : healedAt) / (12 * Duration.second)
+        let profile = providers[provider].profile
+        // Otherwise the nodes would go on removing what its client registers again.
+        guard profile.service == .flaky, phase == .faults || profile.removeAfter == nil else {
+            return false
+        }
+        let period = (phase == .faults ? now : healedAt) / World.sicknessPeriod
         var random = SplitMix64(
             seed: options.seed, stream: UInt64(10_000 + provider * 1_000) + UInt64(period))
         return random.chance(300)
@@ -37,15 +23,17 @@ extension World {
         guard let index = Int(run.check.host.split(separator: ".")[3]) else {
             return fail("world", "\(host.name) checks what is no provider")
         }
-        let isUp = providers[index].state == .alive
+        let provider = providers[index]
+        let isUp = provider.state == .alive
         let result: CheckRun.Result =
-            if phase == .faults, providers[index].firewall == .beginsToDrop {
+            if network.isCut(machine: index, from: host) || provider.profile.service == .hanging {
                 .silent("does not answer")
             } else if run.check.kind == .http, isUp {
                 .status(isSick(index) ? 503 : 200)
             } else {
                 isUp && !isSick(index) ? .connected : .failed("refuses connections")
             }
+        trace.add(now, host.name, "checks", "p\(index): \(result)")
         see(.checked(host, provider: index))
         let delay = if case .silent = result { run.check.timeout } else { Duration.millisecond }
         queue.push(

@@ -54,7 +54,9 @@ extension World {
     }
 
     func hangUp(_ index: Int) {
-        guard let connection = providers[index].process.connection.take() else { return }
+        guard let connection = providers[index].process.connection.take(),
+            !network.isCut(machine: index, from: hosts[connection.host])
+        else { return }
         queue.push(
             .input(
                 host: connection.host, incarnation: connection.incarnation,
@@ -86,6 +88,7 @@ extension World {
         let isDropping = now > Int64(options.seconds) * Duration.second / 2
         let result: Probe.Result =
             switch provider.firewall {
+            case _ where network.isCut(machine: index, from: host): .unknown
             case .rejects: .refused(port: 80)
             case .beginsToDrop where isDropping: .unknown
             default: provider.process.listening.contains(now) ? .open : .refused(port: 80)

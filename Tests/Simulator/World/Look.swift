@@ -33,7 +33,7 @@ struct Look {
 extension World {
     /// Nil if the host's node holds no instance of `app` in `zone`. An empty `zone` means all.
     func look(at app: AppKey, zone: String = "", statuses: UInt8 = 3, on host: Host) -> Look? {
-        guard let held = host.own?.node.held(app) else { return nil }
+        guard let held = host.own?.read({ $0.held(app) }) else { return nil }
         let instances = held.instances.filter { instance in
             (zone.isEmpty
                 || instance.key.packed[instance.key.zone.range].elementsEqual(zone.utf8))
@@ -45,5 +45,7 @@ extension World {
             schedule: held.schedule)
     }
 
-    func instance(_ key: InstanceKey, on host: Host) -> Instance? { host.own?.node.held(key) }
+    func instance(_ key: InstanceKey, on host: Host) -> Instance? {
+        host.own?.read { $0.held(key) }
+    }
 }

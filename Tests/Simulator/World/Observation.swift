@@ -29,6 +29,9 @@ enum Observation {
     case killed(provider: Int)
     case probed(Host, provider: Int, Probe.Result)
     case checked(Host, provider: Int)
+    /// A way between nodes, or to a machine, may have opened or closed.
+    case rewired
+    case willHeal
     case healed
     case mustHaveConverged
     case ended

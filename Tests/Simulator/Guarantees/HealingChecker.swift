@@ -1,0 +1,53 @@
+import DiscoveryCore
+
+/// "Healing does no harm": a node that rightly lists an instance at the healing never drops it
+/// afterwards. `UnearnedChecker` looks the other way.
+final class HealingChecker: Checker {
+    let name = "healing"
+    let seesSteps = true
+
+    /// Room for the calls between nodes, and for the wait after one has come or gone.
+    private static let slack = 12 * Duration.second
+    private let facts: Facts
+    /// By host: the providers that it has to go on listing.
+    private var owed: [Set<Int>] = []
+
+    init(_ facts: Facts) { self.facts = facts }
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .willHeal:
+            owed = world.hosts.map { host in
+                Set(world.providers.filter { isRightlyListed($0, at: host, world) }.map(\.index))
+            }
+        case .stepped(let host) where !owed.isEmpty:
+            for change in facts.changes
+            where change.from == .up && owed[host.index].contains(change.provider.index) {
+                guard facts.wellSince[change.provider.index] ?? .max < world.healedAt else {
+                    continue
+                }
+                return "\(host.name) drops \(Names.text(change.provider.key)), which is healthy, "
+                    + "\(Trace.text(world.now - world.healedAt)) s after the healing"
+            }
+        default: break
+        }
+        return nil
+    }
+
+    /// False if the node is about to take the instance out, for a reason that was true.
+    private func isRightlyListed(_ provider: Provider, at host: Host, _ world: World) -> Bool {
+        let profile = provider.profile
+        let settled = world.now - world.recovery(of: provider) - profile.detection - Self.slack
+        guard facts.listings[host.index][provider.index] == .up,
+            facts.servingSince[host.index] ?? .max < settled,
+            facts.wellSince[provider.index] ?? .max < settled
+        else { return false }
+        if facts.pathSince(from: host, to: provider, world) ?? .max < settled { return true }
+        // Without a path, a lease may be running out.
+        guard profile.isPermanent else { return false }
+        // What is still listed after so long a time is kept by doubt, or for lack of witnesses.
+        let ttl = (profile.ttl ?? 0) * Duration.second
+        let hasWitness = facts.hasWitness(host, of: provider, world)
+        return facts.lastRewiring < settled - (hasWitness ? 2 * ttl : 0)
+    }
+}

@@ -1,0 +1,24 @@
+import DiscoveryCore
+
+/// "The newest write wins": in the end every node holds the last register of each living client.
+final class NewestWriteChecker: Checker {
+    let name = "newest-write"
+
+    /// Nodes that cannot talk order two registers by their clocks, and in the order of arrival.
+    static let reordering: Set<FaultKind> = [.skew, .drift, .wallSteps, .slowNodes]
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        guard case .mustHaveConverged = observation else { return nil }
+        for provider in world.providers where provider.state == .alive && provider.operation == nil
+        {
+            for host in world.hosts {
+                guard let held = world.instance(provider.key, on: host) else { continue }
+                let revision = String(decoding: held.content.unpacked.version, as: UTF8.self)
+                if revision == "r\(provider.revision)" { continue }
+                return "\(host.name) holds \(Names.text(provider.key)) in revision \(revision), "
+                    + "after r\(provider.revision) was acknowledged"
+            }
+        }
+        return nil
+    }
+}

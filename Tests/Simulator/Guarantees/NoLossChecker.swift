@@ -1,0 +1,60 @@
+import DiscoveryCore
+
+/// "No loss": no node removes a permanent instance that has always been healthy. After the healing
+/// every node lists every healthy instance within 5 s and one interval of its checks.
+final class NoLossChecker: Checker {
+    let name = "no-loss"
+    let seesSteps = true
+
+    private static let bound = 5 * Duration.second
+    private let facts: Facts
+
+    init(_ facts: Facts) { self.facts = facts }
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        guard case .stepped(let host) = observation else { return nil }
+        for change in facts.changes where change.to == .absent {
+            let profile = change.provider.profile
+            guard profile.isPermanent, profile.isSteady, profile.service == .healthy else {
+                continue
+            }
+            return "\(host.name) removed \(Names.text(change.provider.key)), which is healthy"
+        }
+        guard world.phase != .faults, world.now > world.healedAt + Self.bound,
+            world.options.hasPlainLinks
+        else { return nil }
+        for index in world.providers.indices
+        where facts.listings[host.index][index] != .up && facts.wellSince[index] != nil {
+            let provider = world.providers[index]
+            guard let due = due(provider, world), world.now > due else { continue }
+            return "\(host.name) does not list \(Names.text(provider.key)), which is healthy, "
+                + "\(Trace.text(world.now - world.healedAt)) s after the healing"
+        }
+        return nil
+    }
+
+    /// Nil while the instance need not be listed.
+    private func due(_ provider: Provider, _ world: World) -> Int64? {
+        var starts = facts.servingSince + [facts.wellSince[provider.index], world.healedAt]
+        // Nobody can know of the life of an instance whose client is not heard.
+        if provider.profile.patience(usual: world.options.lease) != nil,
+            !world.hosts.contains(where: { host in
+                facts.pathSince(from: host, to: provider, world) ?? .max < world.healedAt
+            })
+        {
+            starts.append(facts.firstHeardAfterHealing[provider.index])
+        }
+        guard !starts.contains(nil), let start = starts.compactMap(\.self).max() else { return nil }
+        return start + Self.bound + world.recovery(of: provider)
+    }
+}
+
+extension World {
+    /// How long the nodes may take to find that the provider's service is well again.
+    func recovery(of provider: Provider) -> Int64 {
+        let profile = provider.profile
+        if profile.probe != nil || !hasPorts { return profile.recovery }
+        // The port of a permanent instance is probed, and any other ends a verdict by a renewal.
+        return profile.patience(usual: options.lease).map { $0 / 3 } ?? 30 * Duration.second
+    }
+}

@@ -1,0 +1,57 @@
+import DiscoveryCore
+
+/// "One bad link is nobody's death": an instance that a node of its zone hears or reaches is up at
+/// every node that talks to that one.
+final class OneLinkChecker: Checker {
+    let name = "one-link"
+    let seesSteps = true
+
+    /// How long a node takes to find that a peer answers again, and to ask it.
+    private static let reconnection = 6 * Duration.second
+    /// How long a path may take to bring back what was out or unknown: two rounds of anti-entropy.
+    private static let comeback = 30 * Duration.second
+    /// How often the other nodes probe a hidden instance.
+    private static let slowProbes = Duration.minute
+    private let facts: Facts
+    private var nextLook: Int64 = 0
+
+    init(_ facts: Facts) { self.facts = facts }
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        guard case .stepped(let host) = observation else { return nil }
+        for change in facts.changes where change.from == .up {
+            let provider = change.provider
+            let time = Self.reconnection + world.recovery(of: provider) + provider.profile.detection
+            if let age = age(from: host, to: provider, world), age > time {
+                return text(host, "drops", provider, age)
+            }
+        }
+        guard world.now >= nextLook else { return nil }
+        nextLook = world.now + Duration.second
+        for host in world.hosts {
+            for provider in world.providers where facts.listings[host.index][provider.index] != .up
+            {
+                let wait = provider.profile.removeAfter == nil ? 0 : Self.slowProbes
+                if let age = age(from: host, to: provider, world),
+                    age > Self.comeback + world.recovery(of: provider) + wait
+                {
+                    return text(host, "does not list", provider, age)
+                }
+            }
+        }
+        return nil
+    }
+
+    /// For how long the instance has been healthy, with a path from the host.
+    private func age(from host: Host, to provider: Provider, _ world: World) -> Int64? {
+        guard let well = facts.wellSince[provider.index],
+            let path = facts.pathSince(from: host, to: provider, world)
+        else { return nil }
+        return world.now - max(well, path)
+    }
+
+    private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: Int64) -> String {
+        "\(host.name) \(verb) \(Names.text(provider.key)), though for \(Trace.text(age)) s it has "
+            + "talked to a node that hears or reaches it"
+    }
+}

@@ -1,0 +1,58 @@
+import DiscoveryCore
+
+/// "No unearned traffic": an instance that must pass first and never has is listed nowhere. One
+/// that a node has out by the evidence of its present failure stays out until the failure ends.
+final class UnearnedChecker: Checker {
+    let name = "unearned"
+    let seesSteps = true
+
+    private struct Evidence: Hashable {
+        let key: InstanceKey
+        let version: Int64
+    }
+
+    private let facts: Facts
+    /// When the first node had the evidence, by the world's time.
+    private var times: [Evidence: Int64] = [:]
+    /// By host and instance: the time of the evidence that the node has shown last.
+    private var shown: [Int: [InstanceKey: Int64]] = [:]
+
+    init(_ facts: Facts) { self.facts = facts }
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .started(let host): shown[host.index] = [:]
+        case .noted(let host, .checksChanged(let key, let health)):
+            guard ["503", "refuses connections"].contains(where: { health.reason.ends(with: $0) })
+            else { break }
+            let evidence = Evidence(key: key, version: health.since)
+            times[evidence] = times[evidence] ?? world.now
+            shown[host.index]?[key] = times[evidence]
+        case .stepped(let host):
+            for change in facts.changes {
+                if let what = judge(change, at: host) { return what }
+            }
+        default: break
+        }
+        return nil
+    }
+
+    private func judge(_ change: Facts.Change, at host: Host) -> String? {
+        let provider = change.provider
+        if change.to == .absent { shown[host.index]?[provider.key] = nil }
+        guard change.to == .up else { return nil }
+        let what = "\(host.name) lists \(Names.text(provider.key)), which"
+        if provider.profile.service == .hanging { return "\(what) has never passed" }
+        guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
+            // A result that was under way when the failure began says nothing of it.
+            facts.failingSince[provider.index] ?? .max < seen - 5 * Duration.millisecond
+        else { return nil }
+        return "\(what) has failed ever since the evidence against it"
+    }
+}
+
+extension [UInt8] {
+    fileprivate func ends(with text: String) -> Bool {
+        suffix(text.utf8.count).elementsEqual(text.utf8)
+    }
+}

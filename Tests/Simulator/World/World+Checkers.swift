@@ -1,0 +1,39 @@
+extension World {
+    /// The checkers that understand the faults of the world.
+    static func checkers(for options: Options) -> [any Checker] {
+        [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults) + guarantees(options)
+    }
+
+    /// Most of these take the write with the highest version for the last one, and the status of
+    /// its client for that of the instance. With wild clocks, drains or health, that is wrong.
+    private static func mechanisms(_ faults: Set<FaultKind>) -> [any Checker] {
+        if faults.contains(.drains) { return [DrainChecker()] }
+        if faults.contains(.checks) {
+            return [HealthChecker(), TimestampChecker(), WatcherChecker()]
+        }
+        if faults.contains(.kills) {
+            return [
+                CrashChecker(), LeaseChecker(), ResurrectionChecker(), TimestampChecker(),
+                WatcherChecker(), ReplacementChecker(),
+            ]
+        }
+        if faults.contains(.wildClocks) { return [LiveChecker()] }
+        return [
+            TimestampChecker(), LeaseChecker(), LoopChecker(), ResurrectionChecker(), AckChecker(),
+            BoundChecker(), WatcherChecker(), WakeChecker(), SignChecker(), VisibilityChecker(),
+            GoNodeChecker(), ProtectionChecker(), DeadChecker(), ListChecker(), VersionChecker(),
+            ReplacementChecker(),
+        ]
+    }
+
+    private static func guarantees(_ options: Options) -> [any Checker] {
+        guard options.isGuaranteed else { return [] }
+        let facts = Facts()
+        var checkers: [any Checker] = [facts, NoLossChecker(facts), UnearnedChecker(facts)]
+        if options.hasPlainLinks { checkers += [HealingChecker(facts), OneLinkChecker(facts)] }
+        if options.faults.isDisjoint(with: NewestWriteChecker.reordering) {
+            checkers.append(NewestWriteChecker())
+        }
+        return checkers
+    }
+}
