@@ -19,6 +19,9 @@ FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
 SEEDS ?= 10000
 FROM ?= 1
+# How long the chaos test runs, in seconds, and its first seed; without one it draws them.
+CHAOS_SECONDS ?= 1800
+SEED ?=
 # Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
 # and leaves the package's own build out of date.
 EXAMPLE_BUILD ?= .build-example
@@ -47,7 +50,7 @@ all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade fuzz-files soak test-interop
+    package-check clean test-only test-upgrade fuzz-files soak test-interop chaos
 
 # List the targets.
 help:
@@ -105,9 +108,15 @@ test-interop: deps .build-interop/installed
 	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
 
+# Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
+chaos: deps .build-interop/installed
+	$(SWIFT) build $(TEST_FLAGS) --product discovery
+	DISCOVERY_PROGRAM=.build/debug/discovery INTEROP_TOOLS=.build-interop \
+	    Tests/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
+
 .build-interop/installed: Tests/Interop/install.sh
-	$(APT_INSTALL) bind9-dnsutils curl haproxy iproute2 python3-dnspython python3-pip \
-	    python3-pytest python3-yaml
+	$(APT_INSTALL) bind9-dnsutils curl haproxy iproute2 nftables python3-dnspython \
+	    python3-pip python3-pytest python3-yaml
 	Tests/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
@@ -131,11 +140,13 @@ test-only: deps
 	$(BUILD_TESTS)
 	$(RUN_TESTS) --filter '$(or $(NAME),$(error say which tests: NAME=CoreTests.PollTests))'
 
-# Run the linters.
+# Run the linters and the type checker.
 lint:
-	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null || \
-	    { $(APT_INSTALL) flake8 shellcheck; }
-	flake8 --max-line-length 100 Tests/Interop
+	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null && \
+	    command -v mypy >/dev/null && [ -d /usr/lib/python3/dist-packages/dns ] || \
+	    { $(APT_INSTALL) flake8 shellcheck mypy python3-dnspython; }
+	flake8 --max-line-length 100 Tests/Interop Tests/Chaos
+	mypy --strict --cache-dir=/dev/null Tests/Chaos
 	shellcheck $(call scripts,sh)
 	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
 	    command -v eslint >/dev/null || { $(APT_INSTALL) eslint; }; \
