@@ -104,8 +104,10 @@ class Promises:
     def vouched(self, node: str) -> Spans:
         """While a path lasts, once the instance is listed or has had time to come back."""
         paths = [path & self.known for path in self.paths[node]]
+        # The tick in which a list first has the instance may also hold the list before.
+        listed = self.life.shown[node].lasted(0.2)
         return union(
-            path.since(self.due | path.lasted(MOMENT) & self.life.shown[node]
+            path.since(self.due | path.lasted(MOMENT) & listed
                        | path.lasted(BACK_BY_PATH) & ~self.hidden | path.lasted(BACK_FROM_HIDING))
             for path in paths)
 
