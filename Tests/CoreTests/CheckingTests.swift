@@ -198,6 +198,28 @@ import Testing
         #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
     }
 
+    @Test(arguments: ["/ interval=10s timeout=1s failures=1", "ttl=9s"])
+    func `machines that fall silent one by one are all kept in, without a gap`(check: String) {
+        let hosts = (0..<10).map { "h\($0)" }
+        for host in hosts {
+            rig.register(host, check)
+            rig.run(seconds: 0.3)
+        }
+        rig.answer = { [silent] _, _ in silent }
+        for _ in 0..<300 {
+            rig.run(seconds: 0.1)
+            #expect(rig["d1"].listed == hosts)
+        }
+        #expect(rig["d1"].node.healthReport.isInDoubt)
+    }
+
+    @Test func `what went out a moment before the doubt stays out`() {
+        silence(1, of: 6, "/ interval=6s failures=1")
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 20) { #expect(!rig["d1"].listed.contains("h0")) }
+        #expect(rig["d1"].listed.count == 5)
+    }
+
     @Test func `the end of doubt takes nobody out whose next run is still to come`() {
         for index in 0..<5 {
             rig.register("h\(index)", "/ interval=\(index < 3 ? 2 : 30)s failures=1")

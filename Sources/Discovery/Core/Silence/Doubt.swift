@@ -1,23 +1,33 @@
 /// A node to which most machines of a zone are silent doubts the network, not the instances. Doubt
-/// keeps in what was in when the silence began, and lets nothing else in.
+/// keeps in what was in, and lets nothing in.
+///
+/// Machines that lose the network together fall silent one by one, as their checks come due. So
+/// before silence takes an instance out, the node probes a few other machines, and hesitates while
+/// most of those that it has news of look as bad.
 struct Doubt {
     /// The machines of one zone.
     struct Tally {
         var machines = 0
         var silent = 0
-        /// The longest time that a silent instance takes to be noticed, nanoseconds.
-        var period: Int64 = 0
+        /// Machines that are silent, or have yet to answer where they should have.
+        var troubled = 0
+        /// Machines that have answered lately.
+        var alive = 0
 
-        /// Fewer than three silent machines are no pattern.
-        var isPattern: Bool { silent >= 3 && silent * 2 > machines }
+        /// Fewer machines are no pattern.
+        private static let patternMin = 3
+
+        var isPattern: Bool { silent >= Self.patternMin && silent * 2 > machines }
+        var mayBecomePattern: Bool { troubled >= Self.patternMin && troubled > alive }
     }
 
     /// The zones in doubt.
     fileprivate var zones: Set<UInt64> = []
     /// Entries whose silence is confirmed. They are decided together, after a count.
-    fileprivate var candidates: [Int] = []
-    /// When the machines were last counted, monotonic.
+    fileprivate var candidates: Set<Int> = []
+    /// When the machines were last counted, and when some were last probed for that, monotonic.
     fileprivate var counted = Int64.min
+    fileprivate var sampled = Int64.min
 
     /// A count walks all checks.
     private static let pause = 250 * Duration.millisecond
@@ -36,6 +46,13 @@ extension Node {
     /// An instance that has been out for longer, here or at a witness, is known to be dead, and no
     /// sign of anything.
     private static let settlingTime = Duration.minute
+    /// How many machines are probed ahead of their time, and how often at most.
+    private static let sampleSize = 8
+    private static let samplePause = Duration.second
+
+    static func isSettled(outSince: Int64?, at now: Int64) -> Bool {
+        now - (outSince ?? now) >= settlingTime
+    }
 
     /// Has the next count decide on an instance that is still in, if its silence is confirmed.
     mutating func propose(_ agreement: Suspicion.Agreement, for index: Int, at now: Int64) {
@@ -43,7 +60,7 @@ extension Node {
         guard agreement.isConfirmed, !entry.isOutBySilence, !entry.isImplicit,
             entry.silence == nil || !isDoubted(agreement, in: entry.zone, at: now)
         else { return }
-        doubt.candidates.append(index)
+        doubt.candidates.insert(index)
     }
 
     private func isDoubted(_ agreement: Suspicion.Agreement, in zone: UInt64, at now: Int64) -> Bool
@@ -52,42 +69,71 @@ extension Node {
             && !Node.isSettled(outSince: agreement.outSince, at: now)
     }
 
-    static func isSettled(outSince: Int64?, at now: Int64) -> Bool {
-        now - (outSince ?? now) >= settlingTime
-    }
-
     /// Takes out the instances whose silence is confirmed, unless their zone is in doubt.
     mutating func reviewDoubt(at now: Moment) {
-        guard let due = doubt.nextDue, due <= now.monotonic else { return }
-        let tallies = tallies(at: now.monotonic)
+        let time = now.monotonic
+        guard let due = doubt.nextDue, due <= time else { return }
+        let candidates = exchange(&doubt.candidates, with: []).sorted()
+        let newest = candidates.compactMap { index in
+            checks.entries[index]?.isUndecided == true ? suspicions[index]?.agreement?.since : nil
+        }.max()
+        if newest ?? .min > doubt.sampled, time >= doubt.sampled + Node.samplePause {
+            sample(at: time)
+        }
+        let tallies = tallies(at: time)
         let zones = Set(tallies.filter { $1.isPattern }.keys)
         let changed = zones.symmetricDifference(doubt.zones)
-        (doubt.zones, doubt.counted) = (zones, now.monotonic)
-        for zone in changed.sorted() { changeDoubt(in: zone, tallies[zone] ?? .init(), at: now) }
-        for index in exchange(&doubt.candidates, with: []) {
+        (doubt.zones, doubt.counted) = (zones, time)
+        for zone in changed.sorted() { changeDoubt(in: zone, tallies[zone] ?? .init(), at: time) }
+        for index in candidates {
             guard let agreement = suspicions[index]?.agreement, agreement.isConfirmed,
                 !checks[index].isOutBySilence
             else { continue }
-            let isDoubted = isDoubted(agreement, in: checks[index].zone, at: now.monotonic)
-            conclude(agreement, of: index, isDoubted: isDoubted, at: now)
+            let zone = checks[index].zone
+            if !zones.contains(zone), hesitates(agreement, on: index, tallies[zone], at: time) {
+                doubt.candidates.insert(index)
+            } else {
+                let isDoubted = isDoubted(agreement, in: zone, at: time)
+                conclude(agreement, of: index, isDoubted: isDoubted, at: now)
+            }
         }
     }
 
-    private mutating func changeDoubt(in zone: UInt64, _ tally: Doubt.Tally, at now: Moment) {
-        let (isOn, time) = (tally.isPattern, now.monotonic)
+    /// For two periods of the check at most, and a minute. A node that makes no checks of the zone
+    /// has no news of its machines, and waits for a witness to decide.
+    private func hesitates(
+        _ agreement: Suspicion.Agreement, on index: Int, _ tally: Doubt.Tally?, at now: Int64
+    ) -> Bool {
+        let entry = checks[index]
+        let check = entry.checks[agreement.check]
+        let limit = min(2 * (check.interval + check.timeout), Node.settlingTime)
+        guard entry.isUndecided, now - agreement.since < limit,
+            !Node.isSettled(outSince: agreement.outSince, at: now)
+        else { return false }
+        return entry.progress.isEmpty ? agreement.outSince == nil : tally?.mayBecomePattern == true
+    }
+
+    private mutating func sample(at now: Int64) {
+        doubt.sampled = now
+        var machines: Set<UInt64> = []
+        for index in checks.entries.indices where machines.count < Node.sampleSize {
+            guard let entry = checks.entries[index], entry.isOwned, entry.isCounted,
+                entry.checks.contains(where: { $0.kind != .ttl }), suspicions[index] == nil,
+                machines.insert(entry.machine).inserted
+            else { continue }
+            requireRuns(of: index, since: now, at: now)
+        }
+    }
+
+    private mutating func changeDoubt(in zone: UInt64, _ tally: Doubt.Tally, at now: Int64) {
+        let isOn = tally.isPattern
         effects.append(.note(.doubtChanged(isOn: isOn, silent: tally.silent, of: tally.machines)))
-        for index in suspicions.keys.sorted() where checks[index].zone == zone {
-            guard let agreement = suspicions[index]?.agreement else { continue }
-            let outSince = checks[index].outSince
-            if isOn, let outSince, time - outSince <= min(tally.period, Node.settlingTime) {
-                // The first of those that fell silent together went out before the pattern showed.
-                conclude(agreement, of: index, isDoubted: true, at: now)
-            } else if !isOn, outSince == nil {
-                // The network is healing, so the others get a new chance to answer.
-                suspicions[index]?.notBefore = time
-                suspicions[index]?.agreement?.isConfirmed = false
-                checks.scheduleReview(index, at: time, now: time)
-            }
+        // The network is healing, so the instances that are still in get a new chance to answer.
+        for index in suspicions.keys.sorted()
+        where !isOn && checks[index].zone == zone && !checks[index].isOutBySilence {
+            suspicions[index]?.notBefore = now
+            suspicions[index]?.agreement?.isConfirmed = false
+            checks.scheduleReview(index, at: now, now: now)
         }
     }
 
@@ -98,24 +144,49 @@ extension Node {
             let zone: UInt64
             let address: UInt64
         }
-        if suspicions.count < 3, !doubt.isOn { return [:] }
-        var (tallies, balances): ([UInt64: Doubt.Tally], [Machine: Int]) = ([:], [:])
-        for case let (index, entry?) in checks.entries.enumerated()
-        where !entry.isImplicit && entry.acceptedState != .critical {
+        // Instances that are silent, less the others; and troubled ones, less those that answer.
+        var balances: [Machine: (silence: Int, trouble: Int)] = [:]
+        for case (let index, let entry?) in checks.entries.enumerated() where entry.isCounted {
             let agreement = suspicions[index]?.agreement
             if Node.isSettled(outSince: entry.outSince ?? agreement?.outSince, at: now) { continue }
-            let silent = agreement.map { entry.checks[$0.check] }
-            balances[Machine(zone: entry.zone, address: entry.machine), default: 0] +=
-                silent == nil ? -1 : 1
-            guard let silent else { continue }
-            let period = silent.interval + (silent.kind == .ttl ? 0 : silent.timeout)
-            tallies[entry.zone, default: .init()].period = max(
-                tallies[entry.zone]?.period ?? 0, period)
+            let isTroubled = agreement != nil ? true : isTroubled(entry, index, at: now)
+            let machine = Machine(zone: entry.zone, address: entry.machine)
+            balances[machine, default: (0, 0)].silence += agreement == nil ? -1 : 1
+            balances[machine, default: (0, 0)].trouble += isTroubled.map { $0 ? 1 : -1 } ?? 0
         }
+        var tallies: [UInt64: Doubt.Tally] = [:]
         for (machine, balance) in balances {
             tallies[machine.zone, default: .init()].machines += 1
-            if balance >= 0 { tallies[machine.zone]?.silent += 1 }
+            if balance.silence >= 0 { tallies[machine.zone]?.silent += 1 }
+            if balance.trouble > 0 { tallies[machine.zone]?.troubled += 1 }
+            if balance.trouble < 0 { tallies[machine.zone]?.alive += 1 }
         }
         return tallies
     }
+
+    /// Whether an answer or a heartbeat is outstanding; nil if this node has no news of either.
+    private func isTroubled(_ entry: CheckedInstance, _ index: Int, at now: Int64) -> Bool? {
+        if let findings = suspicions[index]?.findings, !findings.isEmpty {
+            return findings.contains(.pending)
+        }
+        var isTroubled: Bool?
+        for (position, check) in entry.checks.enumerated() {
+            if check.kind == .ttl {
+                if leases.silence(of: entry.slot, at: now) > check.interval / 2 { return true }
+                isTroubled = false
+            } else if !entry.progress.isEmpty {
+                let progress = entry.progress[position]
+                if progress.isSlow || progress.began < progress.wanted { return true }
+                if progress.began >= doubt.sampled { isTroubled = false }
+            }
+        }
+        return isTroubled
+    }
+}
+
+extension CheckedInstance {
+    /// Whether the silence of the instance would be a sign of the network's state.
+    fileprivate var isCounted: Bool { !isImplicit && acceptedState != .critical }
+    /// Whether the instance is in, and silence has made no difference to it yet.
+    fileprivate var isUndecided: Bool { isCounted && silence == nil }
 }
