@@ -180,8 +180,8 @@ extension Node {
         checks.scheduleReview(index, at: now.monotonic, now: now.monotonic)
     }
 
-    /// The records of instances that do not pass, for a node that this one cannot call. If they do
-    /// not all fit, each response begins at another place.
+    /// The records of instances that do not pass, for anti-entropy. In case they do not all fit,
+    /// each response begins at another place.
     func unwellRecords(bytesMax: Int, at now: Int64) -> [Record] {
         var (records, size) = ([Record](), 0)
         let start = Int(ByteHash.join(UInt64(bitPattern: now), 1) >> 33)

@@ -74,9 +74,11 @@ extension Node {
             call: call(peer, .changes(changes)), kind: .greeting)
     }
 
-    /// Health is pushed. From a peer that cannot call this node it has to be fetched.
-    private func healthParts(of peer: Int) -> [UInt16] {
-        cluster.peers[peer].missesThisNode ? [registry.healthPart] : []
+    /// Fetches the instances that do not pass at the peer, if its evidence differs. Silence is in
+    /// no digest, so they are always fetched from a peer that cannot call this node to tell of it.
+    private func healthParts(of peer: Int, differs: Bool) -> [UInt16] {
+        let isWanted = differs || cluster.peers[peer].missesThisNode
+        return isWanted && cluster.peers[peer].isCurrentRelease ? [registry.healthPart] : []
     }
 
     /// The states of checks have a bucket of their own, which version 1 lacks.
@@ -91,16 +93,18 @@ extension Node {
         case (.sums, .same(let isComplete)):
             cluster.peers[peer].statistics.skipped = 0
             cluster.peers[peer].comparison = Comparison(
-                isComplete: isComplete, parts: healthParts(of: peer))
+                isComplete: isComplete, parts: healthParts(of: peer, differs: false))
         case (.sums, .sums(let sums, let isComplete)) where registry.canCompare(sums):
             let digest = sums.dropFirst(registry.bucketCount).first
-            if let digest, digest != checks.digest { resendHealth(to: peer, at: now.monotonic) }
+            let healthDiffers = digest != nil && digest != checks.digest
+            if healthDiffers { resendHealth(to: peer, at: now.monotonic) }
             // A starting node asks all configured nodes, but learns from one at a time.
             if isAnotherTelling(than: peer) { return }
             cluster.peers[peer].statistics.skipped = 0
             cluster.peers[peer].comparison = Comparison(
                 isComplete: isComplete,
-                parts: healthParts(of: peer) + registry.parts(differingFrom: sums))
+                parts: healthParts(of: peer, differs: healthDiffers)
+                    + registry.parts(differingFrom: sums))
         // An answer that waited while this process was stopped is too old to be merged.
         case (.entries, .entries(let differences)) where inputAge == 0:
             take(differences, from: peer, at: now)
