@@ -76,6 +76,14 @@ import Testing
         #expect(sources == ["e1": [16], "d1": [0], "d2": [0], "d3": [0]])
     }
 
+    @Test func `a loopback address is not called from another machine`() {
+        let rig = CheckRig(["sh001": ["m1:1", "m2:1"]])
+        rig.register("a", "tcp://127.0.0.1:80 interval=1s", at: "m1:1", from: 0xFFFF_7F00_0001)
+        rig.cluster.cut("m1:1", "m2:1")
+        rig.run(seconds: 15)
+        #expect(Set(rig.runs.map(\.node)) == ["m1:1"] && rig.states("a") == [.passing, .warning])
+    }
+
     @Test func `nobody takes over for a zone that is cut off`() {
         rig.register("a", "/ interval=1s", zone: "sh002")
         rig.answer = { node, _ in node == "e1" ? .status(200) : .silent("does not answer") }

@@ -124,6 +124,9 @@ extension SideBySideTests {
                 nodes.head.firstMatch(
                     of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 1, 2/))
             nodes.head.removeSubrange(mark.range)
+            let capabilities = try #require(
+                nodes.head.firstRange(of: "\r\nDiscovery-Capabilities: witness"))
+            nodes.head.removeSubrange(capabilities)
             try expect(
                 nodes, code: "0",
                 all + #"[{"addr":"127.0.0.1:\#(node.port)","status":0,"zone":"sh001"}]}"#)

@@ -41,8 +41,8 @@ extension Node {
     /// Why this node does not even try the check; nil if it does.
     private func obstacle(to check: Check, of entry: CheckedInstance) -> String? {
         if checkRule == nil { return "this node makes no checks" }
-        if Check.isLoopback(check.host), isOfAnotherNode(entry.source) {
-            return "only the node that took the register can call its loopback address"
+        if Check.isLoopback(check.host), isOfAnotherMachine(entry.source) {
+            return "only the machine that took the register can call its loopback address"
         }
         return check.isImplicit && !mayProbe(entry) ? "crash detection may not call it" : nil
     }

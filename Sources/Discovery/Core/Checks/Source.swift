@@ -20,6 +20,12 @@ extension Node {
         source.count > 16 && !source[16...].elementsEqual(selfOrigin)
     }
 
+    /// The same, unless that node has this one's host in its address.
+    func isOfAnotherMachine(_ source: [UInt8]) -> Bool {
+        isOfAnotherNode(source)
+            && URLParts(Array(source[16...]))?.host != URLParts(selfOrigin)?.host
+    }
+
     /// The address in a source; empty if there is none, or if it means another machine here.
     func address(in source: [UInt8]) -> [UInt8] {
         isOfAnotherNode(source) ? [] : Array(source.prefix(16))
