@@ -126,6 +126,22 @@ import Testing
         #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownedChecks == 1)
     }
 
+    @Test func `after a restart the first heartbeat completes a recovery`() throws {
+        let rig = CheckRig()
+        rig.results["a"] = .status(503)
+        rig.register("a", "/", "ttl=30s")
+        rig.run(seconds: 1)
+        let next = restart(rig["d1"], away: Duration.second)
+        next.send { _, _ in .checksAllowed { _, _ in nil } }
+        next.announce("d1")
+        next.wait(2 * Duration.second)
+        let run = try #require(next.checks.last)
+        next.send { _, _ in .checked(run.id, .status(200)) }
+        _ = next.renew("a")
+        next.wait(Duration.second)
+        #expect(next.held("a")?.status == .up)
+    }
+
     @Test func `the time in which an instance was silent goes on over a restart`() throws {
         let rig = CheckRig()
         rig.register("a", "ttl=3s")

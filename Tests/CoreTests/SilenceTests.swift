@@ -215,6 +215,7 @@ import Testing
         rig.answer = nil
         rig.run(seconds: 3) { #expect(rig["d1"].renew("a")?.code == 0) }
         #expect(rig.lists("a") == everywhere)
+        #expect(rig.nodes.allSatisfy { $0.node.healthReport.suspected == 0 })
     }
 
     @Test func `only the owner checks a hidden instance at full pace`() {

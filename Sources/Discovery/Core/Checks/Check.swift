@@ -29,6 +29,8 @@ package struct Check: Equatable, Sendable {
     package static let methods = ["GET", "HEAD", "OPTIONS"]
 
     package var sendsBytes: Bool { kind == .http || kind == .https }
+    /// 0 for a probe.
+    var ttl: Int64 { kind == .ttl ? interval : 0 }
     /// The value of a `Host` header.
     package var authority: String {
         let name = host.contains(":") ? "[\(host)]" : host

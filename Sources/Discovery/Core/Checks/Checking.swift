@@ -118,17 +118,19 @@ extension Node {
 
     // MARK: TTLs
 
-    /// The timer notices that a TTL runs out, and `heartbeatArrived` that it is renewed.
+    /// The timer notices that a TTL runs out, and `heartbeatArrived` that it is renewed after that.
     private mutating func checkTTL(_ index: Int, _ check: Int, at now: Moment) {
         let before = checks[index].progress[check]
         let (lease, ttl) = (leases[checks[index].slot], checks[index].checks[check].interval)
         let allowed = ttl + (lease.isHere ? 0 : Node.renewalSlack)
         let isInTime = now.monotonic < lease.renewed + allowed
         // After a start or a stop of this node, the client has a whole TTL to be heard.
-        let end = isInTime ? lease.renewed + allowed : leases.listeningSince + allowed
-        let due = end > now.monotonic ? end : now.monotonic + ttl
+        if !isInTime, now.monotonic < leases.listeningSince + allowed {
+            return checks.schedule(
+                index, check, at: now.monotonic + Node.renewalSlack, now: now.monotonic)
+        }
+        let due = isInTime ? lease.renewed + allowed : now.monotonic + ttl
         checks.schedule(index, check, at: due, now: now.monotonic)
-        if !isInTime, now.monotonic < end { return }
         let result = isInTime ? .connected : CheckRun.Result.silent(Node.expiry(of: ttl))
         record(result, index, check, began: now.monotonic, at: now)
         follow(index, check, after: before, at: now)

@@ -92,7 +92,14 @@ extension Node {
         guard let slot = registry.find(inquiry.key.packed.span), let index = checks.index(of: slot),
             checks[index].signature == inquiry.signature
         else { return inquiry.ageMax == nil ? nil : Testimony() }
-        if inquiry.isSuspected { suspect(index, at: now) }
+        if inquiry.isSuspected {
+            suspect(index, at: now)
+            // The client may renew here, outside its zone, and that zone may have missed it.
+            let age = leases.silence(of: slot, at: now)
+            if leases.isHeardHere(slot), checks[index].checks.contains(where: { age < $0.ttl }) {
+                tellRenewal(slot, from: .client, at: now)
+            }
+        }
         if inquiry.hasNews, suspicions[index] != nil {
             checks.scheduleReview(index, at: now, now: now)
         }

@@ -59,6 +59,8 @@ extension Node {
         }
         if isAnswered, findings[silence.check] != .unable {
             checks.update(index) { $0.failingSince = now.monotonic }
+            // The runs of a witness may have been slowed down.
+            if silence.isHidden { requireRuns(of: index, since: now.monotonic, at: now.monotonic) }
             return setSilence(nil, of: index, at: now)
         }
         hideIfDue(index, at: now)
