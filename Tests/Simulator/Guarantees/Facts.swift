@@ -38,6 +38,10 @@ final class Facts: Checker {
     private(set) var firstHeardAfterHealing: [Int64?] = []
     private var talksSince: [[Int64?]] = []
     private var reachesSince: [[Int64?]] = []
+    /// Since when a node has had the last register, without which it cannot reach the instance.
+    private var holdsSince: [[Int64?]] = []
+    /// By provider: the version of its last register.
+    private var registers: [Int64] = []
     private var hearings: [[Hearing?]] = []
     private var drained: Set<InstanceKey> = []
     /// The highest version of each instance, and those whose last write has another: a clock was
@@ -54,6 +58,11 @@ final class Facts: Checker {
             hearings[host.index] = world.providers.map { _ in nil }
             rewire(world)
         case .wrote(let write):
+            if write.kind == .register,
+                let index = world.providers.firstIndex(where: { $0.key == write.key })
+            {
+                registers[index] = write.version
+            }
             let highest = versions[write.key] ?? .min
             versions[write.key] = max(highest, write.version)
             if write.version < highest { misdated.insert(write.key) }
@@ -71,7 +80,8 @@ final class Facts: Checker {
     }
 
     /// Since when the host talks to a node of the instance's zone that hears it, and to one that
-    /// reaches it, as far as the instance needs either. Nil if it does not now.
+    /// reaches it, as far as the instance needs either. Nil if it does not now, or if the instance
+    /// needs neither.
     func pathSince(from host: Host, to provider: Provider, _ world: World) -> Int64? {
         func earliest(_ since: (Int) -> Int64?) -> Int64? {
             world.hosts.filter { $0.zone == provider.zone }.compactMap { witness in
@@ -80,9 +90,14 @@ final class Facts: Checker {
                 }
             }.min()
         }
-        var ways = [earliest { _ in 0 }]
+        var ways: [Int64?] = []
         if provider.profile.probe != nil {
-            ways.append(earliest { reachesSince[$0][provider.index] })
+            ways.append(
+                earliest { witness in
+                    holdsSince[witness][provider.index].flatMap { holds in
+                        reachesSince[witness][provider.index].map { max($0, holds) }
+                    }
+                })
         }
         if let gap = gapMax(of: provider, world) {
             ways.append(
@@ -113,6 +128,8 @@ final class Facts: Checker {
         servingSince = hosts.map { _ in nil }
         talksSince = hosts.map { _ in servingSince }
         reachesSince = hosts.map { _ in wellSince }
+        holdsSince = reachesSince
+        registers = providers.map { _ in .min }
         hearings = hosts.map { _ in providers.map { _ in nil } }
     }
 
@@ -175,7 +192,10 @@ final class Facts: Checker {
     private func look(at host: Host, _ world: World) {
         changes = []
         for index in world.providers.indices {
-            let status = world.instance(world.providers[index].key, on: host)?.status
+            let held = world.instance(world.providers[index].key, on: host)
+            let (status, isCurrent) = (held?.status, held.map { $0.version >= registers[index] })
+            holdsSince[host.index][index] =
+                isCurrent == true ? holdsSince[host.index][index] ?? world.now : nil
             let new: Listing = status == nil ? .absent : status == .up ? .up : .out
             let old = exchange(&listings[host.index][index], with: new)
             if old != new {
