@@ -8,6 +8,6 @@ package struct Capabilities: OptionSet, Sendable {
     /// The node answers an `Inquiry`, and makes the implicit checks of permanent instances.
     package static let witness = Capabilities(rawValue: 1)
 
-    /// Those of this release.
+    /// The capabilities of this release.
     package static let all: Capabilities = [.witness]
 }

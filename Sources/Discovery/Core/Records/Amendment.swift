@@ -5,7 +5,7 @@
 package struct Amendment: Equatable, Sendable {
     package var registerVersion: Int64
     package var hasStatus: Bool
-    /// Of the metadata.
+    /// The metadata keys that were set or removed.
     package var keys: [[UInt8]]
 
     package init(registerVersion: Int64, hasStatus: Bool = false, keys: [[UInt8]] = []) {

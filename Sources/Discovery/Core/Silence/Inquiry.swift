@@ -1,7 +1,7 @@
 /// What a node finds of one check. The raw values are on the wire.
 ///
-/// Of the findings of several nodes the greatest counts. So silence counts only if nobody has an
-/// answer, or may still get one.
+/// The greatest finding of several nodes counts. So silence counts only if nobody has an answer,
+/// or may still get one.
 package enum Finding: UInt8, Comparable, Sendable {
     /// The node cannot make the check.
     case unable
