@@ -187,6 +187,23 @@ import Testing
         #expect(rig["d1"].listed == ["h0", "h1", "h2"])
     }
 
+    @Test func `one caller with many dead addresses keeps no dead instance of others in`() {
+        for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
+        for index in 0..<3 { rig.register("h\(index)", "ttl=3s", from: 2 + UInt64(index)) }
+        rig.run(seconds: 12) { for index in 0..<2 { _ = rig["d1"].renew("h\(index)") } }
+        #expect(rig["d1"].listed == ["h0", "h1"])
+    }
+
+    @Test func `a dead instance goes out as soon as the grace after a doubt is over`() {
+        for index in 0..<5 { rig.register("h\(index)", "/ interval=1s failures=1") }
+        rig.register("dead", "ttl=3s")
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 40)
+        rig.answer = nil
+        rig.run(seconds: 7)
+        #expect(rig.states("dead") == [.critical])
+    }
+
     @Test func `doubt lets in neither what has never passed, nor what has failed or died before`() {
         rig.results = ["new": silent, "sick": .status(503), "dead": silent]
         for host in ["sick", "dead"] { rig.register(host, "/ interval=2s failures=1") }

@@ -13,11 +13,16 @@ struct Doubt {
         var troubled = 0
         /// Machines that have answered lately.
         var alive = 0
+        /// Callers with most of their machines silent, less the others. A TTL's address is only its
+        /// client's word, so one caller with many addresses must not outvote the rest.
+        var callerBalance = 0
 
         /// Fewer machines are no pattern.
         private static let patternMin = 3
 
-        var isPattern: Bool { silent >= Self.patternMin && silent * 2 > machines }
+        var isPattern: Bool {
+            silent >= Self.patternMin && silent * 2 > machines && callerBalance > 0
+        }
         var mayBecomePattern: Bool { troubled >= Self.patternMin && troubled > alive }
     }
 
@@ -145,21 +150,30 @@ extension Node {
             let address: UInt64
         }
         // Instances that are silent, less the others; and troubled ones, less those that answer.
-        var balances: [Machine: (silence: Int, trouble: Int)] = [:]
+        var balances: [Machine: (silence: Int, trouble: Int, caller: UInt64)] = [:]
         for case (let index, let entry?) in checks.entries.enumerated() where entry.isCounted {
             let agreement = suspicions[index]?.agreement
             if Node.isSettled(outSince: entry.outSince ?? agreement?.outSince, at: now) { continue }
             let isTroubled = agreement != nil ? true : isTroubled(entry, index, at: now)
             let machine = Machine(zone: entry.zone, address: entry.machine)
-            balances[machine, default: (0, 0)].silence += agreement == nil ? -1 : 1
-            balances[machine, default: (0, 0)].trouble += isTroubled.map { $0 ? 1 : -1 } ?? 0
+            var balance = balances[machine] ?? (0, 0, 0)
+            balance.silence += agreement == nil ? -1 : 1
+            balance.trouble += isTroubled.map { $0 ? 1 : -1 } ?? 0
+            balance.caller = max(balance.caller, entry.caller(registry.hash))
+            balances[machine] = balance
         }
         var tallies: [UInt64: Doubt.Tally] = [:]
+        var callers: [Machine: Int] = [:]
         for (machine, balance) in balances {
             tallies[machine.zone, default: .init()].machines += 1
             if balance.silence >= 0 { tallies[machine.zone]?.silent += 1 }
             if balance.trouble > 0 { tallies[machine.zone]?.troubled += 1 }
             if balance.trouble < 0 { tallies[machine.zone]?.alive += 1 }
+            let caller = Machine(zone: machine.zone, address: balance.caller)
+            callers[caller, default: 0] += balance.silence >= 0 ? 1 : -1
+        }
+        for (caller, balance) in callers {
+            tallies[caller.zone]?.callerBalance += balance > 0 ? 1 : -1
         }
         return tallies
     }
@@ -189,4 +203,9 @@ extension CheckedInstance {
     fileprivate var isCounted: Bool { !isImplicit && acceptedState != .critical }
     /// Whether the instance is in, and silence has made no difference to it yet.
     fileprivate var isUndecided: Bool { isCounted && silence == nil }
+
+    /// Who vouches for the machine. A probed one stands for itself: the node may call its address.
+    fileprivate func caller(_ hash: ByteHash) -> UInt64 {
+        source.isEmpty || checks.contains { $0.kind != .ttl } ? machine : hash.wide(source.span)
+    }
 }

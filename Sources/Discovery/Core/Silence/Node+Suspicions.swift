@@ -68,7 +68,9 @@ extension Node {
         }
         inquire(about: index, at: time)
         var due = time + min(max(time - suspicion.lastChange, Duration.second), Node.roundMax)
-        if let agreement = suspicion.agreement, entry.silence == nil, !entry.isImplicit {
+        if let agreement = suspicion.agreement, !entry.isOutBySilence, !entry.isImplicit,
+            entry.silence == nil || !doubt.covers(entry.zone)
+        {
             due = min(due, max(graceEnd(index, agreement.check), time + Duration.second))
         }
         if let hiding = entry.hiding, hiding > time { due = min(due, hiding) }
