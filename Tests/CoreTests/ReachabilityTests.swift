@@ -53,6 +53,21 @@ struct ReachabilityTests {
         #expect(shutOuts(first) == 2)
     }
 
+    @Test func `a Go node that was missed is pinged before it is compared`() {
+        let cluster = TestCluster()
+        let go = cluster.record("g1", isGo: true)
+        let node = cluster.start("d1", seeds: ["g1"])
+        cluster.wait(5 * Duration.second)
+        cluster.cut("d1", "g1")
+        cluster.wait(15 * Duration.second)
+        #expect(isReachable("g1", from: node) == false)
+        go.forget()
+        cluster.cuts = []
+        cluster.wait(3 * Duration.second)
+        #expect(go.exchanges.prefix(1).allSatisfy { if case .changes = $0 { true } else { false } })
+        #expect(isReachable("g1", from: node) == true && go.comparisons > 0)
+    }
+
     @Test func `a node that was shut out and is replaced by a Go node is found`() {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: Self.seeds)

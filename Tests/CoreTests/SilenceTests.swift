@@ -237,6 +237,35 @@ import Testing
         #expect(rig.states("a") == [nil, nil, .critical, nil])
     }
 
+    @Test func `a node that has forgotten its peers behind a partition is no majority`() {
+        let rig = CheckRig { $0.protectionCeiling = 2 * Duration.minute }
+        for address in ["d2", "d3"] {
+            rig.cluster.current.insert(address)
+            rig.cluster.start(address, seeds: ["d1"])
+        }
+        rig.register("a", probe, more: removal)
+        rig.run(seconds: 5)
+        rig.split(["d1"], ["d2", "d3"])
+        rig.results["a"] = silent
+        rig.run(seconds: 400)
+        #expect(rig["d1"].node.cluster.peers.allSatisfy { $0.state == .thisNode })
+        #expect(rig["d1"].held("a")?.isHidden == true)
+    }
+
+    @Test func `a node that starts is sent the heartbeats that its store lacks`() {
+        rig.register("a", "ttl=60s")
+        rig.run(seconds: 5)
+        rig.cluster.kill("d2")
+        let before = rig.cluster.traffic.count
+        rig.start("d2")
+        rig.run(seconds: 2)
+        let renewed = rig.cluster.traffic[before...].flatMap { sent -> [InstanceKey] in
+            guard sent.to == "d2", case .changes(let changes) = sent.exchange else { return [] }
+            return changes.renewals.map(changes.key)
+        }
+        #expect(renewed.contains(key("a")))
+    }
+
     @Test func `silence between two failures starts the time before the removal anew`() {
         rig.results["a"] = .status(503)
         rig.register("a", probe, more: removal)

@@ -65,6 +65,13 @@ import Testing
         #expect(critical == [true, true, true])
     }
 
+    @Test func `a starting node has the verdict before any peer can call it`() {
+        crash()
+        cluster.kill("d2")
+        cluster.firewalls = ["d1>d2", "d3>d2"]
+        #expect(cluster.start("d2", seeds: ["d1"]).held("a")?.isCritical == true)
+    }
+
     @Test func `a node that starts later learns the verdict`() {
         crash()
         cluster.kill("d2")

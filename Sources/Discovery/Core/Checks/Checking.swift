@@ -140,6 +140,19 @@ extension Node {
         "of \(DurationText.text(milliseconds: Int(ttl / Duration.millisecond))) has run out"
     }
 
+    /// A store has no times of heartbeats. Without them, a peer that has started would keep a
+    /// recovered instance out until its next one.
+    mutating func resendHeartbeats(to peer: Int, at now: Int64) {
+        guard cluster.peers[peer].isCurrentRelease,
+            exchange(&cluster.peers[peer].lacksHeartbeats, with: false)
+        else { return }
+        for case let entry? in checks.entries {
+            let age = leases.silence(of: entry.slot, at: now)
+            guard entry.checks.contains(where: { age < $0.ttl }) else { continue }
+            cluster.peers[peer].outbox.renew(entry.slot, at: now)
+        }
+    }
+
     /// Called when the client of an instance was heard, here or at another node.
     mutating func heartbeatArrived(for slot: UInt32, at now: Int64) {
         guard let index = checks.index(of: slot) else { return }

@@ -192,6 +192,12 @@ extension Node {
             records.append(record(at: entry.slot, now))
             size += records[records.count - 1].sizeEstimate
         }
+        for slot in verdicts.keys.sorted() where size < bytesMax {
+            guard let record = verdictRecord(of: registry.instance(at: slot).key.health, at: now)
+            else { continue }
+            records.append(record)
+            size += record.sizeEstimate
+        }
         return records
     }
 

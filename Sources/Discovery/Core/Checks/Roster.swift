@@ -15,6 +15,9 @@ struct Roster {
         var witnesses: [String] = []
         var changed: Int64
         var majoritySince: Int64?
+        /// The most members at once, less those that have said goodbye. A node that is no seed is
+        /// forgotten behind a partition, which must not make a majority of the rest.
+        var peak = 0
     }
 
     /// The reachable nodes that can make checks, and this node while it serves.
@@ -34,10 +37,13 @@ struct Roster {
     mutating func update(_ new: [Member], sizes: [UInt64: Int], at now: Int64) {
         func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
             let witnesses = members.filter(\.isWitness).map(\.address)
+            let peak = max(old?.peak ?? 0, members.count)
             return Group(
                 witnesses: witnesses,
                 changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
-                majoritySince: members.count * 2 > size ? old?.majoritySince ?? now : nil)
+                majoritySince: members.count * 2 > max(size, peak)
+                    ? old?.majoritySince ?? now : nil,
+                peak: peak)
         }
         if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
         members = new
@@ -46,6 +52,13 @@ struct Roster {
             uniqueKeysWithValues: sizes.map { zone, size in
                 (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
             })
+    }
+
+    /// Called when a node has left the cluster while it was reachable.
+    mutating func noteGoodbye(of address: String) {
+        guard let member = members.first(where: { $0.address == address }) else { return }
+        all.peak -= 1
+        zones[member.zone]?.peak -= 1
     }
 
     /// Other zones step in only for a zone without nodes: if one is cut off, they could not reach

@@ -41,12 +41,14 @@ extension Node {
 
     /// Asks the peer whether it holds the same as this node. A peer that is no target is only asked
     /// whether it is reachable, unless this node is starting, or misses a node: the usual ways may
-    /// be broken then.
+    /// be broken then. A missed Go node is pinged first: it is compared by a fetch of everything,
+    /// and the long time-out of that would put off the reunion.
     mutating func ask(_ peer: Int, at now: Moment) {
         let interval = cluster.settings.comparisonInterval
         let next = now.monotonic.addingSaturated(cluster.random.jittered(interval, downTo: 80))
+        let isMissedGoNode = cluster.peers[peer].isGoNode && cluster.peers[peer].isMissed
         let isCompared =
-            cluster.joining != nil || cluster.peers[peer].target != nil
+            cluster.joining != nil || (cluster.peers[peer].target != nil && !isMissedGoNode)
             || (cluster.peers[peer].isCurrentRelease && cluster.peers.contains(where: \.isMissed))
         let kind = isCompared ? Question.Kind.sums : .greeting
         let exchange: Exchange =
@@ -56,7 +58,10 @@ extension Node {
         if isCompared { cluster.peers[peer].statistics.comparisons += 1 }
         // Comparisons cover neither verdicts nor renewals. The peer may know of renewals that this
         // node was never told of.
-        if cluster.peers[peer].target != nil { resendVerdicts(to: peer, at: now.monotonic) }
+        if cluster.peers[peer].target != nil {
+            resendVerdicts(to: peer, at: now.monotonic)
+            resendHeartbeats(to: peer, at: now.monotonic)
+        }
         ask(peer, about: leases.late, at: now.monotonic)
         let question = Question(call: call(peer, exchange), kind: kind)
         cluster.peers[peer].asked(question, next: next, at: now.monotonic)
@@ -74,10 +79,11 @@ extension Node {
             call: call(peer, .changes(changes)), kind: .greeting)
     }
 
-    /// Fetches the instances that do not pass at the peer, if its evidence differs. Silence is in
-    /// no digest, so they are always fetched from a peer that cannot call this node to tell of it.
+    /// Fetches the instances that do not pass at the peer, if its evidence differs. Silence and
+    /// crashes are in no digest, so they are always fetched at a start, and from a peer that cannot
+    /// call this node to tell of them.
     private func healthParts(of peer: Int, differs: Bool) -> [UInt16] {
-        let isWanted = differs || cluster.peers[peer].missesThisNode
+        let isWanted = differs || isJoining || cluster.peers[peer].missesThisNode
         return isWanted && cluster.peers[peer].isCurrentRelease ? [registry.healthPart] : []
     }
 

@@ -17,6 +17,7 @@ extension Node {
             // A new version means that the node has just started, so it is called at once.
             if let member, member.version != cluster.peers[index].announced {
                 cluster.peers[index].askSoon(at: now.monotonic)
+                cluster.peers[index].lacksHeartbeats = true
             }
             if member == nil, isPartial, cluster.peers[index].lastAnswered != nil { continue }
             cluster.peers[index].announced = member?.version
@@ -26,6 +27,7 @@ extension Node {
         chooseTargets(at: now.monotonic)
         // A name that is replaced by its addresses was never a node.
         for peer in cluster.removeLeavers() where peer.lastAnswered != nil || peer.failures > 0 {
+            roster.noteGoodbye(of: peer.address)
             effects.append(.note(.peerForgotten(peer.address, zone: peer.zone)))
         }
         var newcomers = members.filter { unknown[$0.address]?.version == $0.version }

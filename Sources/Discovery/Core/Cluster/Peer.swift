@@ -66,6 +66,8 @@ struct Peer {
     var missesThisNode = false
     /// When the peer last had the occasion to say so, monotonic.
     var lastChangesReply: Int64?
+    /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
+    var lacksHeartbeats = true
     /// Failed calls in a row.
     private(set) var failures = 0
     /// When the peer answered last, monotonic.
