@@ -35,13 +35,10 @@ done
     [ -e "$root/$file" ] || rm "$scratch/tree/$file"
 done
 
-# The compiler spends most of its time on proving that no node is copied, which changes no result.
-sed -i 's/^package struct Node: ~Copyable {/package struct Node {/' \
-    "$scratch/tree/Sources/Discovery/Core/Node.swift"
-
+# An optimised debug build compiles only the file that has changed, and a release build all of Core.
 build() {
-    "$swift" build -c release --product simulate --package-path "$scratch/tree" \
-        --scratch-path "$scratch/build" >"$scratch/build.log" 2>&1
+    "$swift" build --product simulate -Xswiftc -O -debug-info-format none --disable-index-store \
+        --package-path "$scratch/tree" --scratch-path "$scratch/build" >"$scratch/build.log" 2>&1
 }
 
 # The text after a line that says `=== NAME`, up to the next one.
@@ -77,7 +74,7 @@ for name in "${names[@]}"; do
         exit 2
     fi
     cp "$scratch/whole" "$scratch/tree/$file"
-    result=$("$scratch/build/release/simulate" --seeds "$seeds" --lines 0 --announce "${flags[@]}" \
+    result=$("$scratch/build/debug/simulate" --seeds "$seeds" --lines 0 --announce "${flags[@]}" \
         2>/dev/null || true)
     checker=$(sed -n 's/^\([a-z-]*\), [0-9.]* s after the start: .*/\1/p' <<<"$result" | head -1)
     seed=$(sed -n 's/^seed \([0-9]*\)$/\1/p' <<<"$result" | tail -1)
