@@ -14,12 +14,17 @@ declare -a printed
 # Counts the results in the output of SwiftPM and Swift Testing. A failure is shown with all lines
 # up to the next event, and so is whatever the compiler says.
 condense() {
-    local -i shown=$SECONDS is_shown=1
+    local -i shown=$SECONDS is_shown=1 counted=$((passed + failed + skipped))
     local line progress=''
     while IFS= read -r line || [ -n "$line" ]; do
         case $line in
         '◇ Test run started'*) began=1 is_shown=0 ;;
-        '✔ Test run with '* | '✘ Test run with '* | '━ Test run with '*) finished=1 is_shown=0 ;;
+        # What a test prints can cut another's line in two, so the run's own count decides.
+        *'✔ Test run with '* | *'✘ Test run with '* | *'━ Test run with '*)
+            [[ $line =~ with\ ([0-9]+) ]] && counted+=${BASH_REMATCH[1]}
+            passed=$((counted - failed - skipped))
+            finished=1 is_shown=0
+            ;;
         '✘ Test '*' failed after '*) failed+=1 is_shown=1 && printf '%s\n' "$line" ;;
         '✘ Suite '*' failed after '*) is_shown=0 ;;
         '✘ '*) is_shown=1 && printf '%s\n' "$line" ;;
