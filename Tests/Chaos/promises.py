@@ -85,8 +85,11 @@ class Promises:
     def kept(self, node: str) -> Spans:
         """From a healing on, if the node listed the instance and had no reason to drop it."""
         life = self.life
-        # A node that could call none of the zone had no silence to conclude anything from.
+        # A node that could call none of the zone had no silence to conclude anything from. But a
+        # lease runs out there too, and no node can know that the network healed a moment before.
         apart = ~union(self.cluster.talks(node, each) for each in life.nodes)
+        if not self.kind.permanent:
+            apart = NEVER
         untroubled = (life.healthy & self.known).since(self.due)
         rightly = life.shown[node] & untroubled & (
             (union(self.paths[node]) | apart) & ~self.cluster.killed[node]).lasted(MOMENT)

@@ -11,11 +11,14 @@ final class HealingChecker: Checker {
     private let facts: Facts
     /// By host: the providers that it has to go on listing.
     private var owed: [Set<Int>] = []
+    /// By host: when it last ended a doubt. From then on it decides about silent instances anew.
+    private var doubtEnds: [Int: Int64] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
+        case .noted(let host, .doubtChanged(isOn: false, _, _)): doubtEnds[host.index] = world.now
         case .willHeal:
             owed = world.hosts.map { host in
                 Set(world.providers.filter { isRightlyListed($0, at: host, world) }.map(\.index))
@@ -46,8 +49,9 @@ final class HealingChecker: Checker {
         // Without a path, a lease may be running out.
         guard profile.isPermanent else { return false }
         // What is still listed after so long a time is kept by doubt, or for lack of witnesses.
-        let ttl = (profile.ttl ?? 0) * Duration.second
-        let hasWitness = facts.hasWitness(host, of: provider, world)
-        return facts.lastRewiring < settled - (hasWitness ? 2 * ttl : 0)
+        guard facts.hasWitness(host, of: provider, world) else {
+            return facts.lastRewiring < settled
+        }
+        return max(facts.lastRewiring, doubtEnds[host.index] ?? 0) < settled - profile.decision
     }
 }

@@ -26,7 +26,8 @@ final class UnearnedChecker: Checker {
             guard ["503", "refuses connections"].contains(where: { health.reason.ends(with: $0) })
             else { break }
             let evidence = Evidence(key: key, version: health.since)
-            times[evidence] = times[evidence] ?? world.now
+            // What a starting node is the first to show comes from its store, and may be old.
+            if times[evidence] == nil, host.isServing { times[evidence] = world.now }
             shown[host.index]?[key] = times[evidence]
         case .stepped(let host):
             for change in facts.changes {

@@ -83,6 +83,13 @@ struct Profile {
     /// How long the probes may take to find that the service is well again, nanoseconds.
     var recovery: Int64 { probe.map { $0.interval * $0.successes * Duration.second } ?? 0 }
 
+    /// How much longer than `detection` a node may take to decide: a TTL has to run out, and the
+    /// node may hesitate for two periods. Nanoseconds.
+    var decision: Int64 {
+        let period = max(ttl ?? 0, probe.map { $0.interval + $0.timeout } ?? 0)
+        return ((ttl ?? 0) + min(2 * period, 60)) * Duration.second
+    }
+
     /// How long the probes of all nodes may take to find the service silent, nanoseconds.
     var detection: Int64 {
         probe.map { ($0.interval * $0.failures + 2 * $0.timeout) * Duration.second } ?? 0
