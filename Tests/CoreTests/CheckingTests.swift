@@ -190,8 +190,14 @@ import Testing
     @Test func `one caller with many dead addresses keeps no dead instance of others in`() {
         for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
         for index in 0..<3 { rig.register("h\(index)", "ttl=3s", from: 2 + UInt64(index)) }
-        rig.run(seconds: 12) { for index in 0..<2 { _ = rig["d1"].renew("h\(index)") } }
-        #expect(rig["d1"].listed == ["h0", "h1"])
+        rig.run(seconds: 16) { for index in 0..<2 { _ = rig["d1"].renew("h\(index)") } }
+        #expect(rig["d1"].listed.filter { $0.hasPrefix("h") } == ["h0", "h1"])
+    }
+
+    @Test func `the clients of a silent proxy stay in, although another caller answers`() {
+        for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
+        rig.register("probed", "/ interval=1s", from: 2)
+        rig.run(seconds: 20) { #expect(rig["d1"].listed.count == 21) }
     }
 
     @Test func `a dead instance goes out as soon as the grace after a doubt is over`() {

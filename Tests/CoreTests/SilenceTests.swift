@@ -252,6 +252,21 @@ import Testing
         #expect(rig["d1"].held("a")?.isHidden == true)
     }
 
+    @Test func `a seed that is taken out of the settings counts for no majority`() {
+        let rig = CheckRig(["sh001": ["d1", "d2"]]) { $0.protectionCeiling = 2 * Duration.minute }
+        rig.register("a", probe, more: removal)
+        rig.run(seconds: 5)
+        rig.cluster.kill("d2")
+        rig.results["a"] = silent
+        rig.run(seconds: 200)
+        #expect(rig["d1"].held("a")?.isHidden == true)
+        var settings = rig["d1"].node.settings
+        settings.cluster.configured.removeLast()
+        rig["d1"].send { _, _ in .reconfigured(settings) }
+        rig.run(seconds: 135)
+        #expect(rig["d1"].held("a") == nil)
+    }
+
     @Test func `a node that starts is sent the heartbeats that its store lacks`() {
         rig.register("a", "ttl=60s")
         rig.run(seconds: 5)

@@ -48,6 +48,25 @@ import Testing
         #expect(report.isStored == true)
     }
 
+    @Test(arguments: ["permanent", "1h"])
+    func `a start invents no heartbeat for an instance that renews seldom`(lease: String) {
+        rest()
+        let metadata = [("discovery.check", "ttl=5m"), ("discovery.lease", lease)]
+        let registration = Registration(
+            key: key("a"), content: content(metadata: metadata), status: .up)
+        test.send { id, _ in .requested(id, .register(registration)) }
+        for _ in 0..<2 {
+            let heard = test.now.wall
+            for _ in 0..<100 {
+                test.wait(Duration.second)
+                feed(.saved(isEmpty: false))
+            }
+            #expect(test.saves.flatMap(\.rows).last?.heard == heard)
+            _ = test.renew("a")
+        }
+        #expect(test.saves.flatMap(\.rows).count <= 5)
+    }
+
     @Test func `a node that stops does not wait for the pause`() {
         rest()
         _ = test.register("h1")

@@ -52,6 +52,7 @@ final class HealingChecker: Checker {
         guard facts.hasWitness(host, of: provider, world) else {
             return facts.lastRewiring < settled
         }
-        return max(facts.lastRewiring, doubtEnds[host.index] ?? 0) < settled - profile.decision
+        return facts.lastRewiring < settled - profile.decision
+            && doubtEnds[host.index] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
     }
 }

@@ -27,7 +27,7 @@ final class UnearnedChecker: Checker {
             else { break }
             let evidence = Evidence(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.
-            if times[evidence] == nil, host.isServing { times[evidence] = world.now }
+            if times[evidence] == nil, host.isListening { times[evidence] = world.now }
             shown[host.index]?[key] = times[evidence]
         case .stepped(let host):
             for change in facts.changes {

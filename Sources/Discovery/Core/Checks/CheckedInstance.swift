@@ -37,6 +37,9 @@ struct CheckedInstance {
     let zone: UInt64
     /// The hash of the address of the instance's machine.
     var machine: UInt64 = 0
+    /// The hash of whoever vouches for `machine`: the source of the register, or the machine itself
+    /// if it is probed.
+    var caller: UInt64 = 0
     var removeAfter: Int64?
     /// As in `Record.State`.
     var source: [UInt8] = []

@@ -114,7 +114,10 @@ extension Node {
             checks.update(index) { ($0.source, $0.headers) = (state.source, state.checkHeaders) }
         }
         let machine = machineHash(of: checks[index], state.content)
-        checks.update(index) { $0.machine = machine }
+        let source = checks[index].source
+        let isProbed = checks[index].checks.contains { $0.kind != .ttl }
+        let caller = isProbed || source.isEmpty ? machine : registry.hash.wide(source.span)
+        checks.update(index) { ($0.machine, $0.caller) = (machine, caller) }
     }
 
     /// The address that the instance was registered from, if it has checks.

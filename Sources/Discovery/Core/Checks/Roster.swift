@@ -15,9 +15,11 @@ struct Roster {
         var witnesses: [String] = []
         var changed: Int64
         var majoritySince: Int64?
-        /// The most members at once, less those that have said goodbye. A node that is no seed is
-        /// forgotten behind a partition, which must not make a majority of the rest.
+        /// The most members at once, as far as they are still known or `forgotten`.
         var peak = 0
+        /// Members that are no seeds, and were evicted while they were unreachable. They may be
+        /// behind a partition, which must not make a majority of the rest.
+        var forgotten = 0
     }
 
     /// The reachable nodes that can make checks, and this node while it serves.
@@ -37,13 +39,13 @@ struct Roster {
     mutating func update(_ new: [Member], sizes: [UInt64: Int], at now: Int64) {
         func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
             let witnesses = members.filter(\.isWitness).map(\.address)
-            let peak = max(old?.peak ?? 0, members.count)
+            let peak = max(members.count, min(old?.peak ?? 0, size + (old?.forgotten ?? 0)))
             return Group(
                 witnesses: witnesses,
                 changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
                 majoritySince: members.count * 2 > max(size, peak)
                     ? old?.majoritySince ?? now : nil,
-                peak: peak)
+                peak: peak, forgotten: max(0, peak - size))
         }
         if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
         members = new
@@ -54,11 +56,10 @@ struct Roster {
             })
     }
 
-    /// Called when a node has left the cluster while it was reachable.
-    mutating func noteGoodbye(of address: String) {
-        guard let member = members.first(where: { $0.address == address }) else { return }
-        all.peak -= 1
-        zones[member.zone]?.peak -= 1
+    /// Called when an unreachable node is forgotten, before the next `update`.
+    mutating func noteForgotten(in zone: UInt64) {
+        all.forgotten += 1
+        zones[zone]?.forgotten += 1
     }
 
     /// Other zones step in only for a zone without nodes: if one is cut off, they could not reach

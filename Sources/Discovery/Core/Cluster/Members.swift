@@ -20,6 +20,10 @@ extension Node {
                 cluster.peers[index].lacksHeartbeats = true
             }
             if member == nil, isPartial, cluster.peers[index].lastAnswered != nil { continue }
+            let peer = cluster.peers[index]
+            if member == nil, peer.announced != nil, !peer.isConfigured, peer.isMissed {
+                roster.noteForgotten(in: Roster.zone(peer.zone.utf8.span))
+            }
             cluster.peers[index].announced = member?.version
             if let member { cluster.peers[index].zone = member.zone }
         }
@@ -27,7 +31,6 @@ extension Node {
         chooseTargets(at: now.monotonic)
         // A name that is replaced by its addresses was never a node.
         for peer in cluster.removeLeavers() where peer.lastAnswered != nil || peer.failures > 0 {
-            roster.noteGoodbye(of: peer.address)
             effects.append(.note(.peerForgotten(peer.address, zone: peer.zone)))
         }
         var newcomers = members.filter { unknown[$0.address]?.version == $0.version }

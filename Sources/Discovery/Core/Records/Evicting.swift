@@ -21,6 +21,7 @@ extension Node {
         for peer in cluster.peers.indices where !leases.newlyOverdue.isEmpty {
             ask(peer, about: leases.newlyOverdue, at: now)
         }
+        for slot in leases.newlyQuiet { noteSilence(of: slot) }
         for slot in leases.newlyOverdue {
             noteSilence(of: slot)
             noteVacancy(of: slot, at: now)

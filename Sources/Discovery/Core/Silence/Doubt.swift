@@ -13,21 +13,34 @@ struct Doubt {
         var troubled = 0
         /// Machines that have answered lately.
         var alive = 0
-        /// Callers with most of their machines silent, less the others. A TTL's address is only its
-        /// client's word, so one caller with many addresses must not outvote the rest.
+        /// Callers with most of their machines silent, less the others.
         var callerBalance = 0
+        /// The callers whose machines are a pattern by themselves.
+        var silentCallers: Set<UInt64> = []
 
         /// Fewer machines are no pattern.
         private static let patternMin = 3
 
-        var isPattern: Bool {
-            silent >= Self.patternMin && silent * 2 > machines && callerBalance > 0
-        }
+        var isPattern: Bool { silent >= Self.patternMin && silent * 2 > machines }
+        /// A TTL's address is only its client's word, so one caller with many addresses must not
+        /// speak for the others. But it may be a proxy, and speaks for its own.
+        var scope: Scope { callerBalance > 0 ? .zone : .callers(silentCallers) }
         var mayBecomePattern: Bool { troubled >= Self.patternMin && troubled > alive }
     }
 
-    /// The zones in doubt.
-    fileprivate var zones: Set<UInt64> = []
+    /// Which instances of a zone a doubt keeps in.
+    enum Scope: Equatable {
+        case zone
+        case callers(Set<UInt64>)
+
+        func covers(_ entry: CheckedInstance) -> Bool {
+            guard case .callers(let callers) = self else { return true }
+            return callers.contains(entry.caller)
+        }
+    }
+
+    /// The zones in doubt. Sorted where its order would matter.
+    fileprivate var zones: [UInt64: Scope] = [:]
     /// Entries whose silence is confirmed. They are decided together, after a count.
     fileprivate var candidates: Set<Int> = []
     /// When the machines were last counted, and when some were last probed for that, monotonic.
@@ -44,7 +57,9 @@ struct Doubt {
         return isOn ? counted + Duration.second : nil
     }
 
-    func covers(_ zone: UInt64) -> Bool { zones.contains(zone) }
+    func isOn(in zone: UInt64) -> Bool { zones[zone] != nil }
+
+    func covers(_ entry: CheckedInstance) -> Bool { zones[entry.zone]?.covers(entry) == true }
 }
 
 extension Node {
@@ -63,14 +78,15 @@ extension Node {
     mutating func propose(_ agreement: Suspicion.Agreement, for index: Int, at now: Int64) {
         let entry = checks[index]
         guard agreement.isConfirmed, !entry.isOutBySilence, !entry.isImplicit,
-            entry.silence == nil || !isDoubted(agreement, in: entry.zone, at: now)
+            entry.silence == nil || !isDoubted(agreement, of: entry, at: now)
         else { return }
         doubt.candidates.insert(index)
     }
 
-    private func isDoubted(_ agreement: Suspicion.Agreement, in zone: UInt64, at now: Int64) -> Bool
-    {
-        doubt.covers(zone) && now - agreement.since < settings.protectionCeiling
+    private func isDoubted(
+        _ agreement: Suspicion.Agreement, of entry: CheckedInstance, at now: Int64
+    ) -> Bool {
+        doubt.covers(entry) && now - agreement.since < settings.protectionCeiling
             && !Node.isSettled(outSince: agreement.outSince, at: now)
     }
 
@@ -86,19 +102,21 @@ extension Node {
             sample(at: time)
         }
         let tallies = tallies(at: time)
-        let zones = Set(tallies.filter { $1.isPattern }.keys)
-        let changed = zones.symmetricDifference(doubt.zones)
-        (doubt.zones, doubt.counted) = (zones, time)
-        for zone in changed.sorted() { changeDoubt(in: zone, tallies[zone] ?? .init(), at: time) }
+        let (old, new) = (doubt.zones, tallies.filter { $1.isPattern }.mapValues(\.scope))
+        (doubt.zones, doubt.counted) = (new, time)
+        for zone in Set(old.keys).union(new.keys).sorted() where old[zone] != new[zone] {
+            changeDoubt(in: zone, from: old[zone], tallies[zone] ?? .init(), at: time)
+        }
         for index in candidates {
             guard let agreement = suspicions[index]?.agreement, agreement.isConfirmed,
                 !checks[index].isOutBySilence
             else { continue }
-            let zone = checks[index].zone
-            if !zones.contains(zone), hesitates(agreement, on: index, tallies[zone], at: time) {
+            let entry = checks[index]
+            if !doubt.covers(entry), hesitates(agreement, on: index, tallies[entry.zone], at: time)
+            {
                 doubt.candidates.insert(index)
             } else {
-                let isDoubted = isDoubted(agreement, in: zone, at: time)
+                let isDoubted = isDoubted(agreement, of: entry, at: time)
                 conclude(agreement, of: index, isDoubted: isDoubted, at: now)
             }
         }
@@ -130,12 +148,19 @@ extension Node {
         }
     }
 
-    private mutating func changeDoubt(in zone: UInt64, _ tally: Doubt.Tally, at now: Int64) {
-        let isOn = tally.isPattern
-        effects.append(.note(.doubtChanged(isOn: isOn, silent: tally.silent, of: tally.machines)))
+    private mutating func changeDoubt(
+        in zone: UInt64, from old: Doubt.Scope?, _ tally: Doubt.Tally, at now: Int64
+    ) {
+        if tally.isPattern != (old != nil) {
+            effects.append(
+                .note(.doubtChanged(isOn: old == nil, silent: tally.silent, of: tally.machines)))
+        }
+        guard let old else { return }
         // The network is healing, so the instances that are still in get a new chance to answer.
-        for index in suspicions.keys.sorted()
-        where !isOn && checks[index].zone == zone && !checks[index].isOutBySilence {
+        for index in suspicions.keys.sorted() {
+            let entry = checks[index]
+            guard entry.zone == zone, old.covers(entry), !doubt.covers(entry), !entry.isOutBySilence
+            else { continue }
             suspicions[index]?.notBefore = now
             suspicions[index]?.agreement?.isConfirmed = false
             checks.scheduleReview(index, at: now, now: now)
@@ -159,21 +184,23 @@ extension Node {
             var balance = balances[machine] ?? (0, 0, 0)
             balance.silence += agreement == nil ? -1 : 1
             balance.trouble += isTroubled.map { $0 ? 1 : -1 } ?? 0
-            balance.caller = max(balance.caller, entry.caller(registry.hash))
+            balance.caller = max(balance.caller, entry.caller)
             balances[machine] = balance
         }
         var tallies: [UInt64: Doubt.Tally] = [:]
-        var callers: [Machine: Int] = [:]
+        var callers: [Machine: Doubt.Tally] = [:]
         for (machine, balance) in balances {
             tallies[machine.zone, default: .init()].machines += 1
             if balance.silence >= 0 { tallies[machine.zone]?.silent += 1 }
             if balance.trouble > 0 { tallies[machine.zone]?.troubled += 1 }
             if balance.trouble < 0 { tallies[machine.zone]?.alive += 1 }
             let caller = Machine(zone: machine.zone, address: balance.caller)
-            callers[caller, default: 0] += balance.silence >= 0 ? 1 : -1
+            callers[caller, default: .init()].machines += 1
+            if balance.silence >= 0 { callers[caller]?.silent += 1 }
         }
-        for (caller, balance) in callers {
-            tallies[caller.zone]?.callerBalance += balance > 0 ? 1 : -1
+        for (caller, own) in callers {
+            tallies[caller.zone]?.callerBalance += own.silent * 2 > own.machines ? 1 : -1
+            if own.isPattern { tallies[caller.zone]?.silentCallers.insert(caller.address) }
         }
         return tallies
     }
@@ -203,9 +230,4 @@ extension CheckedInstance {
     fileprivate var isCounted: Bool { !isImplicit && acceptedState != .critical }
     /// Whether the instance is in, and silence has made no difference to it yet.
     fileprivate var isUndecided: Bool { isCounted && silence == nil }
-
-    /// Who vouches for the machine. A probed one stands for itself: the node may call its address.
-    fileprivate func caller(_ hash: ByteHash) -> UInt64 {
-        source.isEmpty || checks.contains { $0.kind != .ttl } ? machine : hash.wide(source.span)
-    }
 }

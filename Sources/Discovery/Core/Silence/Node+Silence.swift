@@ -68,7 +68,7 @@ extension Node {
             agreement.isConfirmed
         else { return }
         conclude(agreement, of: index, isDoubted: false, at: now)
-        guard silence.isHidden, entry.isOwned, !doubt.covers(entry.zone),
+        guard silence.isHidden, entry.isOwned, !doubt.isOn(in: entry.zone),
             let majority = roster.majoritySince(in: entry.zone),
             now.monotonic - max(silence.since, majority, leases.listeningSince)
                 >= settings.protectionCeiling
@@ -128,7 +128,7 @@ extension Node {
         let isSameApp = registry.slots[Int(entry.slot)].app == registry.slots[Int(slot)].app
         let isProbed = entry.silence.map { entry.checks[$0.check].kind != .ttl } == true
         guard (isSameApp && isProbed) || (!source.isEmpty && source == entry.source),
-            suspicions[indices[0]]?.findings.contains(.silent) == true, !doubt.covers(entry.zone),
+            suspicions[indices[0]]?.findings.contains(.silent) == true, !doubt.isOn(in: entry.zone),
             roster.majoritySince(in: entry.zone) != nil,
             now.monotonic - roster.lastChange(in: entry.zone) >= Node.reconnectionTime
         else { return }

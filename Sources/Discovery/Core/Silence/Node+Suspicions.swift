@@ -69,7 +69,7 @@ extension Node {
         inquire(about: index, at: time)
         var due = time + min(max(time - suspicion.lastChange, Duration.second), Node.roundMax)
         if let agreement = suspicion.agreement, !entry.isOutBySilence, !entry.isImplicit,
-            entry.silence == nil || !doubt.covers(entry.zone)
+            entry.silence == nil || !doubt.covers(entry)
         {
             due = min(due, max(graceEnd(index, agreement.check), time + Duration.second))
         }

@@ -126,8 +126,8 @@ extension Node {
         effects.append(.save(transaction))
     }
 
-    /// The store holds when an overdue instance was last heard of, so that a start does not take it
-    /// for alive. That has changed.
+    /// The store holds when an instance was last heard of, if that is over `overdueAfter` ago, so
+    /// that a start does not take it for alive. That has changed.
     mutating func noteSilence(of slot: UInt32) {
         if saving.isOn { registry.changes.append(registry.instance(at: slot).key) }
     }
