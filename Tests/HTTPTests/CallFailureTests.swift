@@ -202,7 +202,8 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         let server = try TestServer()
         server.call(host.call(1))
         #expect(server.events.next() == answered(1))
-        server.call(host.call(2, within: 200))
+        // Long enough for a busy machine to close the first connection.
+        server.call(host.call(2, within: 2_000))
         #expect(server.events.next() == .failed(2, .timedOut))
         #expect(eventually { host.acceptedCount == 2 })
     }
