@@ -45,6 +45,13 @@ final class HealingChecker: Checker {
             facts.servingSince[host.index] ?? .max < settled,
             facts.wellSince[provider.index] ?? .max < settled
         else { return false }
+        // The node has missed a cancel, which may arrive before the register that followed it.
+        let held = world.instance(provider.key, on: host)?.version ?? .min
+        if world.oracle.writes(of: provider.key).contains(where: {
+            $0.kind == .cancel && $0.version >= held
+        }) {
+            return false
+        }
         if facts.pathSince(from: host, to: provider, world) ?? .max < settled { return true }
         // Without a path, a lease may be running out.
         guard profile.isPermanent else { return false }
