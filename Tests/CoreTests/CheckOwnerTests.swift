@@ -130,7 +130,7 @@ import Testing
         rig.cluster.kill("e1")
         rig.start("e1")
         #expect(rig["e1"].held("a")?.isCritical == true)
-        #expect(rig["e1"].node.checks[0].source == Array(repeating: 0, count: 15) + [7])
+        #expect(rig["e1"].node.checks.table[0].source.bytes == Array(repeating: 0, count: 15) + [7])
     }
 }
 

@@ -73,7 +73,7 @@ import Testing
                 headers, headers.isEmpty ? [0] : []
             )
             rig["d1"].send { id, _ in .requested(id, .register(registration)) }
-            return rig["d1"].node.checks[0].headers
+            return rig["d1"].node.checks.table[0].headers
         }
         #expect(held == [[header], [header], []])
     }

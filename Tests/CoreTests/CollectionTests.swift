@@ -36,7 +36,7 @@ import Testing
         let seed = Seed("CORE_SEED")
         var random = seed.generator
         var now: Int64 = 12_345
-        var wheel = TimerWheel(tick: 10, buckets: 64, now: now)
+        var wheel = TimerWheel(tick: 10, buckets: 64, now: Instant(now))
         // Slot to the tick it is due at, as the wheel promises it.
         var due: [UInt32: Int64] = [:]
         for _ in 0..<20_000 {
@@ -44,14 +44,14 @@ import Testing
             switch Int.random(in: 0..<4, using: &random) {
             case 0, 1:
                 let time = now + Int64.random(in: -50...600, using: &random)
-                wheel.schedule(slot, at: time)
+                wheel.schedule(slot, at: Instant(time))
                 due[slot] = max((time + 9) / 10, now / 10)
             case 2:
                 wheel.cancel(slot)
                 due[slot] = nil
             default:
                 now += Int64.random(in: 0...40, using: &random)
-                while let fired = wheel.popDue(at: now) {
+                while let fired = wheel.popDue(at: Instant(now)) {
                     #expect((due[fired] ?? .max) <= now / 10, "\(seed): \(fired) fired early")
                     due[fired] = nil
                 }
@@ -59,7 +59,9 @@ import Testing
             }
             #expect(wheel.count == due.count)
             if let next = wheel.nextDue, let first = due.values.min() {
-                #expect(next / 10 <= max(first, now / 10 + 1), "\(seed): it would fire late")
+                #expect(
+                    next.nanoseconds / 10 <= max(first, now / 10 + 1), "\(seed): it would fire late"
+                )
             } else {
                 #expect(due.isEmpty == (wheel.nextDue == nil))
             }
@@ -76,26 +78,26 @@ import Testing
 
     @Test func `a jump of a year neither loops nor loses anything`() {
         var wheel = TimerWheel(tick: Duration.millisecond, buckets: 4096, now: 0)
-        wheel.schedule(3, at: Duration.second)
-        wheel.schedule(4, at: 2 * Duration.second)
+        wheel.schedule(3, at: Instant(Duration.second))
+        wheel.schedule(4, at: Instant(2 * Duration.second))
         let later = 365 * Duration.day
-        #expect(wheel.popDue(at: later) == 3)
-        #expect(wheel.popDue(at: later) == 4)
-        #expect(wheel.popDue(at: later) == nil)
-        wheel.schedule(5, at: later + Duration.second)
-        #expect(wheel.popDue(at: later + Duration.second / 2) == nil)
-        #expect(wheel.popDue(at: later + Duration.second) == 5)
+        #expect(wheel.popDue(at: Instant(later)) == 3)
+        #expect(wheel.popDue(at: Instant(later)) == 4)
+        #expect(wheel.popDue(at: Instant(later)) == nil)
+        wheel.schedule(5, at: Instant(later + Duration.second))
+        #expect(wheel.popDue(at: Instant(later + Duration.second / 2)) == nil)
+        #expect(wheel.popDue(at: Instant(later + Duration.second)) == 5)
     }
 
     @Test func `envs that clients make up do not grow the census without end`() {
-        var registry = Registry(hashSeed: 1, parts: 1)
-        func insert(_ env: String) -> UInt32 {
+        var registry = Registry(hashSeed: 1, buckets: 1)
+        func insert(_ env: String) -> Slot {
             let instance = Instance(
                 key: key("h", env: env), content: content(), status: .up, registered: 1, upSince: 1,
                 version: 1)
             let packed = appKey("a.b", env: env).packed
-            let app = registry.ensureApplication(packed.span)
-            return registry.insert(instance, app: app, renewed: 1)
+            let app = registry.ensureApp(packed.span)
+            return registry.insert(instance, app: app, renewed: WallTime(1))
         }
         let slots = (0...Census.placesMax).map { insert("e\($0)") }
         #expect(registry.census.counts.count == Census.placesMax && registry.census.unlisted == 1)
@@ -195,12 +197,12 @@ import Testing
             if Bool.random(using: &random) {
                 tombstones.forget(key)
             } else {
-                tombstones.bury(key, version: time, at: time)
+                tombstones.bury(key, version: time, at: Instant(time))
                 expected = (expected + [key]).suffix(5)
             }
             #expect(Set(tombstones.keys) == Set(expected), "\(seed)")
         }
-        tombstones.expire(at: Duration.day)
+        tombstones.expire(at: Instant(Duration.day))
         #expect(tombstones.count == 0 && tombstones.nextDue == nil, "\(seed)")
     }
 }

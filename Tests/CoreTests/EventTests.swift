@@ -32,7 +32,8 @@ struct EventTests {
             batch.bytes.reserveCapacity(8_192)
             return .requested(id, .cancel(Cancellation(key: batch.store(key("h1").packed))))
         }
-        let kept = node.node.cancels.keys + node.node.events.events(from: 1).map(\.key)
+        let kept =
+            node.node.removals.cancelledKeys + node.node.journal.events.events(from: 1).map(\.key)
         #expect(kept == [key("h1"), key("h1")])
         #expect(kept.allSatisfy { $0.packed.capacity < 100 })
     }
@@ -42,7 +43,7 @@ struct EventTests {
         _ = node.register("h1")
         for _ in 0..<100 { #expect(node.register("h2")?.code != 0) }
         #expect(kinds(node.why("h2")) == [.refused])
-        #expect(node.node.events.total == 2)
+        #expect(node.node.journal.events.total == 2)
     }
 
     @Test func `an eviction says when and where the client renewed last`() throws {
@@ -142,7 +143,7 @@ struct EventTests {
         let second = cluster.start("d2", seeds: ["d1", "d2"])
         cluster.wait(Duration.second)
         #expect(second.node.instanceCount >= 500)
-        #expect(second.node.events.total < 200)
+        #expect(second.node.journal.events.total < 200)
     }
 
     @Test func `a million events take no more memory than fifty thousand`() {

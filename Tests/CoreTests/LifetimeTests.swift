@@ -147,8 +147,8 @@ import Testing
         rig.register("a", "ttl=3s")
         rig.run(seconds: 5)
         let next = restart(rig["d1"], away: 2 * Duration.minute)
-        let since = try #require(next.node.checks[0].outSince)
-        #expect(next.now.monotonic - since > 2 * Duration.minute)
+        let since = try #require(next.node.checks.table[0].outSince)
+        #expect(next.now.instant - since > 2 * Duration.minute)
     }
 
     @Test func `a hidden instance stays hidden over a restart, until it renews`() {
@@ -166,7 +166,7 @@ import Testing
     @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
         let node = started()
         _ = node.register("db", metadata: permanent)
-        let held = node.node.record(of: key("db"), at: node.now.monotonic)
+        let held = node.node.records.record(of: key("db"), at: node.now.instant)
         let copy = try #require(held)
         _ = node.cancel("db")
         let later = restart(node, away: 29 * Duration.day)

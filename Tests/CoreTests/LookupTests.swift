@@ -88,7 +88,7 @@ import Testing
         #expect(find(from: "10.0.0.1", isExact: true) == "none")
         #expect(find(from: "10.0.0.2", isExact: true) == "sh001/a")
         _ = node.register("a")
-        #expect(find(from: "10.0.0.2") == "none" && node.node.externalIDs.byteCount == 0)
+        #expect(find(from: "10.0.0.2") == "none" && node.node.registry.externalIDs.byteCount == 0)
     }
 
     @Test func `an app is found in its own spelling first, and then in any case`() {

@@ -40,7 +40,7 @@ import Testing
         rig["d1"].node.snapshot(at: rig["d1"].now).forEachRow { rows.append($0) }
         let next = TestNode(at: rig["d1"].now) { $0.hasStore = true }
         next.send { _, _ in .restored(Transaction(time: next.now.wall, rows: rows)) }
-        let older = rig["d2"].node.record(of: key("a"), at: rig["d2"].now.monotonic)
+        let older = rig["d2"].node.records.record(of: key("a"), at: rig["d2"].now.instant)
         _ = next.hear([try #require(older)])
         #expect(next.held("a")?.content.addresses == [Array("http://new:80".utf8)])
     }

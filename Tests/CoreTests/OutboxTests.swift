@@ -11,9 +11,9 @@ struct OutboxTests {
         return keys
     }
 
-    private func slots(_ outbox: Outbox) -> [UInt32] {
+    private func slots(_ outbox: Outbox) -> [Slot] {
         var outbox = outbox
-        var slots: [UInt32] = []
+        var slots: [Slot] = []
         while let slot = outbox.popRenewal() { slots.append(slot) }
         return slots
     }
@@ -32,7 +32,7 @@ struct OutboxTests {
 
     @Test func `writes are due at once, renewals once enough of them or of time has gathered`() {
         var outbox = Outbox()
-        func due() -> Int64? { outbox.due(countMax: 3, renewalDelay: 100) }
+        func due() -> Instant? { outbox.due(countMax: 3, renewalDelay: 100) }
         #expect(due() == nil)
         outbox.renew(5, at: 10)
         outbox.renew(6, at: 20)
@@ -49,8 +49,8 @@ struct OutboxTests {
     @Test func `slots that come and go do not pile up while a peer is away`() {
         var outbox = Outbox()
         for round in 0..<100_000 as Range<UInt32> {
-            outbox.renew(round % 500, at: 0)
-            if round % 500 >= 3 { outbox.forgetRenewal(round % 500) }
+            outbox.renew(Slot(round % 500), at: 0)
+            if round % 500 >= 3 { outbox.forgetRenewal(Slot(round % 500)) }
         }
         #expect(outbox.renewalCount == 3)
         #expect(slots(outbox).sorted() == [0, 1, 2])

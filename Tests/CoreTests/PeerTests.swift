@@ -22,18 +22,18 @@ struct PeerTests {
     }
 
     private static let own = NodeID(1)
-    private static let now = TestNode.start.monotonic
+    private static let now = TestNode.start.instant
 
     private final class Subject {
         var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: true, at: now)
 
         @discardableResult
-        func happen(_ event: Event, at now: Int64 = PeerTests.now) -> Peer.Transition? {
+        func happen(_ event: Event, at now: Instant = PeerTests.now) -> Peer.Transition? {
             switch event {
             case .answered(let node):
                 peer.answered(as: node.map { NodeID($0) }, own: PeerTests.own, at: now)
-            case .failed: peer.failed(nextTry: now + 1)
-            case .notAdmitted: peer.refusedAll(.notAdmitted, nextTry: now + 1, at: now)
+            case .failed: peer.failed(nextTry: now + Int64(1))
+            case .notAdmitted: peer.refusedAll(.notAdmitted, nextTry: now + Int64(1), at: now)
             }
         }
     }
@@ -124,43 +124,43 @@ struct PeerTests {
     {
         let subject = Subject()
         subject.happen(.failed)
-        let planned = subject.peer.questionDue
+        let planned = subject.peer.syncDue
         subject.peer.hungUp(at: Self.now)
-        #expect(subject.peer.questionDue == planned)
+        #expect(subject.peer.syncDue == planned)
         subject.happen(.answered(2))
-        subject.peer.asked(Question(call: 1, kind: .sums), next: .max, at: Self.now)
+        subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
         let later = Self.now + Duration.second
         subject.peer.hungUp(at: later)
-        #expect(subject.peer.questionDue == later)
+        #expect(subject.peer.syncDue == later)
     }
 
     @Test func `whatever asks for it, questions are a tenth of a second apart`() {
         let subject = Subject()
         subject.happen(.answered(2))
-        subject.peer.asked(Question(call: 1, kind: .sums), next: .max, at: Self.now)
-        for _ in 0..<3 { subject.peer.askSoon(at: Self.now + 1) }
-        #expect(subject.peer.questionDue == Self.now + 100 * Duration.millisecond)
+        subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
+        for _ in 0..<3 { subject.peer.syncSoon(at: Self.now + Int64(1)) }
+        #expect(subject.peer.syncDue == Self.now + 100 * Duration.millisecond)
     }
 
     @Test func `changes are kept for those that have answered, or that nobody has called yet`() {
         let subject = Subject()
-        #expect(subject.peer.isWorthTelling)
+        #expect(subject.peer.keepsChanges)
         subject.happen(.failed)
-        #expect(!subject.peer.isWorthTelling, "there may be nobody")
+        #expect(!subject.peer.keepsChanges, "there may be nobody")
         for event in [.answered(2), .failed, .notAdmitted] as [Event] {
             subject.happen(event)
-            #expect(subject.peer.isWorthTelling, "after \(event)")
+            #expect(subject.peer.keepsChanges, "after \(event)")
         }
         subject.happen(.answered(1))
-        #expect(!subject.peer.isWorthTelling)
+        #expect(!subject.peer.keepsChanges)
     }
 
     @Test func `a peer that is neither configured nor announced has left`() {
         var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: false, at: Self.now)
         peer.announced = 5
         _ = peer.answered(as: NodeID(2), own: Self.own, at: Self.now)
-        #expect(peer.isMember && peer.isWorthTelling)
+        #expect(peer.isMember && peer.keepsChanges)
         peer.announced = nil
-        #expect(!peer.isMember && !peer.isWorthTelling)
+        #expect(!peer.isMember && !peer.keepsChanges)
     }
 }

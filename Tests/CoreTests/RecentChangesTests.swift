@@ -36,7 +36,7 @@ import Testing
         let env = Array("dev".utf8)
         #expect(log.changes(in: env).all.count == RecentChanges.countMax)
         #expect(!log.changes(in: env).isComplete)
-        log.time = RecentChanges.window + 1
+        log.time = Instant(RecentChanges.window + 1)
         #expect(log.changes(in: env).isComplete && log.changes(in: env).all.isEmpty)
     }
 }

@@ -24,7 +24,7 @@ final class Recorder {
         case .compare: return .answered(.same(isComplete: true))
         case .entries(let entries):
             var differences = Differences()
-            differences.partCount = entries.parts.count
+            differences.bucketCount = entries.buckets.count
             return .answered(.entries(differences))
         case .inquiries: return .answered(.testimonies([]))
         case .events: return .answered(.events([]))

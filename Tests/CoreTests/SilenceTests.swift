@@ -38,7 +38,7 @@ import Testing
         rig.run(seconds: 3)
         #expect(rig.lists("a") == nowhere && agree(rig.nodes))
         #expect(Set(rig.cluster.order.map { rig.mark("a", at: $0) }).count == 1)
-        let events = rig.nodes.flatMap { $0.node.events.events(from: 0) }
+        let events = rig.nodes.flatMap { $0.node.journal.events.events(from: 0) }
         #expect(events.count { $0.kind == .critical } == 1)
     }
 

@@ -56,7 +56,7 @@ final class TestCluster {
         let node = TestNode(id: ids, at: start) { settings in
             settings.zone = zone
             settings.hostname = address
-            settings.cluster.parts = 16
+            settings.cluster.buckets = 16
             settings.cluster.configured = seeds.map { .init(address: $0, zone: zone) }
             for (zone, addresses) in zones.sorted(by: { $0.key < $1.key }) {
                 settings.cluster.configured += addresses.map { .init(address: $0, zone: zone) }

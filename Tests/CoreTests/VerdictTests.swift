@@ -40,8 +40,8 @@ import Testing
         crash()
         #expect(critical == [true, true, true] && agree(nodes))
         #expect(nodes.allSatisfy { $0.held("a")?.digest == digest })
-        let verdict = nodes[2].node.verdicts.values.first?.verdict
-        #expect(verdict?.reason == Array("port 8080 refuses connections".utf8))
+        let verdict = nodes[2].held("a")?.conditions.crash
+        #expect(verdict?.reason.text == Array("port 8080 refuses connections".utf8))
         #expect(verdict?.observer == Array("d1".utf8))
     }
 
@@ -96,7 +96,7 @@ import Testing
         let version = try #require(nodes[1].held("a")?.version)
         nodes[1].register("a", on: 2)
         cluster.wait(Duration.second)
-        let late = Record(key: key("a").health, version: version, kind: .critical(reason: []))
+        let late = Record(key: key("a").health, version: version, kind: .critical(reason: .none))
         #expect(nodes[1].hear([late]).newer.map(\.key) == [key("a")])
         #expect(critical == [false, false, false])
     }

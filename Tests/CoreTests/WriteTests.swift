@@ -242,7 +242,7 @@ import Testing
         let upSince = test.held("h1")?.upSince
         test.wait(Duration.second)
         _ = test.register("h1", release: "2", sender: .ownZone, version: test.now.wall)
-        #expect(test.held("h1")?.registered == test.now.wall)
+        #expect(test.held("h1")?.registered.nanoseconds == test.now.wall)
         #expect(test.held("h1")?.upSince == upSince)
     }
 

@@ -8,7 +8,7 @@ struct GoComparisonTests {
     private let settings = GoSettings()
 
     private func holdings(_ hosts: String...) -> GoHoldings {
-        GoHoldings(hosts.map { record($0) }, skipped: 0, parts: 8)
+        GoHoldings(hosts.map { record($0) }, skipped: 0, buckets: 8)
     }
 
     private func outcome(_ line: TestLine, _ call: UInt64) -> PeerReply.Outcome? {
@@ -18,19 +18,19 @@ struct GoComparisonTests {
     @Test func `everything is fetched once, and answers all questions of a comparison`() {
         let line = TestLine.toGoNode()
         let held = holdings("h1", "h2")
-        let sums = line.call(.compare(sum: 5))
+        let sums = line.call(.compare(digest: 5))
         #expect(line.contents == [.fetchAll])
         #expect(line.requests.map(\.timeout) == [settings.fetchAllTimeout])
         line.answer(.all(held))
-        #expect(outcome(line, sums) == .answered(.sums(held.sums, isComplete: true)))
-        let entries = line.call(.entries(Entries(parts: Array(0..<8))))
+        #expect(outcome(line, sums) == .answered(.digests(held.digests, isComplete: true)))
+        let entries = line.call(.entries(Entries(buckets: Array(0..<8))))
         #expect(line.requests.isEmpty)
         guard case .answered(.entries(let told))? = outcome(line, entries) else {
             Issue.record("no answer")
             return
         }
         #expect(Set(told.records.map(\.key)) == [key("h1"), key("h2")])
-        #expect(told.partCount == 8)
+        #expect(told.bucketCount == 8)
     }
 
     /// Defect: what each Go node held stayed in memory, up to an eighth of it for each.
@@ -38,14 +38,14 @@ struct GoComparisonTests {
         let line = TestLine()
         let addresses = (1...5).map { "d\($0):7171" }
         for address in addresses {
-            let call = line.call(.compare(sum: 5), at: address)
+            let call = line.call(.compare(digest: 5), at: address)
             line.answer(alive)
             line.answer(.all(holdings("h1")))
             #expect(line.take(call) != nil)
             line.now += 1
         }
         let kept = addresses.map { address in
-            let call = line.call(.entries(Entries(parts: [0])), at: address)
+            let call = line.call(.entries(Entries(buckets: [0])), at: address)
             return outcome(line, call) != .answered(.later)
         }
         #expect(kept == [false, true, true, true, true])
@@ -53,11 +53,11 @@ struct GoComparisonTests {
 
     @Test func `between two comparisons a Go node is only asked whether it is there`() {
         let line = TestLine.toGoNode()
-        _ = line.call(.compare(sum: 5))
+        _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
         for isThere in [true, false] {
             line.now += 10 * Duration.second
-            let call = line.call(.compare(sum: 5))
+            let call = line.call(.compare(digest: 5))
             #expect(line.contents == [.nodes])
             line.answer(isThere ? alive : .noAnswer("refused"))
             #expect(outcome(line, call) == (isThere ? .answered(.later) : .failed("refused")))
@@ -69,7 +69,7 @@ struct GoComparisonTests {
         let line = TestLine.toGoNode(seed: seed)
         var times: [Int64] = []
         while line.now < Duration.hour {
-            let call = line.call(.compare(sum: 5))
+            let call = line.call(.compare(digest: 5))
             if line.contents == [.fetchAll] {
                 times.append(line.now)
                 line.answer(answer)
@@ -112,13 +112,13 @@ struct GoComparisonTests {
 
     @Test func `a Go node that was lost is compared with soon after it is back`() {
         let line = TestLine.toGoNode()
-        _ = line.call(.compare(sum: 5))
+        _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
         line.now += 10 * Duration.second
-        _ = line.call(.compare(sum: 5))
+        _ = line.call(.compare(digest: 5))
         line.answer(.noAnswer("refused"))
         line.now += settings.fetchAllPause
-        _ = line.call(.compare(sum: 5))
+        _ = line.call(.compare(digest: 5))
         #expect(line.contents == [.fetchAll])
     }
 
@@ -126,10 +126,10 @@ struct GoComparisonTests {
         let line = TestLine.toGoNode()
         let ours = record("h1")
         let entry = Entries.Entry(key: ours.key, version: ours.version, digest: ours.digest)
-        let entries = Entries(parts: Array(0..<8), instances: [entry])
+        let entries = Entries(buckets: Array(0..<8), instances: [entry])
         var times: [Int64] = []
         while line.now < 6 * Duration.minute {
-            _ = line.call(.compare(sum: 5))
+            _ = line.call(.compare(digest: 5))
             if line.contents == [.fetchAll] {
                 times.append(line.now)
                 line.answer(.all(holdings()))
@@ -148,12 +148,12 @@ struct GoComparisonTests {
         for hasCompared in [false, true] {
             if hasCompared {
                 // The second answer ends the comparison.
-                _ = line.call(.compare(sum: 5))
+                _ = line.call(.compare(digest: 5))
                 line.answer(.all(holdings("h1")))
-                _ = line.call(.compare(sum: 5))
+                _ = line.call(.compare(digest: 5))
                 line.answer(alive)
             }
-            let call = line.call(.entries(Entries(parts: [0])))
+            let call = line.call(.entries(Entries(buckets: [0])))
             #expect(outcome(line, call) == .answered(.later))
         }
     }

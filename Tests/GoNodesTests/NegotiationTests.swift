@@ -4,7 +4,7 @@ import Testing
 
 /// Which version of the exchange a node of this project is sent.
 struct NegotiationTests {
-    private let question = Exchange.compare(sum: 5)
+    private let question = Exchange.compare(digest: 5)
     private let same = PeerAnswer.Outcome.exchanged(.same(isComplete: true))
 
     /// A line to a node that has listed its versions, and has been sent the question.

@@ -5,7 +5,7 @@ import Testing
 /// How the kind of a node is found out, and what a node of this project is sent.
 struct TranslatorTests {
     private let alive = PeerAnswer.Outcome.answered(code: 0, nil)
-    private let question = Exchange.compare(sum: 5)
+    private let question = Exchange.compare(digest: 5)
     private let same = ExchangeReply.same(isComplete: true)
 
     private func isFailure(_ reply: PeerReply?) -> Bool {
@@ -94,7 +94,7 @@ struct TranslatorTests {
         let line = TestLine.toGoNode()
         // A node of this project understands the requests of Go nodes too.
         _ = line.call(question)
-        line.answer(.all(GoHoldings([], skipped: 0, parts: 8)), by: 3)
+        line.answer(.all(GoHoldings([], skipped: 0, buckets: 8)), by: 3)
         let call = line.call(question)
         for _ in 0..<2 {
             #expect(line.contents == [.nodes])
@@ -143,13 +143,13 @@ struct TranslatorTests {
         let outcomes: [PeerAnswer.Outcome] = [
             .noAnswer("timed out"), .unable("HTTP 503"), .refused("HTTP 404"), .notAdmitted("-403"),
             alive, .answered(code: -404, nil), .answered(code: -409, record("h1", version: 9)),
-            .all(GoHoldings([record("h3")], skipped: 1, parts: 8)), .exchanged(same),
+            .all(GoHoldings([record("h3")], skipped: 1, buckets: 8)), .exchanged(same),
         ]
         var changes = Changes(isSameZone: false)
         changes.records = ["h1", "h2"].map { record($0) }
         changes.renew("h3")
         let exchanges: [Exchange] = [
-            .changes(changes), .compare(sum: 1), .entries(Entries(parts: [0, 1, 7, 9])),
+            .changes(changes), .compare(digest: 1), .entries(Entries(buckets: [0, 1, 7, 9])),
         ]
         for seed in 0..<300 as Range<UInt64> {
             var random = SplitMix64(seed: seed)

@@ -83,17 +83,17 @@ import Testing
     }
 
     @Test func probes() throws {
-        let lanes = ProbeQueue.Lane.allCases
-        let windows = times(ProbeQueue.window, in: Duration.second)
+        let limits = ProbeLimits.crashDetection
+        let windows = times(ProbeLimits.window, in: Duration.second)
         try check(
             "Probes",
             [
-                "connections at once": lanes.map(\.socketsMax),
-                "probes a second": lanes.map { $0.startsMax * windows }
-                    + lanes.map { $0.socketsMax * 1_000 / Prober.timeoutMilliseconds },
+                "connections at once": limits.sockets,
+                "probes a second": limits.budgets.map { $0 * windows }
+                    + limits.sockets.map { $0 * 1_000 / Prober.timeoutMilliseconds },
                 "connections to one": [times(Int64(Prober.reuseNanoseconds), in: Duration.second)],
                 "time to connect": [Prober.timeoutMilliseconds],
-                "addresses": [ProbeQueue.addressesMax],
+                "addresses": [ProbeLimits.addressesMax],
             ])
     }
 
@@ -111,12 +111,13 @@ import Testing
                     settings.node.checkSocketsMax,
                 ],
                 "runs a second": [
-                    CheckQueue.costPerWindow * times(CheckQueue.window, in: Duration.second),
-                    CheckQueue.tlsCost,
+                    ProbeLimits.checks(socketsMax: 1).budgets[0]
+                        * times(ProbeLimits.window, in: Duration.second),
+                    ProbeLimits.tlsCost,
                 ],
                 "runs for one host": [
-                    CheckQueue.perTargetMax,
-                    CheckQueue.perTargetMax * times(CheckQueue.targetWindow, in: Duration.second),
+                    ProbeLimits.perTargetMax,
+                    ProbeLimits.perTargetMax * times(ProbeLimits.targetWindow, in: Duration.second),
                 ],
                 "addresses of a name": [CheckRunner.addressesMax, NameCache.threadsMax],
                 "bytes of a response": [
@@ -129,7 +130,7 @@ import Testing
         try check(
             "A cluster",
             [
-                "nodes": [settings.node.cluster.nodesMax, Node.membersReadMax],
+                "nodes": [settings.node.cluster.nodesMax, Cluster.membersReadMax],
                 "seeds": [Configuration.nodesMax, Configuration.zonesMax, Configuration.seedsMax],
                 "writes queued": [settings.node.cluster.outboxMax],
                 "concurrent requests": [settings.goNodes.writesMax],

@@ -23,7 +23,7 @@ func view(_ appid: String = "a", byteCount: Int = 0, schedule: ZoneSchedule? = n
 {
     AppView(
         app: try appKey(appid), latest: 1, zones: [], env: nil, schedule: schedule, filter: nil,
-        statuses: 1, made: 0, byteCount: byteCount, attachment: BodyCache())
+        statuses: 1, made: Instant(0), byteCount: byteCount, attachment: BodyCache())
 }
 
 struct Sample {

@@ -78,8 +78,9 @@ enum Rules {
     static func purity(_ file: SourceFile) -> [Violation] {
         guard file.isSwift, file.isUnder("Sources/Discovery/Core") else { return [] }
         return matches(file) { line in
-            // `hash(into:)` is given a hasher, and draws no seed.
-            let code = line.replacing("hasher: inout Hasher", with: "")
+            // `hash(into:)` is given a hasher, and draws no seed. A step is given its time.
+            let code = line.replacing("hasher: inout Hasher", with: "").replacing(
+                "step.now", with: "")
             for word in wordsBannedInCore where containsWord(word, in: code) {
                 return "\(word) has no place in Core: pass in what it would give"
             }

@@ -14,6 +14,14 @@ import Testing
         try check(Rules.purity)
     }
 
+    @Test func `the folders of Core use one another in one direction`() throws {
+        report(CoreRules.layers(try SourceTree.files()))
+    }
+
+    @Test func `the state of a part is used only in its own folder`() throws {
+        report(CoreRules.walls(try SourceTree.files()))
+    }
+
     @Test func `nothing is left for later and no error is waved away`() throws {
         try check(Rules.debt)
     }

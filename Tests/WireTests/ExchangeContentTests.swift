@@ -116,7 +116,7 @@ import Testing
         var differences = Differences()
         differences.wanted = [Self.key]
         differences.records = records
-        differences.partCount = 7
+        differences.bucketCount = 7
         let reply = Bytes.written(.entries(differences))
         differences.records.remove(at: 1)
         differences.skipped = 1

@@ -174,6 +174,6 @@ import Testing
         #expect(changes.records.map(\.silence) == [0, 0])
         #expect(changes.records.map(\.version) == [.min, 7])
         let state = try #require(changes.records[0].state)
-        #expect(state.registered == -1 && state.upSince == .min)
+        #expect(state.registered == WallTime(-1) && state.upSince == .min)
     }
 }

@@ -66,7 +66,7 @@ import Testing
         ]
         changes.records = [try Self.held(), Self.cancelled, Self.evicted]
         let entries = Entries(
-            parts: [3, 256],
+            buckets: [3, 256],
             instances: [Entries.Entry(key: Self.instanceKey, version: 5, digest: 6)])
         let table: [(Exchange, [UInt8])] = [
             (
@@ -76,7 +76,7 @@ import Testing
                     Self.heldBytes, Self.cancelledBytes, Self.evictedBytes)
             ),
             (.changes(Changes(isSameZone: false)), Self.hex("01 01 00 00000000 00000000")),
-            (.compare(sum: 0x0102_0304_0506_0708), Self.hex("01 02 0102030405060708")),
+            (.compare(digest: 0x0102_0304_0506_0708), Self.hex("01 02 0102030405060708")),
             (
                 .entries(entries),
                 Self.hex(
@@ -96,7 +96,7 @@ import Testing
         changes.newer = [try Self.held()]
         changes.refused = [Self.instanceKey]
         var differences = Differences()
-        differences.partCount = 258
+        differences.bucketCount = 258
         differences.wanted = [Self.instanceKey]
         differences.records = [Self.evicted]
         let table: [(ExchangeReply, [UInt8])] = [
@@ -108,7 +108,7 @@ import Testing
             ),
             (.same(isComplete: true), Self.hex("01 82 01")),
             (
-                .sums([1, 2], isComplete: false),
+                .digests([1, 2], isComplete: false),
                 Self.hex("01 83 00 00000002", Self.int(1), Self.int(2))
             ),
             (
@@ -145,13 +145,13 @@ import Testing
     @Test func `an exchange is read from a request, whatever its type and query`() throws {
         var reader = RequestReader()
         var batch = Batch()
-        let body = Self.written(.compare(sum: 3))
+        let body = Self.written(.compare(digest: 3))
         for type in ["multipart/form-data", "application/json", "application/octet-stream"] {
             batch.removeAll()
             let (operation, _) = try reader.read(
                 route: .exchange, query: bytes("a=b&zone=%zz").span,
                 body: body.span, contentType: bytes(type).span, holdHeader: nil, into: &batch)
-            guard case .exchange(.compare(sum: 3), .v1) = operation else {
+            guard case .exchange(.compare(digest: 3), .v1) = operation else {
                 Issue.record("not read: \(operation)")
                 continue
             }

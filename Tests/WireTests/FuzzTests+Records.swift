@@ -22,7 +22,7 @@ extension FuzzTests {
             }
         case .entries(let entries):
             for entry in entries.instances { checkKey(entry.key.instance.packed, 4) }
-            #expect(Set(entries.parts).count == entries.parts.count)
+            #expect(Set(entries.buckets).count == entries.buckets.count)
         case .events(let query):
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
@@ -35,9 +35,9 @@ extension FuzzTests {
             for heard in reply.heard { #expect(heard.silence >= 0) }
             for record in reply.newer { check(record) }
             for key in reply.refused { checkKey(key.instance.packed, 4) }
-        case .same, .sums, .later: break
+        case .same, .digests, .later: break
         case .testimonies(let testimonies):
-            for testimony in testimonies { checkText(testimony.reason) }
+            for testimony in testimonies { checkText(testimony.reason.text) }
         case .entries(let differences):
             for key in differences.wanted { checkKey(key.instance.packed, 4) }
             for record in differences.records { check(record) }

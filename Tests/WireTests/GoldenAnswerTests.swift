@@ -25,13 +25,13 @@ import Testing
     @Test func `a renew answers with the whole instance`() throws {
         let instance = try Sample().instance()
         #expect(
-            answerText(.renewed(instance, renewed: instance.upSince))
+            answerText(.renewed(instance, renewed: instance.upSince.nanoseconds))
                 == #"{"code":0,"message":"0","ttl":1,"data":\#(Self.instance)}"#)
         #expect(
-            answerText(.senderIsOlder(instance, renewed: instance.upSince))
+            answerText(.senderIsOlder(instance, renewed: instance.upSince.nanoseconds))
                 == #"{"code":-409,"message":"-409","ttl":1,"data":\#(Self.instance)}"#)
         #expect(
-            answerText(.senderIsNewer(instance, renewed: instance.upSince))
+            answerText(.senderIsNewer(instance, renewed: instance.upSince.nanoseconds))
                 == #"{"code":-404,"message":"-404","ttl":1,"data":\#(Self.instance)}"#)
     }
 

@@ -36,7 +36,7 @@ import Testing
     @Test func `testimonies have the bytes of the manual, and an unknown finding says nothing`()
         throws
     {
-        var testimony = Testimony(findings: [.silent, .passing], reason: [120])
+        var testimony = Testimony(findings: [.silent, .passing], reason: Reason(text: [120]))
         testimony.inquiry = 3
         var written: [UInt8] = []
         ExchangeWriter.append(.testimonies([testimony]), in: .v2, to: &written)
@@ -57,7 +57,7 @@ import Testing
         let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
         var state = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
-        let health = Health(.critical, reason: [114], observer: [110], since: 8)
+        let health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
         (state.health, state.healthAge) = (health, 4)
         state.silenceReport = SilenceReport(health: health, check: 1, age: 5)
         state.amendment = Amendment(registerVersion: 6, hasStatus: true, keys: [[119], [120]])

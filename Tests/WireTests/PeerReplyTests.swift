@@ -59,7 +59,7 @@ import Testing
     }
 
     private func holdings(_ records: [Record], skipped: Int = 0) -> PeerAnswer.Outcome {
-        .all(GoHoldings(records, skipped: skipped, parts: ClusterSettings().parts))
+        .all(GoHoldings(records, skipped: skipped, buckets: ClusterSettings().buckets))
     }
 
     // MARK: Writes and nodes
@@ -279,7 +279,7 @@ import Testing
     // MARK: Exchanges
 
     @Test func `an exchange is read by its content type`() {
-        let expected = ExchangeReply.sums([1], isComplete: false)
+        let expected = ExchangeReply.digests([1], isComplete: false)
         var body = ExchangeTests.written(expected)
         let binary = "application/octet-stream"
         #expect(reading(.exchange, body, type: binary) == .exchanged(expected))
@@ -322,7 +322,7 @@ import Testing
             isSameZone: true)
         let table: [(PeerRequest.Content, PeerReplyReader.Question)] = [
             (.nodes, .nodes), (.fetchAll, .fetchAll), (.write(write), .write),
-            (.exchange(.compare(sum: 0)), .exchange),
+            (.exchange(.compare(digest: 0)), .exchange),
         ]
         for (content, question) in table {
             #expect(PeerReplyReader.Question(content) == question)

@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test func `an exchange is a POST of its bytes`() {
-        let message = PeerRequestWriter.write(.exchange(.compare(sum: 1)))
+        let message = PeerRequestWriter.write(.exchange(.compare(digest: 1)))
         #expect(
             message
                 == PeerMessage(

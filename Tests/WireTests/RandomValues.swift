@@ -122,7 +122,7 @@ struct RandomValues {
     mutating func exchange() -> Exchange {
         switch Int.random(in: 0..<4, using: &random) {
         case 0: .changes(changes())
-        case 1: .compare(sum: number(UInt64.self))
+        case 1: .compare(digest: number(UInt64.self))
         case 2:
             .events(
                 EventQuery(
@@ -131,7 +131,7 @@ struct RandomValues {
         default:
             .entries(
                 Entries(
-                    parts: Array(Set(list(5) { $0.number(UInt16.self) })),
+                    buckets: Array(Set(list(5) { $0.number(UInt16.self) })),
                     instances: list(4) {
                         Entries.Entry(
                             key: $0.key(), version: $0.number(Int64.self),
@@ -153,7 +153,7 @@ struct RandomValues {
 
     private mutating func differences() -> Differences {
         var differences = Differences()
-        differences.partCount = Int(number(UInt32.self))
+        differences.bucketCount = Int(number(UInt32.self))
         differences.wanted = list(3) { $0.key() }
         differences.records = list(3) { $0.record() }
         return differences
@@ -173,7 +173,7 @@ struct RandomValues {
         case 0: .changes(changesReply())
         case 4: .events(list(4) { $0.event() })
         case 1: .same(isComplete: chance(50))
-        case 2: .sums(list(4) { $0.number(UInt64.self) }, isComplete: chance(50))
+        case 2: .digests(list(4) { $0.number(UInt64.self) }, isComplete: chance(50))
         case 3: .entries(differences())
         default: .later
         }

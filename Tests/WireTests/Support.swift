@@ -147,10 +147,12 @@ func view(
         app: try appKey("dev", appid), latest: latest,
         zones: zones.map { name, rows in
             var group = ZoneGroup(name: bytes(name))
-            for (slot, row) in rows.enumerated() { group.insert(row.instance, slot: UInt32(slot)) }
+            for (slot, row) in rows.enumerated() {
+                group.insert(row.instance, slot: Slot(UInt32(slot)))
+            }
             return AppView.Zone(group, statuses: .max) { rows[Int($0)].renewed }
         },
-        env: env.map { bytes($0) }, schedule: schedule, filter: nil, statuses: 1, made: 0)
+        env: env.map { bytes($0) }, schedule: schedule, filter: nil, statuses: 1, made: Instant(0))
 }
 
 func answerText(_ outcome: Outcome, as format: ResponseFormat = .plain) -> String {

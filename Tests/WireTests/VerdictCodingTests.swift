@@ -12,7 +12,8 @@ import Testing
         let key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
         cancel = Record(key: key, version: 5, kind: .cancelled)
         verdict = Record(
-            key: key.health, version: 7, kind: .critical(reason: Array("port 1 refuses".utf8)),
+            key: key.health, version: 7,
+            kind: .critical(reason: Reason(text: Array("port 1 refuses".utf8))),
             origin: Array("n:1".utf8), silence: 9)
     }
 
@@ -45,7 +46,7 @@ import Testing
             content: try #require(content), status: .up, registered: 1, upSince: 2)
         var (state, lasting) = (plain, cancel)
         state.source = Array(1...16)
-        state.health = Health(.warning, reason: [114], observer: [110], since: 8)
+        state.health = Health(.warning, reason: Reason(text: [114]), observer: [110], since: 8)
         lasting.isLasting = true
         let records = [plain, state].map {
             Record(key: cancel.key, version: 3, kind: .instance($0))

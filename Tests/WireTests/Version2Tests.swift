@@ -43,9 +43,9 @@ import Testing
                     Bytes.content, "1a1d", Self.recordHead, "3200", "1a1d", Self.recordHead, "3a00",
                     "1a27", Self.recordHead, "420a 0805 1006 1a0172 220161")
             ),
-            (.compare(sum: 7), Bytes.hex("02 1209 09", Self.seven)),
+            (.compare(digest: 7), Bytes.hex("02 1209 09", Self.seven)),
             (
-                .entries(Entries(parts: [1, 4_096], instances: [entry])),
+                .entries(Entries(buckets: [1, 4_096], instances: [entry])),
                 Bytes.hex(
                     "02 1a27 0a03 01 8020 1220", Self.keyField, "1001 19", Self.seven, "21",
                     Self.seven)
@@ -64,7 +64,7 @@ import Testing
         reply.heard = [.init(renewal: 3, silence: Duration.millisecond)]
         reply.newer = [Self.record(.cancelled)]
         var differences = Differences()
-        (differences.partCount, differences.wanted) = (2, [Self.key])
+        (differences.bucketCount, differences.wanted) = (2, [Self.key])
         differences.records = [Self.record(.evicted)]
         let event = Event(
             kind: .evicted, key: Self.key, version: 7, time: 7, origin: [0x6F], author: [0x61],
@@ -78,7 +78,7 @@ import Testing
                     Self.keyField)
             ),
             (.same(isComplete: true), Bytes.hex("02 1202 0801")),
-            (.sums([7], isComplete: false), Bytes.hex("02 1a0c 0800 1208", Self.seven)),
+            (.digests([7], isComplete: false), Bytes.hex("02 1a0c 0800 1208", Self.seven)),
             (
                 .entries(differences),
                 Bytes.hex("02 222f 0802 120c", Self.keyField, "1a1d", Self.recordHead, "3a00")
@@ -106,8 +106,8 @@ import Testing
             #expect(try ExchangeReader.exchange(request.span) == exchange)
             var reply = values.reply()
             let response = LaterRelease.grow(response: Bytes.written(reply, in: .v2))
-            if case .sums(let digests, let isComplete) = reply {
-                reply = .sums(digests + [LaterRelease.furtherDigest], isComplete: isComplete)
+            if case .digests(let digests, let isComplete) = reply {
+                reply = .digests(digests + [LaterRelease.furtherDigest], isComplete: isComplete)
             }
             #expect(try ExchangeReader.reply(response.span) == reply)
         }

@@ -1,27 +1,27 @@
 package import DiscoveryCore
 
-/// All that a Go node held at one moment, sorted into the parts of a comparison. So a Go node can
-/// take part in a comparison, though its protocol has none.
+/// All that a Go node held at one moment, sorted into the buckets of anti-entropy. So a Go node can
+/// take part in anti-entropy, though its protocol has none.
 package struct GoHoldings: Equatable, Sendable {
-    package let sums: [UInt64]
-    private let parts: [[Record]]
+    package let digests: [UInt64]
+    private let buckets: [[Record]]
     /// Instances that were left out while reading, because they break the limits here.
     package let skipped: Int
 
-    package var records: [Record] { parts.flatMap { $0 } }
+    package var records: [Record] { buckets.flatMap { $0 } }
 
     /// O(n). If there may be many records, do not call this on an event loop.
-    package init(_ records: [Record], skipped: Int, parts count: Int) {
-        var parts: [[Record]] = Array(repeating: [], count: count)
-        var sums: [UInt64] = Array(repeating: 0, count: count)
+    package init(_ records: [Record], skipped: Int, buckets count: Int) {
+        var buckets: [[Record]] = Array(repeating: [], count: count)
+        var digests: [UInt64] = Array(repeating: 0, count: count)
         for record in records {
-            let part = Int(Sums.part(of: record.key.packed.span, among: count))
-            parts[part].append(record)
-            sums[part] ^= record.digest
+            let bucket = Int(DigestTree.bucket(of: record.key.packed.span, among: count))
+            buckets[bucket].append(record)
+            digests[bucket] ^= record.digest
         }
-        // Instances that were left out are a difference too. They change the sum of the first part.
-        sums[0] ^= UInt64(skipped)
-        (self.parts, self.sums, self.skipped) = (parts, sums, skipped)
+        // Instances that were left out are a difference too. They change the first digest.
+        digests[0] ^= UInt64(skipped)
+        (self.buckets, self.digests, self.skipped) = (buckets, digests, skipped)
     }
 
     /// What the asking node lacks, and what the Go node lacks.
@@ -29,10 +29,10 @@ package struct GoHoldings: Equatable, Sendable {
         var theirs: [InstanceKey: Entries.Entry] = [:]
         for entry in entries.instances { theirs[entry.key] = entry }
         var differences = Differences()
-        for part in entries.parts {
+        for bucket in entries.buckets {
             if differences.records.count >= recordsMax { break }
-            if part == 0 { differences.skipped = skipped }
-            for record in Int(part) < parts.count ? parts[Int(part)] : [] {
+            if bucket == 0 { differences.skipped = skipped }
+            for record in Int(bucket) < buckets.count ? buckets[Int(bucket)] : [] {
                 let told = theirs.removeValue(forKey: record.key)
                 if told?.digest == record.digest { continue }
                 if let told, told.version > record.version {
@@ -41,12 +41,12 @@ package struct GoHoldings: Equatable, Sendable {
                     differences.records.append(record)
                 }
             }
-            differences.partCount += 1
+            differences.bucketCount += 1
         }
-        let compared = Set(entries.parts.prefix(differences.partCount))
+        let compared = Set(entries.buckets.prefix(differences.bucketCount))
         differences.wanted += entries.instances.map(\.key).filter { key in
             theirs[key] != nil
-                && compared.contains(Sums.part(of: key.packed.span, among: parts.count))
+                && compared.contains(DigestTree.bucket(of: key.packed.span, among: buckets.count))
         }
         return differences
     }

@@ -219,7 +219,8 @@ package struct Translator {
         finish(
             call,
             PeerReply(
-                wall: answer.wall, outcome: .answered(.sums(holdings.sums, isComplete: true))))
+                wall: answer.wall, outcome: .answered(.digests(holdings.digests, isComplete: true)))
+        )
     }
 
     /// What a Go node holds may take an eighth of the memory. A node that has left begins no other

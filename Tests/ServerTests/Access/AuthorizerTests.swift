@@ -83,7 +83,7 @@ import Testing
 
     @Test(arguments: [Sender.ownZone, .otherZone])
     mutating func `only nodes may send what comes as from a node`(_ sender: Sender) throws {
-        let relayed = try writes("demo.app", by: sender) + [.exchange(.compare(sum: 0))]
+        let relayed = try writes("demo.app", by: sender) + [.exchange(.compare(digest: 0))]
         let byStranger = allows(relayed)
         caller.isNode = true
         let byNode = allows(relayed)

@@ -42,7 +42,7 @@ import Testing
         .apps([
             AppView(
                 app: AppKey(packed: [0, 0]), latest: 1, zones: [], env: nil, schedule: nil,
-                filter: nil, statuses: 1, made: 0, byteCount: byteCount)
+                filter: nil, statuses: 1, made: Instant(0), byteCount: byteCount)
         ])
     }
 

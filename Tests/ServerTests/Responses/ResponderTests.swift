@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test mutating func `large responses are refused while the memory is exhausted`() throws {
-        let sums = Outcome.exchanged(.sums(Array(repeating: 7, count: 12_000), isComplete: true))
+        let sums = Outcome.exchanged(.digests(Array(repeating: 7, count: 12_000), isComplete: true))
         let encoder = AnyEncoder(PeerEncoder(NodeID(1)))
         var unsent: [Response] = []
         while !memory.isExhausted { unsent.append(try shared(sums, encoder)) }

@@ -11,7 +11,7 @@ import Testing
 
     /// The views of so many apps, each with a hundred instances.
     private func makeViews(_ count: Int) throws -> [AppView] {
-        var registry = Registry(hashSeed: 1, parts: 1) { [memory] in
+        var registry = Registry(hashSeed: 1, buckets: 1) { [memory] in
             BodyCache(rowCount: $0, in: memory)
         }
         let version = [UInt8](repeating: 0x61, count: 1_000)
@@ -21,16 +21,17 @@ import Testing
         for number in 0..<count {
             let name = Array("a\(number)".utf8)
             let packed = try #require(AppKey(env: name, appid: name)).packed
-            let app = registry.ensureApplication(packed.span)
+            let app = registry.ensureApp(packed.span)
             for host in 0..<100 {
                 let hostname = Array("h\(host)".utf8)
                 let key = try #require(
                     InstanceKey(env: name, appid: name, zone: name, hostname: hostname))
                 let instance = Instance(
                     key: key, content: content, status: .up, registered: 1, upSince: 1, version: 1)
-                _ = registry.insert(instance, app: app, renewed: 1)
+                _ = registry.insert(instance, app: app, renewed: WallTime(1))
             }
-            views.append(registry.view(app, zone: nil, statuses: 1, env: nil, at: 0, ageMax: 0))
+            views.append(
+                registry.view(app, zone: nil, statuses: 1, env: nil, at: Instant(0), ageMax: 0))
         }
         return views
     }

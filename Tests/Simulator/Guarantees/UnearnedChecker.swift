@@ -23,7 +23,9 @@ final class UnearnedChecker: Checker {
         switch observation {
         case .started(let host): shown[host.index] = [:]
         case .noted(let host, .checksChanged(let key, let health)):
-            guard ["503", "refuses connections"].contains(where: { health.reason.ends(with: $0) })
+            guard
+                ["503", "refuses connections"].contains(where: { health.reason.text.ends(with: $0) }
+                )
             else { break }
             let evidence = Evidence(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.

@@ -117,7 +117,7 @@ enum Delivery {
     }
 
     private static func all(_ records: [Record]) -> PeerAnswer.Outcome {
-        .all(GoHoldings(records, skipped: 0, parts: World.partCount))
+        .all(GoHoldings(records, skipped: 0, buckets: World.bucketCount))
     }
 
     private static func record(_ instance: Instance, renewed: Int64, _ wall: Int64) -> Record {

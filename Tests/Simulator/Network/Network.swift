@@ -104,7 +104,7 @@ struct Network {
         case (0, _): outcome = .unable("HTTP 503")
         case (1, _): outcome = .refused("HTTP 400")
         case (_, .exchange): outcome = .exchanged(.same(isComplete: true))
-        case (_, .fetchAll): outcome = .all(GoHoldings([], skipped: 0, parts: World.partCount))
+        case (_, .fetchAll): outcome = .all(GoHoldings([], skipped: 0, buckets: World.bucketCount))
         case (_, .nodes), (_, .write), (_, .set): outcome = .answered(code: -500, nil)
         }
         return PeerAnswer(node: nil, outcome: outcome)

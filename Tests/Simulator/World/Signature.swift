@@ -73,7 +73,7 @@ enum Signature {
             let list = entries.instances.map {
                 "\(Names.text($0.key)) \(Trace.version($0.version))"
             }
-            return "\(name) of \(entries.parts): "
+            return "\(name) of \(entries.buckets): "
                 + list.joined(separator: ", ")
         }
     }
@@ -111,7 +111,7 @@ enum Signature {
             }.joined(separator: ", ")
         case .exchanged(.later): return "later"
         case .exchanged(.same): return "same"
-        case .exchanged(.sums): return "sums"
+        case .exchanged(.digests): return "sums"
         case .exchanged(.events(let events)): return "\(events.count) events"
         case .exchanged(.entries(let found)):
             return "wants \(found.wanted.map(Names.text)),\(text(found.records))"

@@ -38,7 +38,7 @@ struct RestoreCommand: ClientCommand {
             try CommandOutput.write(line: "\(store) is new: the user of the node has to own it")
         }
         guard let time = outcome.stored?.time,
-            Int64(clamping: Clocks.wall).subtractingSaturated(time) > Node.awayMax
+            Int64(clamping: Clocks.wall).subtractingSaturated(time) > Transaction.awayMax
         else { return }
         try CommandOutput.write(
             line: "the backup is older than ten minutes, so the node will leave out its instances, "

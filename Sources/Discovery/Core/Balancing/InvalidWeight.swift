@@ -17,12 +17,3 @@ extension InstanceContent {
         return nil
     }
 }
-
-extension Node {
-    mutating func noteWeight(of instance: Instance, at now: Int64) {
-        guard let weight = instance.shown.invalidWeight, limitNotes.admits("weight", at: now) else {
-            return
-        }
-        effects.append(.note(.invalidWeight(instance.key, weight)))
-    }
-}

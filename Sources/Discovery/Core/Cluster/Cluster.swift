@@ -1,46 +1,56 @@
-/// What a node knows of its cluster.
+/// The position of a peer. It is valid until the members are next updated.
+struct PeerIndex: Equatable {
+    let index: Int
+}
+
+/// What a node knows of its peers, and all that it sends them.
+///
+/// The cluster reads records and changes none: what arrives is merged by its owner. Its other files
+/// have one subject each.
 struct Cluster {
     let id: NodeID
-    var settings: ClusterSettings
-    var random: SplitMix64
-    /// All known peers, in ascending order of `number`.
+    let zone: String
+    let overdueAfter: Int64
+    private(set) var settings: ClusterSettings
+    /// host:port that clients and peers reach this node at; empty until it listens.
+    private(set) var address = ""
+    private(set) var lastCall: UInt64 = 0
+    private var lastNumber: UInt32 = 0
+
+    /// In ascending order of `number`.
     var peers: [Peer] = []
-    var acknowledgements = Acknowledgements()
-    /// The time from which this node knows all instances, monotonic. By then every client has had a
-    /// lease to renew here, or another node has told everything.
-    var completeFrom: Int64
-    /// What this node's start waits for; nil before the start begins and after it ends.
-    var joining: Joining?
+    var acks = AckTracker()
+    var clock: ClusterClock
+    var bootstrap = Bootstrap.notBegun
     /// Whether the members are to be read again: `infra.discovery` has changed, or a refused member
     /// may find room.
     var areMembersStale = false
     /// How many announced nodes are not in `peers` because there are too many.
-    var membersRefused = 0
-    var clock: ClusterClock
-    private(set) var lastCall: UInt64 = 0
-    private var lastNumber: UInt32 = 0
+    var refusedCount = 0
 
-    init(id: NodeID, settings: NodeSettings, seed: UInt64, now: Int64) {
+    init(id: NodeID, settings: NodeSettings, now: Instant) {
+        (self.id, zone, overdueAfter) = (id, settings.zone, settings.overdueAfter)
+        self.settings = settings.cluster
         clock = ClusterClock(errorMax: settings.skewMax)
-        completeFrom = now.addingSaturated(settings.lease)
-        let settings = settings.cluster
-        self.id = id
-        self.settings = settings
-        random = SplitMix64(seed: seed)
-        for node in settings.configured {
+        for node in settings.cluster.configured {
             add(node.address, zone: node.zone, isConfigured: true, at: now)
         }
     }
+
+    mutating func announce(_ address: String) { self.address = address }
 
     mutating func nextCall() -> UInt64 {
         lastCall += 1
         return lastCall
     }
 
+    mutating func setSettings(_ new: ClusterSettings) { settings = new }
+
     /// Adds a peer unless the address is known. Returns the peer's index, or nil if there are too
     /// many peers. A configured node always finds room.
     @discardableResult
-    mutating func add(_ address: String, zone: String, isConfigured: Bool, at now: Int64) -> Int? {
+    mutating func add(_ address: String, zone: String, isConfigured: Bool, at now: Instant) -> Int?
+    {
         if let known = peers.firstIndex(where: { $0.address == address }) { return known }
         guard isConfigured || peers.count < settings.nodesMax else { return nil }
         lastNumber += 1
@@ -51,33 +61,16 @@ struct Cluster {
         return peers.count - 1
     }
 
-    /// Removes announced nodes that were called and have never answered: as many as are needed to
-    /// make room for `count` new ones.
-    mutating func makeRoom(for count: Int) {
-        var surplus = peers.count + count - settings.nodesMax
-        peers.removeAll { peer in
-            guard surplus > 0, !peer.isConfigured, peer.state == .unknown, peer.failures > 0,
-                peer.question == nil
-            else { return false }
-            surplus -= 1
-            return true
-        }
-    }
+    // MARK: Reading
 
-    /// Forgets and returns the peers that have left the cluster.
-    mutating func removeLeavers() -> [Peer] {
-        let leavers = peers.filter { !$0.isMember }
-        peers.removeAll { !$0.isMember }
-        return leavers
-    }
+    @inline(__always)
+    var peerCount: Int { peers.count }
 
-    /// The index of the peer that was sent the call; nil if its answer is not awaited any more.
-    func peer(awaiting call: UInt64) -> Int? {
-        peers.indices.first {
-            peers[$0].delivery?.call == call || peers[$0].question?.call == call
-                || peers[$0].inquiries.flight?.call == call
-        }
-    }
+    func address(of peer: PeerIndex) -> String { peers[peer.index].address }
+    func gaps(of peer: PeerIndex) -> Gaps { peers[peer.index].gaps }
+
+    /// What any peer lacks.
+    var gaps: Gaps { peers.reduce([]) { $0.union($1.gaps) } }
 
     /// Whether another peer is used instead of this one, because both are the same node under two
     /// addresses. The reachable address is preferred, then the one that the node has announced.
@@ -94,53 +87,65 @@ struct Cluster {
         }
     }
 
-    /// Whether every reachable target has acknowledged everything.
-    var isFlushed: Bool {
-        peers.allSatisfy { peer in
-            peer.target == nil || !peer.isReachable
-                || (peer.outbox.isEmpty && peer.delivery == nil)
-        }
-    }
-}
+    /// One index for each other node.
+    var others: [Int] { peers.indices.filter { peers[$0].state != .thisNode && !isAlias($0) } }
 
-extension Node {
-    /// The cluster's part of a step, after the inputs have been applied.
-    mutating func advanceCluster(to now: Moment) {
-        if cluster.areMembersStale { updateMembers(at: now) }
-        expireAcknowledgements(at: now.monotonic)
-        for peer in cluster.peers.indices { proceed(with: peer, at: now) }
-        finishJoining(at: now)
-        for peer in cluster.peers.indices where isToBeAsked(peer) {
-            if cluster.peers[peer].questionDue <= now.monotonic { ask(peer, at: now) }
-        }
-        for peer in cluster.peers.indices { deliver(to: peer, at: now) }
-        if checks.isEmpty { return }
-        for peer in cluster.peers.indices { sendInquiries(to: peer, at: now.monotonic) }
+    /// Whether a peer may lack the last write of the key.
+    func mayHaveMissed(_ key: InstanceKey) -> Bool {
+        peers.contains { $0.isMissed || $0.isPending(key) }
     }
 
-    /// Whether the peer may be asked a question. A starting node asks only those configured nodes
-    /// that may still tell it everything.
+    /// The addresses of the peers that this node calls in vain; no more than fit into a response.
+    var missedAddresses: [String] {
+        peers.indices.filter { peers[$0].isMissed && !isAlias($0) }.prefix(32).map {
+            peers[$0].address
+        }
+    }
+
+    /// The nodes that can make checks. `isServing`: whether this one is among them.
+    func checkers(isServing: Bool) -> Roster.Nodes {
+        let ownZone = Roster.zone(zone.utf8.span)
+        var nodes = Roster.Nodes(sizes: [ownZone: 1])
+        nodes.isAlone = peers.allSatisfy { $0.state == .thisNode }
+        if isServing {
+            nodes.members.append(
+                .init(id: id, zone: ownZone, address: address, isWitness: true, callsThisNode: true)
+            )
+        }
+        for peer in others.map({ peers[$0] }) where !peer.gaps.contains(.health) {
+            let zone = Roster.zone(peer.zone.utf8.span)
+            nodes.sizes[zone, default: 0] += 1
+            guard peer.isReachable, let id = peer.node else { continue }
+            nodes.members.append(
+                .init(
+                    id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,
+                    callsThisNode: !peer.missesThisNode))
+        }
+        return nodes
+    }
+
+    // MARK: Time
+
+    /// The time that the node works with; see `ClusterClock`.
     @inline(__always)
-    private func isToBeAsked(_ peer: Int) -> Bool {
-        guard hasStarted, cluster.peers[peer].question == nil,
-            cluster.peers[peer].comparison == nil
-        else { return false }
-        return cluster.joining?.waiting.contains(cluster.peers[peer].number) ?? true
+    mutating func readClock(_ moment: Moment) -> Moment {
+        let isAlone = !peers.contains { $0.clockOffset != nil && $0.state != .thisNode }
+        return clock.read(moment, isAlone: isAlone)
     }
 
-    /// When the cluster needs a step, monotonic. Mutating only so that no call copies the node.
-    mutating func clusterDue() -> Int64? {
-        var due = cluster.acknowledgements.nextDue
-        func consider(_ time: Int64?) {
-            if let time { due = min(due ?? time, time) }
-        }
-        consider(cluster.joining?.deadline)
-        for peer in cluster.peers.indices where isToBeAsked(peer) {
-            consider(cluster.peers[peer].questionDue)
-        }
-        for peer in cluster.peers.indices {
-            consider(deliveryDue(of: peer))
-            if cluster.peers[peer].comparison?.records.isEmpty == false { consider(.min) }
+    @inline(__always)
+    mutating func takeClockError(at wall: WallTime) -> Int64? { clock.takeError(at: wall) }
+
+    /// What this machine's clock shows at that time.
+    func machineTime(at wall: WallTime) -> WallTime { wall - clock.correction }
+
+    /// Mutating only so that no call copies the cluster.
+    mutating func nextDue() -> Instant? {
+        var due = earlier(acks.nextDue, bootstrap.deadline)
+        for peer in peers.indices {
+            if maySync(with: peer) { due = earlier(due, peers[peer].syncDue) }
+            due = earlier(due, batchDue(of: peer))
+            if peers[peer].round?.records.isEmpty == false { return .min }
         }
         return due
     }

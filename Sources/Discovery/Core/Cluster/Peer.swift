@@ -1,17 +1,16 @@
-/// Another node of the cluster as this node sees it, or an address that has never answered.
+/// Another node of the cluster as this node sees it, or an address that has never responded.
 ///
-/// `Node` reports events to the peer (`answered`, `failed`, `refusedAll`, `hungUp`). The peer
-/// derives its state from them, and the time of the next question. Three calls to a peer may be
-/// under way: changes, a question, and inquiries. So a long answer delays no write.
+/// The peer derives its state, and the time of its next sync, from the results of calls. Three may
+/// be under way: a batch, a sync request, and inquiries. So a long response delays no write.
 struct Peer {
     enum State: Equatable {
-        /// No node has answered at the address yet.
+        /// No node has responded at the address yet.
         case unknown
         case reachable
-        /// The node has answered before, but the last call failed. Changes for it wait in the
+        /// The node has responded before, but the last call failed. Changes for it wait in the
         /// outbox.
         case unreachable
-        /// The peer answers, but takes no message of this node. Changes wait in the outbox.
+        /// The peer responds, but takes no message of this node. Changes wait in the outbox.
         case refusing(Objection)
         /// The address is this node's own.
         case thisNode
@@ -24,19 +23,19 @@ struct Peer {
         case notUnderstood
     }
 
-    /// Why the peer is told of every write made here.
+    /// Why the peer is sent every write made here.
     enum Target {
         /// The peer is in this node's zone.
         case ownZone
-        /// The peer is the contact of its zone, and tells the other nodes there.
-        case contact
+        /// The peer is the relay of its zone, and passes changes on there.
+        case relay
     }
 
-    /// What an answer or a failure changed.
+    /// What a response or a failure changed.
     enum Transition: Equatable {
-        /// The node answered for the first time.
+        /// The node responded for the first time.
         case found
-        /// A different process answers at the address than before.
+        /// A different process responds at the address than before.
         case restarted
         case recovered
         case lost
@@ -55,50 +54,49 @@ struct Peer {
     var announced: Int64?
 
     private(set) var state = State.unknown
-    /// Set by `Node.chooseTargets`; nil if the peer is not told of any write.
+    /// Set by `Cluster.chooseTargets`; nil if the peer is not sent any write.
     var target: Target?
-    /// The process that answered last; nil for a Go node, which does not send a `NodeID`.
+    /// The process that responded last; nil for a peer without the exchange.
     private(set) var node: NodeID?
     /// The exchange version of the last response. Means nothing without `node`.
     var version = ExchangeVersion.v1
     var capabilities: Capabilities = []
     /// Whether the peer has said that its calls to this node fail.
     var missesThisNode = false
-    /// When the peer last had the occasion to say so, monotonic.
-    var lastChangesReply: Int64?
+    /// When the peer last had the occasion to say so.
+    var lastChangesReply: Instant?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
     /// Failed calls in a row.
     private(set) var failures = 0
-    /// When the peer answered last, monotonic.
-    private(set) var lastAnswered: Int64?
-    /// When the next question is due, monotonic.
-    private(set) var questionDue: Int64
-    private var questionAsked = Int64.min / 2
+    /// When the peer responded last.
+    private(set) var lastAnswered: Instant?
+    /// When the next sync is due.
+    private(set) var syncDue: Instant
+    private var lastSync = Instant.longAgo
     /// The difference between the peer's wall clock and this node's monotonic clock.
     var clockOffset: Int64?
 
-    /// What the peer still has to be told.
+    /// What the peer still has to be sent.
     var outbox = Outbox()
     /// Keys whose health is sent again. They wait here, so that they cannot overflow the outbox.
     var resends = Outbox()
     /// Changes that were sent to the peer and are not acknowledged yet.
-    var delivery: Delivery?
-    var question: Question?
-    var inquiries = InquiryQueue()
-    /// The comparison that is under way.
-    var comparison: Comparison?
+    var batch: InFlightBatch?
+    var sync: SyncRequest?
+    var inquiryCall: UInt64?
+    var round: SyncRound?
     var statistics = PeerStatistics()
 
-    /// The shortest pause between two questions, except within a comparison.
-    private static let questionPause = 100 * Duration.millisecond
+    /// The shortest pause between two syncs, except within a round.
+    private static let syncPause = 100 * Duration.millisecond
 
-    init(number: UInt32, address: String, zone: String, isConfigured: Bool, at now: Int64) {
+    init(number: UInt32, address: String, zone: String, isConfigured: Bool, at now: Instant) {
         self.number = number
         self.address = address
         self.zone = zone
         self.isConfigured = isConfigured
-        questionDue = now
+        syncDue = now
     }
 
     var isReachable: Bool { state == .reachable }
@@ -111,9 +109,9 @@ struct Peer {
     /// Whether the peer still belongs to the cluster.
     var isMember: Bool { isConfigured || announced != nil }
 
-    /// Whether changes are kept for the peer. At an address that has never answered there may be no
-    /// node, so changes are kept only until the first call fails.
-    var isWorthTelling: Bool {
+    /// Whether changes are kept for the peer. At an address that has never responded there may be
+    /// no node, so changes are kept only until the first call fails.
+    var keepsChanges: Bool {
         switch state {
         case .unknown: isMember && failures == 0
         case .reachable, .unreachable, .refusing: isMember
@@ -121,27 +119,43 @@ struct Peer {
         }
     }
 
-    /// False as long as it is not known, as for a node that does not admit this one.
-    var isGoNode: Bool { node == nil && lastAnswered != nil && !isRefusing }
-
-    /// Whether the peer is a Go node or of release 1.0, and so knows nothing of health.
-    var isOlderRelease: Bool { isGoNode || (node != nil && version == .v1 && state != .thisNode) }
-
-    /// Whether the peer answers, and is of this release or a later one.
-    var isCurrentRelease: Bool { isReachable && capabilities.contains(.witness) }
-
-    /// Whether the peer has not acknowledged what it was to be told of the key.
-    func isOwed(_ key: InstanceKey) -> Bool {
-        outbox.holds(key) || delivery?.writes.contains { $0.key == key } == true
+    /// None while it is unknown what the peer is, as for one that has rejected every call.
+    var gaps: Gaps {
+        guard lastAnswered != nil, state != .thisNode, node != nil || !isRefusing else { return [] }
+        return .of(node, version)
     }
 
-    /// Whether clients are answered only once the peer has their writes.
+    /// Whether the peer is reachable, and responds to inquiries.
+    var isWitness: Bool { isReachable && capabilities.contains(.witness) }
+
+    func awaits(_ call: UInt64) -> Bool {
+        batch?.call == call || sync?.call == call || inquiryCall == call
+    }
+
+    /// Whether the call is a ping or a digest, in which a peer can find nothing to object to.
+    func hasNoContent(_ call: UInt64) -> Bool {
+        if let sync, sync.call == call { return sync.kind != .entries }
+        return batch?.call == call && batch?.rejection != nil
+    }
+
+    /// How long after a failure the peer is tried again: `retryDelay`, then twice as long each
+    /// time, up to `retryDelayMax`. To be called before `failures` counts the failure.
+    func retryDelay(_ settings: ClusterSettings) -> Int64 {
+        min(settings.retryDelay << Int64(min(failures, 10)), settings.retryDelayMax)
+    }
+
+    /// Whether the peer has not acknowledged the last write of the key.
+    func isPending(_ key: InstanceKey) -> Bool {
+        outbox.holds(key) || batch?.writes.contains { $0.key == key } == true
+    }
+
+    /// Whether clients get their responses only once the peer has their writes.
     var isAwaited: Bool { target == .ownZone && isReachable }
 
-    /// Whether this node passes on to the peer what the sender has told. Changes from another zone
-    /// are passed on within this zone only, and changes from a node of this zone are not passed on.
-    /// So no change travels in circles.
-    func isToHear(from sender: Sender) -> Bool {
+    /// Whether this node passes on to the peer what comes from the sender. Changes from another
+    /// zone are passed on within this zone only, and changes from a node of this zone are not
+    /// passed on. So no change travels in circles.
+    func isSentWrites(of sender: Sender) -> Bool {
         switch sender {
         case .client: target != nil
         case .otherZone: target == .ownZone
@@ -151,8 +165,8 @@ struct Peer {
 
     // MARK: Transitions
 
-    /// `node`: the process that answered; `own`: this one.
-    mutating func answered(as node: NodeID?, own: NodeID, at now: Int64) -> Transition? {
+    /// `node`: the process that responded; `own`: this one.
+    mutating func answered(as node: NodeID?, own: NodeID, at now: Instant) -> Transition? {
         let (oldState, oldNode) = (state, self.node)
         lastAnswered = now
         failures = 0
@@ -164,17 +178,16 @@ struct Peer {
         state = .reachable
         switch oldState {
         case .unknown: return .found
-        // Behind a load balancer, this node and others may answer at the same address in turn.
+        // Behind a load balancer, this node and others may respond at the same address in turn.
         case .thisNode: return .restarted
         case .unreachable, .refusing: return .recovered
         case .reachable: return node == oldNode ? nil : .restarted
         }
     }
 
-    /// The peer is not reachable until it answers again. The next question is due at `nextTry`,
-    /// monotonic.
-    mutating func failed(nextTry: Int64) -> Transition? {
-        questionDue = nextTry
+    /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
+    mutating func failed(nextTry: Instant) -> Transition? {
+        syncDue = nextTry
         failures += 1
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable
@@ -182,8 +195,10 @@ struct Peer {
         return isNews ? .lost : nil
     }
 
-    /// The peer has answered with a refusal that holds for every message.
-    mutating func refusedAll(_ objection: Objection, nextTry: Int64, at now: Int64) -> Transition? {
+    /// The peer has responded with a refusal that holds for every message.
+    mutating func refusedAll(_ objection: Objection, nextTry: Instant, at now: Instant)
+        -> Transition?
+    {
         let isNews = state != .refusing(objection)
         _ = failed(nextTry: nextTry)
         lastAnswered = now
@@ -192,53 +207,22 @@ struct Peer {
     }
 
     /// The peer closed a connection: it may be gone, so it is asked at once.
-    mutating func hungUp(at now: Int64) {
-        if state == .reachable { askSoon(at: now) }
+    mutating func hungUp(at now: Instant) {
+        if state == .reachable { syncSoon(at: now) }
     }
 
-    // MARK: Questions
+    // MARK: Syncs
 
-    /// Brings the next question forward to `now`, or as near to it as `questionPause` allows.
+    /// Brings the next sync forward to `now`, or as near to it as `syncPause` allows.
     /// Called when one of the two nodes may have missed something.
-    mutating func askSoon(at now: Int64) {
-        let earliest = questionAsked.addingSaturated(Peer.questionPause)
-        questionDue = min(questionDue, max(now, earliest))
+    mutating func syncSoon(at now: Instant) {
+        let earliest = lastSync.addingSaturated(Peer.syncPause)
+        syncDue = min(syncDue, max(now, earliest))
     }
 
-    mutating func asked(_ question: Question, next: Int64, at now: Int64) {
-        self.question = question
-        questionAsked = now
-        questionDue = next
+    mutating func beganSync(_ request: SyncRequest, next: Instant, at now: Instant) {
+        sync = request
+        lastSync = now
+        syncDue = next
     }
-}
-
-/// Changes on their way to a peer, kept so that they can be sent again if they do not arrive.
-struct Delivery {
-    var call: UInt64
-    let writes: [(key: InstanceKey, write: Outbox.Write)]
-    let changes: Changes
-    /// Why the peer has refused the changes. Then `call` is a ping, which shows whether it objects
-    /// to them or to every message.
-    var refusal: String?
-}
-
-/// Counters of one peer. All of them only grow, except those of the last comparison.
-package struct PeerStatistics: Equatable, Sendable {
-    package var writesSent = 0
-    package var renewalsSent = 0
-    package var calls = 0
-    package var callsFailed = 0
-    /// Writes that had to be sent again because the peer did not answer.
-    package var retries = 0
-    /// Writes that the peer did not take.
-    package var refused = 0
-    /// How many times the outbox was emptied because it was full.
-    package var overflows = 0
-    /// Records that comparisons brought from the peer or sent to it.
-    package var repairs = 0
-    package var comparisons = 0
-    /// Records of the last comparison that this node could not take over.
-    package var skipped = 0
-    /// Instances that differed in the last comparison and were not brought to this node.
-    package var divergent = 0
 }

@@ -61,13 +61,13 @@ struct PortWatches {
     /// The first watch of each connection. Never walked: the order differs from run to run.
     private var channels: [UInt32: UInt32] = [:]
     private var wheel: TimerWheel
-    private var queue = ProbeQueue()
+    private var queue = ProbeScheduler<Slot>(.crashDetection)
 
-    init(now: Int64) {
+    init(now: Instant) {
         wheel = TimerWheel(tick: 25 * Duration.millisecond, buckets: 2_048, now: now)
     }
 
-    subscript(slot: UInt32) -> Watch {
+    subscript(slot: Slot) -> Watch {
         get { Int(slot) < watches.count ? watches[Int(slot)] : Watch() }
         set {
             while watches.count <= Int(slot) { watches.append(Watch()) }
@@ -77,7 +77,7 @@ struct PortWatches {
 
     /// The hot path: whether a renewal on this connection changes nothing here.
     @inline(__always)
-    func isSettled(_ slot: UInt32, on channel: Channel) -> Bool {
+    func isSettled(_ slot: Slot, on channel: Channel) -> Bool {
         guard Int(slot) < watches.count else { return false }
         let watch = watches[Int(slot)]
         return (watch.phase == .uncallable && watch.count == channel.sourceMark)
@@ -88,17 +88,17 @@ struct PortWatches {
     var isIdle: Bool { wheel.count == 0 && queue.count == 0 }
 
     @inline(__always)
-    var nextDue: Int64? {
+    var nextDue: Instant? {
         queue.count == 0 ? wheel.nextDue : nextDueWhileQueued
     }
 
-    private var nextDueWhileQueued: Int64? {
+    private var nextDueWhileQueued: Instant? {
         let due = queue.nextDue { watches[Int($0)].callable.nonzeroBitCount }
-        return [due, wheel.nextDue].compactMap(\.self).min()
+        return earlier(due, wheel.nextDue)
     }
 
     /// Forgets all about the slot.
-    mutating func reset(_ slot: UInt32) {
+    mutating func reset(_ slot: Slot) {
         if self[slot].phase == .unseen { return }
         stop(slot)
         unlink(slot)
@@ -107,32 +107,32 @@ struct PortWatches {
 
     // MARK: Connections
 
-    mutating func link(_ slot: UInt32, to channel: UInt32) {
+    mutating func link(_ slot: Slot, to channel: UInt32) {
         if self[slot].channel == channel { return self[slot].isChannelKept = true }
         unlink(slot)
-        let first = channels.updateValue(slot, forKey: channel) ?? Self.none
-        if first != Self.none { self[first].previous = slot }
+        let first = channels.updateValue(slot.index, forKey: channel) ?? Self.none
+        if first != Self.none { self[Slot(first)].previous = slot.index }
         self[slot].channel = channel
         self[slot].next = first
         self[slot].isChannelKept = false
     }
 
     /// Returns the slots whose last renewal came on the connection.
-    mutating func close(_ channel: UInt32) -> [UInt32] {
-        var slots: [UInt32] = []
-        while let slot = channels[channel] {
+    mutating func close(_ channel: UInt32) -> [Slot] {
+        var slots: [Slot] = []
+        while let slot = channels[channel].map(Slot.init) {
             slots.append(slot)
             unlink(slot)
         }
         return slots
     }
 
-    private mutating func unlink(_ slot: UInt32) {
+    private mutating func unlink(_ slot: Slot) {
         let old = self[slot]
         if old.channel == 0 { return }
-        if old.next != Self.none { self[old.next].previous = old.previous }
+        if old.next != Self.none { self[Slot(old.next)].previous = old.previous }
         if old.previous != Self.none {
-            self[old.previous].next = old.next
+            self[Slot(old.previous)].next = old.next
         } else {
             channels[old.channel] = old.next == Self.none ? nil : old.next
         }
@@ -144,21 +144,21 @@ struct PortWatches {
     // MARK: Timers and probes
 
     /// Replaces whatever the watch waits for by a timer. One beyond 51 s ends early.
-    mutating func schedule(_ slot: UInt32, at time: Int64, now: Int64) {
+    mutating func schedule(_ slot: Slot, at time: Instant, now: Instant) {
         stop(slot)
         wheel.catchUp(to: now)
-        wheel.schedule(slot, at: time)
+        wheel.schedule(slot.index, at: time)
     }
 
-    private mutating func stop(_ slot: UInt32) {
-        wheel.cancel(slot)
-        queue.ignoreResults(for: slot)
+    private mutating func stop(_ slot: Slot) {
+        wheel.cancel(slot.index)
+        queue.ignoreResults { $0 == slot }
         self[slot].wantsProbe = false
     }
 
-    mutating func popTimer(at now: Int64) -> UInt32? { wheel.popDue(at: now) }
+    mutating func popTimer(at now: Instant) -> Slot? { wheel.popDue(at: now).map(Slot.init) }
 
-    mutating func enqueue(_ slot: UInt32, in lane: ProbeQueue.Lane) {
+    mutating func enqueue(_ slot: Slot, in lane: ProbeLane) {
         let bit: UInt8 = 1 << lane.rawValue
         if self[slot].lanes & bit == 0 { queue.append(slot, to: lane) }
         self[slot].lanes |= bit
@@ -166,22 +166,23 @@ struct PortWatches {
     }
 
     /// The next slot to `begin` a probe for.
-    mutating func dequeue(at now: Int64) -> UInt32? {
+    mutating func dequeue(at now: Instant) -> Slot? {
         while queue.count > 0,
             let (slot, lane) = queue.pop(
                 at: now, needs: { [watches] in watches[Int($0)].callable.nonzeroBitCount })
         {
+            queue.charge(1, to: lane)
             self[slot].lanes &= ~(1 << lane.rawValue)
             if exchange(&self[slot].wantsProbe, with: false) { return slot }
         }
         return nil
     }
 
-    mutating func begin(_ slot: UInt32, _ addresses: [[UInt8]]) -> Probe {
-        queue.begin(slot, addresses)
+    mutating func begin(_ slot: Slot, _ addresses: [[UInt8]]) -> Probe {
+        Probe(id: queue.begin(slot, sockets: addresses.count), addresses: addresses)
     }
 
-    mutating func end(_ probe: UInt64) -> UInt32? { queue.end(probe) }
+    mutating func end(_ probe: UInt64) -> Slot? { queue.end(probe) }
 
     /// Checks the lists of the connections. For tests.
     func checkInvariants() {
@@ -189,7 +190,7 @@ struct PortWatches {
         for (channel, first) in channels {
             var (previous, slot) = (Self.none, first)
             while slot != Self.none {
-                let watch = self[slot]
+                let watch = self[Slot(slot)]
                 precondition(
                     watch.channel == channel && watch.previous == previous, "a broken list")
                 (previous, slot, linked) = (slot, watch.next, linked + 1)

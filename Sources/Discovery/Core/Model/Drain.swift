@@ -63,7 +63,7 @@ package struct DrainRequest: Sendable {
     }
 }
 
-/// The answer to a `DrainRequest`: which nodes have told their polls already.
+/// The response to a `DrainRequest`: which nodes have woken their polls already.
 package struct DrainReport: Equatable, Sendable {
     /// The instance.
     package var key: InstanceKey
@@ -71,7 +71,7 @@ package struct DrainReport: Equatable, Sendable {
     package var end: Int64
     /// Addresses of nodes, this one first.
     package var told: [String] = []
-    /// Nodes that could not be told yet. They are told as soon as they are reachable.
+    /// Nodes that lack the drain. They get it as soon as they are reachable.
     package var untold: [String] = []
     /// Whether this node has written the drain to its store; nil without a store.
     package var isStored: Bool?

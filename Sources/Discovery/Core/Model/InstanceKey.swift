@@ -158,3 +158,26 @@ package enum PackedKey {
         return ByteRange(start: start + 1, count: Int(packed[start]))
     }
 }
+
+extension AppKey {
+    /// The app in which the nodes register themselves.
+    static let nodesAppID = Array("infra.discovery".utf8)
+
+    /// Whether a packed key of an app or an instance names `nodesAppID`, in whatever env.
+    static func namesNodes(_ key: Span<UInt8>) -> Bool {
+        nodesAppID.holdsSame(as: key.extracting(PackedKey.field(1, of: key).range))
+    }
+}
+
+extension InstanceKey {
+    /// Nil if a name is too long.
+    init?(_ app: AppKey, zone: [UInt8], hostname: [UInt8]) {
+        var packed = app.packed
+        guard PackedKey.append(zone.span, to: &packed), PackedKey.append(hostname.span, to: &packed)
+        else { return nil }
+        self.init(packed: packed)
+    }
+
+    /// Whether the instance is a node. Nodes are not stored: each registers itself at its start.
+    var isOfNode: Bool { AppKey.namesNodes(packed.span) }
+}

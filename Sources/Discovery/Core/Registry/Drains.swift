@@ -4,28 +4,23 @@ struct Drains {
     private struct Held {
         let record: Record
         let drain: Drain
-        /// Monotonic.
-        let begin: Int64
+        let begin: Instant
         /// Whether it keeps its instance out of traffic.
         var isOn: Bool
-        /// Whether Go nodes were told so; nil if this node does not know.
-        var isToldToGoNodes: Bool?
-        /// When the drain ends, monotonic. After its end: when the drain is forgotten.
-        var nextEnd: Int64 { begin.addingSaturated(isOn ? drain.length : drain.remembered) }
+        /// When the drain ends. After its end: when the drain is forgotten.
+        var nextEnd: Instant { begin.addingSaturated(isOn ? drain.length : drain.remembered) }
     }
 
-    /// A comparison names all drains in one message.
+    /// Anti-entropy names all drains in one message.
     static let countMax = 1_000
 
     private var held: [InstanceKey: Held] = [:]
-    /// When the next drain ends or is forgotten, monotonic.
-    private(set) var nextEnd: Int64?
+    /// When the next drain ends or is forgotten.
+    private(set) var nextEnd: Instant?
     /// The exclusive or of the digests of all drains.
-    private(set) var sum: UInt64 = 0
+    private(set) var digest: UInt64 = 0
     /// The keys of the drains that have changed, for the store.
     var changes = ChangedKeys()
-    /// Whether drained instances get a `DrainMark`: from when a Go node is first heard of.
-    var isMarking = false
 
     /// Sorted, so that each run of a simulation has the same order.
     var keys: [InstanceKey] { keys { _ in true } }
@@ -54,49 +49,47 @@ struct Drains {
         !held.isEmpty && held[instance.drain]?.isOn == true
     }
 
-    /// The instance with the mark of its drain, if it is drained.
-    @inline(__always)
-    func marking(_ instance: Instance) -> Instance {
-        guard instance.isDrained, isMarking, let known = held[instance.key.drain] else {
-            return instance
-        }
-        return instance.marked(
-            DrainMark(
-                version: instance.version, begin: known.record.version, length: known.drain.length))
+    /// The version and the length of the instance's drain.
+    func terms(of instance: InstanceKey) -> (version: Int64, length: Int64)? {
+        held[instance.drain].map { ($0.record.version, $0.drain.length) }
     }
 
     func holds(_ key: InstanceKey) -> Bool { held[key] != nil }
 
-    func record(of key: InstanceKey, at now: Int64) -> Record? {
+    func record(of key: InstanceKey, at now: Instant) -> Record? {
         guard let known = held[key] else { return nil }
         var record = known.record
         record.silence = max(0, now - known.begin)
         return record
     }
 
-    mutating func put(_ record: Record, _ drain: Drain, at now: Int64) {
-        let isToldToGoNodes = held[record.key]?.isToldToGoNodes
+    mutating func put(_ record: Record, _ drain: Drain, at now: Instant) {
         remove(record.key)
         held[record.key] = Held(
             record: record, drain: drain, begin: now - record.silence,
-            isOn: record.silence < drain.length, isToldToGoNodes: isToldToGoNodes)
-        sum ^= record.digest
+            isOn: record.silence < drain.length)
+        digest ^= record.digest
         changes.append(record.key)
         findNextEnd()
     }
 
-    /// Notes what Go nodes are told of the drained instance. Returns whether that is news.
-    mutating func tellGoNodes(_ isDrained: Bool, of instance: InstanceKey) -> Bool {
-        guard let known = held[instance.drain], known.isToldToGoNodes != isDrained else {
-            return false
+    /// Corrects the versions above `limit`, which a wrong clock has made. Returns their keys.
+    mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64, at now: Instant)
+        -> [InstanceKey]
+    {
+        keys.filter { key in
+            guard var record = record(of: key, at: now), let drain = record.drain,
+                record.version > limit
+            else { return false }
+            record.version = corrected(record.version)
+            put(record, drain, at: now)
+            return true
         }
-        held[instance.drain]?.isToldToGoNodes = isDrained
-        return true
     }
 
     /// Ends the drains whose time is over, and forgets those that nobody has to remember. Returns
     /// the keys of both.
-    mutating func end(at now: Int64) -> [InstanceKey] {
+    mutating func end(at now: Instant) -> [InstanceKey] {
         guard let nextEnd, nextEnd <= now else { return [] }
         let ended = keys.filter { (held[$0]?.nextEnd ?? .max) <= now }
         for key in ended {
@@ -109,7 +102,7 @@ struct Drains {
 
     private mutating func remove(_ key: InstanceKey) {
         guard let known = held.removeValue(forKey: key) else { return }
-        sum ^= known.record.digest
+        digest ^= known.record.digest
         changes.append(key)
     }
 

@@ -8,7 +8,7 @@ struct Origins {
 
     private var addresses: [[UInt8]] = [[]]
     private var indexes: [[UInt8]: UInt16] = [[]: unknown]
-    /// The index that was asked for last: a comparison brings many records of one origin.
+    /// The index that was asked for last: anti-entropy brings many records of one origin.
     private var last = unknown
 
     subscript(index: UInt16) -> [UInt8] { addresses[Int(index)] }

@@ -1,25 +1,25 @@
 /// Deltas: what has changed in a list since a cursor.
 extension Registry {
     /// The present cursor of a list.
-    func cursor(of app: UInt32, zone: [UInt8]?, statuses: UInt8) -> Cursor {
-        let name = applications[Int(app)].key.packed + [statuses] + (zone ?? [])
+    func cursor(of app: AppIndex, zone: [UInt8]?, statuses: UInt8) -> Cursor {
+        let name = apps[Int(app)].key.packed + [statuses] + (zone ?? [])
         return Cursor(
             list: ByteHash.join(nodeID, ByteHash.common.wide(name.span)),
-            change: applications[Int(app)].lastChange)
+            change: apps[Int(app)].lastChange)
     }
 
     /// Whether a delta can start from this change of the app.
     @inline(__always)
-    func hasHistory(of app: UInt32, since change: UInt64) -> Bool {
-        change >= applications[Int(app)].history?.oldest ?? .max
-            && change <= applications[Int(app)].lastChange
+    func hasHistory(of app: AppIndex, since change: UInt64) -> Bool {
+        change >= apps[Int(app)].history?.oldest ?? .max
+            && change <= apps[Int(app)].lastChange
     }
 
     /// Takes time only for the changes, however large the app is. Needs `hasHistory`.
     func makeDelta(
-        _ app: UInt32, since change: UInt64, zone: [UInt8]?, statuses: UInt8, at now: Int64
+        _ app: AppIndex, since change: UInt64, zone: [UInt8]?, statuses: UInt8, at now: Instant
     ) -> AppView {
-        let application = applications[Int(app)]
+        let application = apps[Int(app)]
         let cursor = cursor(of: app, zone: zone, statuses: statuses)
         let (keys, hasSchedule) = application.history?.changes(after: change) ?? ([], false)
         var delta = Delta(base: Cursor(list: cursor.list, change: change), hasSchedule: hasSchedule)
@@ -30,7 +30,8 @@ extension Registry {
             if let held, let instance = held.instance, !instance.isHidden,
                 instance.status.mask & statuses != 0
             {
-                delta.changed.append(RegistryView.Row(instance: instance, renewed: held.renewed))
+                delta.changed.append(
+                    RegistryView.Row(instance: instance, renewed: held.renewed.nanoseconds))
                 byteCount += instance.byteCount
             } else {
                 delta.removed.append(key)

@@ -54,8 +54,8 @@ struct ConsulAgent {
     /// A service that has called from its own address needs no proxy. A heartbeat from elsewhere is
     /// then another replica's.
     private func mayRenew(_ instance: Instance) -> Bool {
-        let hosts = instance.shown.value(for: ExternalIDs.hostsKey) ?? []
-        return hosts.elementsEqual(caller.utf8) || hosts.contains(UInt8(ascii: "\n"))
+        guard let ids = ExternalIDs(instance.content) else { return false }
+        return ids.ownHost?.elementsEqual(caller.utf8) ?? true
     }
 
     private static func unknown(service id: String) -> Decoded {

@@ -138,15 +138,15 @@ struct ConsulEntry: Encodable {
                 status: status, notes: check.notes ?? "", output: output, serviceID: service.id,
                 serviceName: service.name, serviceTags: service.tags)
         }
-        let evidence = instance.shown.text(for: Health.markKey) ?? ""
+        // A client that has taken its instance out is shown its own reports instead.
+        let found = instance.ownStatus == .up ? instance.conditions.health : nil
+        let evidence = String(decoding: found?.markText ?? [], as: UTF8.self)
         // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
         // only status 429 is a warning.
-        let isDoubt = instance.health == .warning && !evidence.contains(" answers 429,")
+        let isDoubt = instance.health == .warning && found?.reason.isOverload != true
         let health = isDoubt ? .passing : instance.health
-        let declared = health == .passing ? [] : Declarations(instance.shown).checks
-        let named = declared.indices.filter {
-            evidence.hasPrefix("\(health.name): \(declared[$0].subject) ")
-        }
+        let declared = health == .passing ? [] : instance.declared.checks
+        let named = declared.indices.filter { found?.reason.isAbout(declared[$0]) == true }
         let all =
             own.all.isEmpty && health != .passing
             ? [ConsulCheck(id: "service:\(service.id)")] : own.all

@@ -83,9 +83,14 @@ struct ConsulList: ResponseEncoder {
     /// Drained instances never are, and waiting ones only where Consul's own state makes them wait:
     /// some clients call critical instances.
     private func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
-        guard !instance.isDrained, instance.isFromConsul || !facts.addresses.isEmpty,
-            instance.ownStatus == .up || ConsulChecks(of: instance).status == .waiting
-        else { return false }
+        let isShown = instance.availability.causes.allSatisfy { cause in
+            switch cause {
+            case .client: ConsulChecks(of: instance).status == .waiting
+            case .crash, .check: true
+            case .drain: false
+            }
+        }
+        guard isShown, instance.isFromConsul || !facts.addresses.isEmpty else { return false }
         return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
 

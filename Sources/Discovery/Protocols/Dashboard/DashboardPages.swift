@@ -178,12 +178,12 @@ struct DashboardPages {
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
-            "registered": .milliseconds(row.instance.registered),
+            "registered": .milliseconds(row.instance.registered.nanoseconds),
             "isPermanent": .boolean(row.declared.lifetime == .permanent),
             "overdueAfter": .milliseconds(row.overdueAfter),
             "health": inspection.health[row.instance.key].map { health in
                 .record([
-                    "state": .text(health.state.name), "reason": text(health.reason),
+                    "state": .text(health.state.name), "reason": text(health.reason.text),
                     "node": text(health.observer), "since": .milliseconds(health.since),
                 ])
             } ?? .null,

@@ -21,20 +21,19 @@ struct InstanceRow {
     init(_ instance: Instance, silence: Int64, overdueAfter: Int64) {
         self.instance = instance
         self.silence = silence
-        declared = Declarations(instance.shown)
+        declared = instance.declared
         self.overdueAfter = declared.overdueAfter(usual: overdueAfter)
-        state =
-            if instance.isCritical {
-                .critical
-            } else if silence >= self.overdueAfter {
-                .overdue
-            } else if instance.health == .warning {
-                .warning
-            } else if instance.isDrained {
-                .drained
-            } else {
-                instance.status == .up ? .up : .waiting
+        let availability = instance.availability
+        var states = availability.causes.map { cause -> State in
+            switch cause {
+            case .client: .waiting
+            case .crash, .check: .critical
+            case .drain: .drained
             }
+        }
+        if availability.warning != nil { states.append(.warning) }
+        if silence >= self.overdueAfter { states.append(.overdue) }
+        state = states.min() ?? .up
     }
 
     func text(_ field: KeyPath<InstanceKey, ByteRange>) -> String {

@@ -26,7 +26,8 @@ struct EurekaInstance {
         (status, override) = (EurekaStatus(of: instance), EurekaStatus.override(of: instance))
         let updated = instance.version / Duration.millisecond
         times = (
-            instance.registered / Duration.millisecond, instance.upSince / Duration.millisecond,
+            instance.registered.nanoseconds / Duration.millisecond,
+            instance.upSince.nanoseconds / Duration.millisecond,
             updated, EurekaRecord.dirtyTime(of: instance) ?? updated
         )
     }

@@ -29,13 +29,13 @@ enum EurekaStatus: String, Codable, CaseIterable {
 
     /// What readers get, whichever protocol has registered, drained or checked the instance.
     init(of instance: Instance) {
-        if instance.status == .up {
-            self = .up
-        } else if instance.ownStatus == .up {
-            self = instance.isCritical ? .down : .outOfService
-        } else {
+        switch instance.availability.causes.first {
+        case nil: self = .up
+        case .client:
             let said = Self.own(of: instance).overridden(by: Self.override(of: instance))
             self = said == .up ? .outOfService : said
+        case .crash, .check: self = .down
+        case .drain: self = .outOfService
         }
     }
 }

@@ -34,7 +34,7 @@ struct NodeLog: Sendable {
             logger.info("instance replaced: it goes when its lease ends", metadata: fields)
         case .critical(let key, let verdict):
             var fields = fields(of: key)
-            fields["reason"] = "\(String(decoding: verdict.reason, as: UTF8.self))"
+            fields["reason"] = "\(String(decoding: verdict.reason.text, as: UTF8.self))"
             fields["seen_by"] = "\(String(decoding: verdict.observer, as: UTF8.self))"
             logger.info("instance critical: it takes no traffic", metadata: fields)
         case .recovered(let key):
@@ -42,7 +42,7 @@ struct NodeLog: Sendable {
         case .checksChanged(let key, let health):
             var fields = fields(of: key)
             fields["state"] = "\(health.state.name)"
-            fields["reason"] = "\(String(decoding: health.reason, as: UTF8.self))"
+            fields["reason"] = "\(String(decoding: health.reason.text, as: UTF8.self))"
             fields["seen_by"] = "\(String(decoding: health.observer, as: UTF8.self))"
             logger.info("the checks of an instance have a new state", metadata: fields)
         case .hidden(let key):
@@ -154,7 +154,7 @@ struct NodeLog: Sendable {
                 some instances of another node are not copied to this node: they break a rule or \
                 a limit here
                 """, metadata: ["node": "\(address)", "instances": "\(count)"])
-        case .partTooLarge(let bytes, let bytesMax):
+        case .bucketTooLarge(let bytes, let bytesMax):
             logger.warning(
                 """
                 some instances are not compared with other nodes: one part of the registry has \

@@ -35,7 +35,7 @@ package enum EventWriter {
 
     private static func append(_ health: Health, to out: inout [UInt8]) {
         out.append(#","\#(health.state.name)":{"reason":"#)
-        out.append(quoted: health.reason.span)
+        out.append(quoted: health.reason.text.span)
         out.append(#","node":"#)
         out.append(quoted: health.observer.span)
         out.append(#","since":"#)

@@ -17,7 +17,8 @@ package enum ExchangeReader {
             exchange = try reader.exchange(ProtobufReader(1..<bytes.count), bytes)
         }
         // A bucket that is named many times would be searched as many times.
-        if case .entries(let entries) = exchange, Set(entries.parts).count < entries.parts.count {
+        if case .entries(let entries) = exchange, Set(entries.buckets).count < entries.buckets.count
+        {
             throw Rejection("the exchange names a part twice")
         }
         return exchange

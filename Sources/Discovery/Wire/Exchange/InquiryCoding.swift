@@ -24,7 +24,7 @@ enum InquiryCoding {
                 out.append(Field.inquiry, varint: UInt64(testimony.inquiry))
                 out.append(Field.findings, bytes: testimony.findings.map(\.rawValue))
                 out.append(Field.isRecent, flag: testimony.isRecent)
-                out.append(Field.reason, text: testimony.reason)
+                out.append(Field.reason, text: testimony.reason.text)
                 if let age = testimony.outFor {
                     out.append(Field.outFor, varint: UInt64(max(0, age)))
                 }
@@ -84,7 +84,8 @@ enum InquiryCoding {
                     .map { Finding(rawValue: $0) ?? .unable }
             case .outFor: testimony.outFor = try value.varint(Int64.self)
             case .isRecent: testimony.isRecent = try value.flag()
-            case .reason: testimony.reason = try RecordReader.text(value.range(), bytes)
+            case .reason:
+                testimony.reason = Reason(text: try RecordReader.text(value.range(), bytes))
             }
         }
         return testimony

@@ -190,7 +190,8 @@ enum RecordReader {
         }
         guard let state = UInt8(exactly: number).flatMap(Health.State.init) else { return nil }
         return Health(
-            state, reason: try text(reason, bytes), observer: try text(observer, bytes),
+            state, reason: Reason(text: try text(reason, bytes)),
+            observer: try text(observer, bytes),
             since: since)
     }
 
@@ -234,7 +235,7 @@ enum RecordReader {
             case .reason: reason = try value.range()
             }
         }
-        return .critical(reason: try text(reason, bytes))
+        return .critical(reason: Reason(text: try text(reason, bytes)))
     }
 
     static func key(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> InstanceKey {

@@ -21,7 +21,7 @@ enum RecordWriter {
             }
         case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
         case .critical(let reason):
-            out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason) }
+            out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason.text) }
         }
     }
 
@@ -40,8 +40,8 @@ enum RecordWriter {
     private static func append(_ state: Record.State, to out: inout [UInt8]) {
         typealias Field = Schema.Instance
         out.append(Field.status, varint: UInt64(state.status.rawValue))
-        out.append(Field.registered, fixed64: state.registered)
-        out.append(Field.upSince, fixed64: state.upSince)
+        out.append(Field.registered, fixed64: state.registered.nanoseconds)
+        out.append(Field.upSince, fixed64: state.upSince.nanoseconds)
         out.append(Field.content, bytes: state.content.packed)
         if !state.source.isEmpty { out.append(Field.source, bytes: state.source) }
         if let health = state.health { out.append(Field.health) { append(health, to: &$0) } }
@@ -73,7 +73,7 @@ enum RecordWriter {
         typealias Field = Schema.Health
         out.append(Field.state, varint: UInt64(health.state.rawValue))
         out.append(Field.since, fixed64: health.since)
-        out.append(Field.reason, text: health.reason)
+        out.append(Field.reason, text: health.reason.text)
         out.append(Field.observer, text: health.observer)
     }
 

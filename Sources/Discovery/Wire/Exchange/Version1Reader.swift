@@ -44,7 +44,7 @@ struct Version1Reader {
     ) throws(Rejection) -> Exchange {
         switch kind {
         case .changes: return .changes(try changes(bytes))
-        case .compare: return .compare(sum: try place.number(UInt64.self, bytes))
+        case .compare: return .compare(digest: try place.number(UInt64.self, bytes))
         case .entries: return .entries(try entries(bytes))
         case .events:
             let since = try place.number(Int64.self, bytes)
@@ -63,7 +63,7 @@ struct Version1Reader {
         case .sameReply: return .same(isComplete: try place.flag(bytes))
         case .sumsReply:
             let isComplete = try place.flag(bytes)
-            return .sums(try numbers(UInt64.self, bytes), isComplete: isComplete)
+            return .digests(try numbers(UInt64.self, bytes), isComplete: isComplete)
         case .entriesReply: return .entries(try differences(bytes))
         case .laterReply: return .later
         case .eventsReply:
@@ -162,7 +162,7 @@ struct Version1Reader {
             let digest = try place.number(UInt64.self, bytes)
             instances.append(Entries.Entry(key: key, version: version, digest: digest))
         }
-        return Entries(parts: parts, instances: instances)
+        return Entries(buckets: parts, instances: instances)
     }
 
     // MARK: Answers
@@ -184,7 +184,7 @@ struct Version1Reader {
 
     private mutating func differences(_ bytes: Span<UInt8>) throws(Rejection) -> Differences {
         var differences = Differences()
-        differences.partCount = Int(try place.number(UInt32.self, bytes))
+        differences.bucketCount = Int(try place.number(UInt32.self, bytes))
         differences.wanted = try instanceKeys(bytes)
         differences.records = try records(bytes)
         differences.skipped = unreadable.count

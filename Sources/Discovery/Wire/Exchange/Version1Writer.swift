@@ -56,13 +56,13 @@ enum Version1Writer {
         case .same(let isComplete):
             begin(.sameReply, &out)
             out.append(flag: isComplete)
-        case .sums(let sums, let isComplete):
+        case .digests(let sums, let isComplete):
             begin(.sumsReply, &out)
             out.append(flag: isComplete)
             append(sums, &out)
         case .entries(let differences):
             begin(.entriesReply, &out)
-            out.append(count: differences.partCount)
+            out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
         case .later, .testimonies: begin(.laterReply, &out)
@@ -107,7 +107,7 @@ enum Version1Writer {
     }
 
     private static func append(_ entries: Entries, _ out: inout [UInt8]) {
-        append(entries.parts, &out)
+        append(entries.buckets, &out)
         out.append(count: entries.instances.count)
         for entry in entries.instances {
             append(entry.key, &out)
@@ -149,8 +149,8 @@ enum Version1Writer {
             append(text: drain.author, &out)
         case .instance(let state):
             out.append(state.status.rawValue)
-            out.append(bigEndian: state.registered)
-            out.append(bigEndian: state.upSince)
+            out.append(bigEndian: state.registered.nanoseconds)
+            out.append(bigEndian: state.upSince.nanoseconds)
             out.append(count: state.content.packed.count)
             out.append(contentsOf: state.content.packed)
         }

@@ -41,7 +41,7 @@ struct Version2Reader {
             case .same: reply = .same(isComplete: try digests(value.reader(), bytes).isComplete)
             case .digests:
                 let (buckets, isComplete) = try digests(value.reader(), bytes)
-                reply = .sums(buckets, isComplete: isComplete)
+                reply = .digests(buckets, isComplete: isComplete)
             case .differences: reply = .entries(try differences(value.reader(), bytes))
             case .later: reply = .later
             case .testimonies:
@@ -97,7 +97,7 @@ struct Version2Reader {
             case .digest: digest = try value.fixed64(UInt64.self)
             }
         }
-        return .compare(sum: digest)
+        return .compare(digest: digest)
     }
 
     private func entries(
@@ -106,7 +106,7 @@ struct Version2Reader {
         var (message, entries) = (message, Entries())
         while let (field, value) = try message.next(Schema.Entries.self, bytes) {
             switch field {
-            case .buckets: entries.parts += try value.packedVarints(UInt16.self, bytes)
+            case .buckets: entries.buckets += try value.packedVarints(UInt16.self, bytes)
             case .entries:
                 if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
             }
@@ -186,7 +186,7 @@ struct Version2Reader {
         var (message, differences) = (message, Differences())
         while let (field, value) = try message.next(Schema.Differences.self, bytes) {
             switch field {
-            case .bucketCount: differences.partCount = Int(try value.varint(UInt32.self))
+            case .bucketCount: differences.bucketCount = Int(try value.varint(UInt32.self))
             case .wanted:
                 guard let entry = try entry(value.reader(), bytes) else { continue }
                 differences.wanted.append(entry.key)

@@ -26,7 +26,7 @@ enum Version2Writer {
         case .changes(let reply): out.append(Field.changes) { append(reply, to: &$0) }
         case .same(let isComplete):
             out.append(Field.same) { $0.append(Schema.Digests.isComplete, flag: isComplete) }
-        case .sums(let digests, let isComplete):
+        case .digests(let digests, let isComplete):
             out.append(Field.digests) { out in
                 out.append(Schema.Digests.isComplete, flag: isComplete)
                 out.append(Schema.Digests.buckets) {
@@ -35,7 +35,7 @@ enum Version2Writer {
             }
         case .entries(let differences):
             out.append(Field.differences) { out in
-                out.append(Schema.Differences.bucketCount, varint: UInt64(differences.partCount))
+                out.append(Schema.Differences.bucketCount, varint: UInt64(differences.bucketCount))
                 append(Schema.Differences.wanted, differences.wanted, to: &out)
                 append(Schema.Differences.records, differences.records, to: &out)
             }
@@ -71,7 +71,7 @@ enum Version2Writer {
 
     private static func append(_ entries: Entries, to out: inout [UInt8]) {
         out.append(Schema.Entries.buckets) { out in
-            for bucket in entries.parts { out.append(varint: UInt64(bucket)) }
+            for bucket in entries.buckets { out.append(varint: UInt64(bucket)) }
         }
         for entry in entries.instances {
             out.append(Schema.Entries.entries) { out in

@@ -19,17 +19,17 @@ package enum PeerReplyReader {
     }
 
     /// `now`: the wall time, nanoseconds, from which the age of the renewals in a fetch/all is
-    /// counted. It is the other node's time, if that is known. `parts`: into how many parts the
+    /// counted. It is the other node's time, if that is known. `buckets`: into how many buckets the
     /// instances are sorted for a comparison.
     package static func read(
         _ question: Question, status: Int, contentType: Span<UInt8>?, body: Span<UInt8>,
-        now: Int64, parts: Int = ClusterSettings().parts, limits: WireLimits = WireLimits()
+        now: Int64, buckets: Int = ClusterSettings().buckets, limits: WireLimits = WireLimits()
     ) -> PeerAnswer.Outcome {
         guard status == 200 else { return outcome(ofStatus: status) }
         do {
             switch question {
             case .nodes, .write: return try answer(body, limits)
-            case .fetchAll: return try all(body, now, parts, limits)
+            case .fetchAll: return try all(body, now, buckets, limits)
             case .exchange: return try exchanged(contentType, body, limits)
             }
         } catch {
@@ -53,7 +53,7 @@ package enum PeerReplyReader {
     }
 
     private static func all(
-        _ body: Span<UInt8>, _ now: Int64, _ parts: Int, _ limits: WireLimits
+        _ body: Span<UInt8>, _ now: Int64, _ buckets: Int, _ limits: WireLimits
     ) throws(Rejection) -> PeerAnswer.Outcome {
         let answer = try decode(PeerJSON.All.self, body, limits.fetchAllBytesMax)
         guard answer.code == 0 else {
@@ -69,7 +69,7 @@ package enum PeerReplyReader {
                 skipped += 1
             }
         }
-        return .all(GoHoldings(records, skipped: skipped, parts: parts))
+        return .all(GoHoldings(records, skipped: skipped, buckets: buckets))
     }
 
     /// Reads the answer to an exchange. A refusal is in JSON.

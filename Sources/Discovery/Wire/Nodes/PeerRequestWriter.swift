@@ -64,7 +64,7 @@ package enum PeerRequestWriter {
         form.append("hostname", key.hostname, of: key)
         form.append("latest_timestamp", write.version)
         form.append("metadata", metadataText(content.metadata).span)
-        form.append("reg_timestamp", state.registered)
+        form.append("reg_timestamp", state.registered.nanoseconds)
         form.append("region", content.region.span)
         form.append("replication", write.isSameZone)
         form.append("status", Int64(state.statusForGoNodes.rawValue))

@@ -1,0 +1,73 @@
+/// The clients whose writes wait for acknowledgements. A client gets its response once every
+/// reachable node of the zone has its write, or after `acknowledgementWait`. A drain also waits for
+/// other zones and for the store. Nothing waits for an unreachable node.
+struct AckTracker {
+    struct Write {
+        let request: RequestID
+        /// How many acknowledgements are missing.
+        fileprivate var missing: Int
+        /// What is known of the response to an operator's drain; nil for other writes.
+        var drain: DrainReport?
+    }
+
+    private struct Deadline {
+        let number: UInt64
+        let time: Instant
+    }
+
+    private var waiting: [UInt64: Write] = [:]
+    /// The earliest deadline comes first.
+    private var deadlines = Queue<Deadline>()
+    private var lastNumber: UInt64 = 0
+
+    var count: Int { waiting.count }
+    var nextDue: Instant? { deadlines.first?.time }
+
+    /// Returns a number for the client, by which `arrived` finds it.
+    mutating func wait(
+        _ request: RequestID, for missing: Int, until time: Instant, drain: DrainReport? = nil
+    ) -> UInt64 {
+        lastNumber += 1
+        waiting[lastNumber] = Write(request: request, missing: missing, drain: drain)
+        deadlines.insert(Deadline(number: lastNumber, time: time)) { $0.time > time }
+        return lastNumber
+    }
+
+    /// Counts one acknowledgement for each of the numbers. Returns the writes for which none is
+    /// missing any more.
+    mutating func arrived(_ numbers: [UInt64]) -> [Write] {
+        var complete: [Write] = []
+        for number in numbers {
+            guard var write = waiting[number] else { continue }
+            write.missing -= 1
+            waiting[number] = write.missing > 0 ? write : nil
+            if write.missing <= 0 { complete.append(write) }
+        }
+        return complete
+    }
+
+    /// The peer will not get these writes, so an operator must not hear that it has them.
+    mutating func noteRejection(_ numbers: [UInt64], by address: String) {
+        for number in numbers { waiting[number]?.drain?.untold.append(address) }
+    }
+
+    mutating func noteStored(_ numbers: [UInt64]) {
+        for number in numbers { waiting[number]?.drain?.isStored = true }
+    }
+
+    mutating func noteStoreEmptied() {
+        for number in Array(waiting.keys) where waiting[number]?.drain?.isStored == true {
+            waiting[number]?.drain?.isStored = false
+        }
+    }
+
+    /// Returns the writes whose clients have waited long enough.
+    mutating func expire(at now: Instant) -> [Write] {
+        var expired: [Write] = []
+        while let first = deadlines.first, first.time <= now || waiting[first.number] == nil {
+            _ = deadlines.popFirst()
+            if let write = waiting.removeValue(forKey: first.number) { expired.append(write) }
+        }
+        return expired
+    }
+}

@@ -1,0 +1,86 @@
+/// Writes whose clients wait for the peers.
+extension Cluster {
+    /// How long an operator waits for the other nodes and for the store.
+    private static let drainWait = 2 * Duration.second
+
+    /// Replicates a client's writes, and responds once the nodes of the zone have them.
+    mutating func replicate(_ keys: [InstanceKey], for id: RequestID, in step: inout Step) {
+        let wait = settings.acknowledgementWait
+        let missing = wait > 0 ? peers.count(where: \.isAwaited) * keys.count : 0
+        guard missing > 0 else {
+            step.respond(to: id, .done)
+            return replicate(keys, at: step.now)
+        }
+        let number = acks.wait(id, for: missing, until: step.now.addingSaturated(wait))
+        replicate(keys, waiting: number, at: step.now)
+    }
+
+    /// Replicates a drain, and responds once the targets and the store have it. Returns the numbers
+    /// that the store has to acknowledge, if `report.isStored` says that there is one.
+    mutating func replicate(_ report: DrainReport, for id: RequestID, in step: inout Step)
+        -> [UInt64]
+    {
+        let targets = peers.indices.filter { peers[$0].target != nil }
+        let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
+        let deadline = step.now.addingSaturated(Self.drainWait)
+        let waiting =
+            missing > 0 ? [acks.wait(id, for: missing, until: deadline, drain: report)] : []
+        for peer in targets {
+            peers[peer].outbox.append(
+                report.key.drain, waiting: peers[peer].isReachable ? waiting : [], since: step.now)
+        }
+        if missing == 0 { step.respond(to: id, .drained(completed(report))) }
+        return waiting
+    }
+
+    /// Counts an acknowledgement for each number: a peer has the write, or is not waited for any
+    /// more.
+    mutating func acknowledge(_ numbers: [UInt64], in step: inout Step) {
+        for write in acks.arrived(numbers) { respond(to: write, in: &step) }
+    }
+
+    /// `isEmpty`: the store has lost what it had acknowledged before.
+    mutating func acknowledgeStored(_ numbers: [UInt64], isEmpty: Bool, in step: inout Step) {
+        if isEmpty { acks.noteStoreEmptied() }
+        acks.noteStored(numbers)
+        acknowledge(numbers, in: &step)
+    }
+
+    /// The clients of writes that the peer will not be sent wait no longer.
+    mutating func abandon(_ numbers: [UInt64], at peer: Int, in step: inout Step) {
+        acks.noteRejection(numbers, by: peers[peer].address)
+        acknowledge(numbers, in: &step)
+    }
+
+    @inline(__always)
+    var hasDeadlines: Bool { acks.nextDue != nil }
+
+    mutating func expireAcks(until time: Instant, in step: inout Step) {
+        for write in acks.expire(at: time) {
+            step.journal.statistics.acknowledgementsMissed += 1
+            respond(to: write, in: &step)
+        }
+    }
+
+    private func respond(to write: AckTracker.Write, in step: inout Step) {
+        step.respond(to: write.request, write.drain.map { .drained(completed($0)) } ?? .done)
+    }
+
+    /// The report with the nodes that know of the drain by now, and those that do not.
+    private func completed(_ report: DrainReport) -> DrainReport {
+        var report = report
+        let rejecting = report.untold
+        (report.told, report.untold) = ([address], [])
+        for peer in others.map({ peers[$0] }) where peer.isMember {
+            // The relay of another zone passes the drain on at once.
+            if peer.isReachable, !peer.isPending(report.key.drain), !peer.isPending(report.key),
+                !rejecting.contains(peer.address)
+            {
+                report.told.append(peer.address)
+            } else {
+                report.untold.append(peer.address)
+            }
+        }
+        return report
+    }
+}

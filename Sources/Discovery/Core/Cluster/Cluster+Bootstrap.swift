@@ -1,0 +1,86 @@
+/// What a start waits for: one seed that sends everything it holds. If none can, or the deadline
+/// has passed, the node starts to listen anyway.
+enum Bootstrap {
+    /// No peer is called yet.
+    case notBegun
+    /// `waiting`: the numbers of the seeds that may still send everything.
+    case running(deadline: Instant, waiting: [UInt32])
+    case over
+
+    var isRunning: Bool { deadline != nil }
+
+    @inline(__always)
+    var deadline: Instant? { if case .running(let deadline, _) = self { deadline } else { nil } }
+
+    /// Whether a round of anti-entropy may begin with the peer of this number.
+    @inline(__always)
+    func admits(_ number: UInt32) -> Bool {
+        switch self {
+        case .notBegun: false
+        case .running(_, let waiting): waiting.contains(number)
+        case .over: true
+        }
+    }
+
+    mutating func wait(for number: UInt32) {
+        guard case .running(let deadline, let waiting) = self else { return }
+        self = .running(deadline: deadline, waiting: waiting + [number])
+    }
+
+    mutating func stopWaiting(where isDone: (UInt32) -> Bool) {
+        guard case .running(let deadline, let waiting) = self else { return }
+        self = .running(deadline: deadline, waiting: waiting.filter { !isDone($0) })
+    }
+}
+
+extension Cluster {
+    @inline(__always)
+    var hasStarted: Bool { if case .notBegun = bootstrap { false } else { true } }
+
+    /// Begins a round with all seeds at once. `canServe`: the store had everything, so the node
+    /// waits only briefly.
+    mutating func start(canServe: Bool, at now: Instant) {
+        let wait = canServe ? min(settings.joinTimeout, Duration.second) : settings.joinTimeout
+        bootstrap = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
+    }
+
+    /// Returns true in the step in which the bootstrap ends.
+    @inline(__always)
+    mutating func finishBootstrap(instances: Int, in step: inout Step) -> Bool {
+        guard case .running(let deadline, let waiting) = bootstrap,
+            waiting.isEmpty || deadline <= step.now
+        else { return false }
+        bootstrap = .over
+        if !settings.configured.isEmpty {
+            let reachable = peers.count { $0.isConfigured && $0.isReachable }
+            step.log(.joined(nodes: reachable, of: settings.configured.count, instances: instances))
+        }
+        step.effects.append(.joined)
+        // The other peers may know more than the one that has sent everything.
+        for peer in peers.indices { peers[peer].syncSoon(at: step.now) }
+        return true
+    }
+
+    /// A starting node learns from one seed at a time.
+    func isBootstrappingFromOther(than peer: Int) -> Bool {
+        bootstrap.isRunning && peers.indices.contains { $0 != peer && peers[$0].round != nil }
+    }
+
+    /// Called when the peer cannot send everything. A starting node then waits only for the others.
+    mutating func stopWaiting(for peer: Int, at now: Instant) {
+        peers[peer].round = nil
+        let number = peers[peer].number
+        bootstrap.stopWaiting { $0 == number }
+        resumeBootstrap(at: now)
+    }
+
+    /// Called when a response was lost, or a round ended without bringing everything. A starting
+    /// node turns again to all seeds that it still waits for.
+    mutating func resumeBootstrap(at now: Instant) {
+        guard bootstrap.isRunning else { return }
+        for peer in peers.indices
+        where peers[peer].sync == nil && bootstrap.admits(peers[peer].number) {
+            peers[peer].syncSoon(at: now)
+        }
+    }
+}

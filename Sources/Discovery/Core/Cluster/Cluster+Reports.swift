@@ -1,0 +1,46 @@
+/// What clients, operators and tests are shown of the cluster.
+extension Cluster {
+    /// `/nodes`: this node and the others, and whether they are reachable.
+    func nodes(ofAllZones: Bool) -> [NodeEntry] {
+        let listed = others.map { peers[$0] }.filter { ofAllZones || $0.zone == zone }
+        return [NodeEntry(address: address, status: 0, zone: zone)]
+            + listed.map { peer in
+                // A node that has not been called yet counts as reachable.
+                NodeEntry(
+                    address: peer.address, status: peer.isReachable || !peer.isMissed ? 0 : 1,
+                    zone: peer.zone, isRefusing: ofAllZones && peer.isRefusing)
+            }
+    }
+
+    var targetAddresses: [String] { peers.filter { $0.target != nil }.map(\.address) }
+    var waitingWrites: Int { acks.count }
+    var membersRefused: Int { refusedCount }
+
+    /// Whether every reachable target has acknowledged everything.
+    var isFlushed: Bool {
+        peers.allSatisfy {
+            $0.target == nil || !$0.isReachable || ($0.outbox.isEmpty && $0.batch == nil)
+        }
+    }
+
+    /// Sorted by address.
+    func reports(at now: Instant) -> [PeerReport] {
+        peers.filter { $0.state != .thisNode }.map { peer in
+            var report = PeerReport(address: peer.address, zone: peer.zone)
+            report.isReachable = peer.isReachable
+            report.isRefusing = peer.isRefusing
+            report.isConfigured = peer.isConfigured
+            report.statistics = peer.statistics
+            report.silence = peer.lastAnswered.map { max(0, now - $0) }
+            report.kind = PeerReport.Kind(peer.node, peer.gaps)
+            report.version = peer.node == nil ? nil : peer.version
+            guard peer.target != nil else { return report }
+            let underWay = peer.batch?.writes ?? []
+            report.isTarget = true
+            report.writesQueued = peer.outbox.writeCount + underWay.count
+            report.renewalsQueued = peer.outbox.renewalCount
+            report.lag = underWay.reduce(peer.outbox.lag(at: now)) { max($0, now - $1.write.since) }
+            return report
+        }.sorted { $0.address < $1.address }
+    }
+}

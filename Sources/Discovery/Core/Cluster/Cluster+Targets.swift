@@ -1,0 +1,65 @@
+/// The targets: the peers that are sent every write made here.
+///
+/// All other nodes of this zone are targets, and one node in every other zone. That node is the
+/// relay of its zone: it passes on what it is sent to the other nodes there.
+extension Cluster {
+    mutating func chooseTargets(_ registry: Registry, in step: inout Step) {
+        var targets: [Peer.Target?] = peers.map { _ in nil }
+        var zones: [String] = []
+        for (index, peer) in peers.enumerated() where peer.keepsChanges && !isAlias(index) {
+            if peer.zone == zone {
+                targets[index] = .ownZone
+            } else if !zones.contains(peer.zone) {
+                zones.append(peer.zone)
+                targets[relay(in: peer.zone) ?? index] = .relay
+            }
+        }
+        let former = peers.indices.filter { peers[$0].target != nil }
+        for index in peers.indices { peers[index].target = targets[index] }
+        for index in former where targets[index] == nil { handOver(index, registry, in: &step) }
+    }
+
+    /// Nil if the zone has no relay yet and no node there is reachable. The relay stays the same
+    /// while it is reachable, unless another node has fewer gaps. A new one is chosen by a hash
+    /// that differs from node to node, so that not all nodes choose the same.
+    private func relay(in zone: String) -> Int? {
+        let members = peers.indices.filter {
+            peers[$0].zone == zone && peers[$0].keepsChanges && !isAlias($0)
+        }
+        let present = members.first { peers[$0].target != nil }
+        let reachable = members.filter { peers[$0].isReachable }
+        let candidates =
+            [Gaps.health, .exchange].map { gap in reachable.filter { !peers[$0].gaps.contains(gap) }
+            }
+            .first { !$0.isEmpty } ?? reachable
+        if let present, candidates.isEmpty || candidates.contains(present) { return present }
+        return candidates.min { rank($0) < rank($1) }
+    }
+
+    private func rank(_ peer: Int) -> UInt64 {
+        let address = Array(peers[peer].address.utf8)
+        return ByteHash.join(id.rawValue, ByteHash.common.wide(address.span))
+    }
+
+    /// Called when the peer stops being a target. Changes that it has not acknowledged go to its
+    /// replacement: the new relay of its zone, or the same node under its other address.
+    private mutating func handOver(_ peer: Int, _ registry: Registry, in step: inout Step) {
+        requeueBatch(of: peer, registry, in: &step)
+        var outbox = exchange(&peers[peer].outbox, with: Outbox())
+        peers[peer].resends = Outbox()
+        peers[peer].statistics.divergent = 0
+        let (zone, node) = (peers[peer].zone, peers[peer].node)
+        let heir = peers.firstIndex { other in
+            switch other.target {
+            case .ownZone: node != nil && other.node == node
+            case .relay: other.zone == zone
+            case nil: false
+            }
+        }
+        guard let heir else { return abandon(outbox.dropWrites(), at: peer, in: &step) }
+        acknowledge(outbox.releaseWaiting(), in: &step)
+        peers[heir].outbox.absorb(outbox)
+        // The former relay may not have passed on everything. Anti-entropy finds what is missing.
+        peers[heir].syncSoon(at: step.now)
+    }
+}

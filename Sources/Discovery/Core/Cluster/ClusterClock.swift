@@ -1,0 +1,73 @@
+/// The wall time that a node works with.
+///
+/// Versions are wall times. A node whose clock is wrong by days would write versions that the other
+/// nodes refuse, or that lose against all that was written before. So nodes tell each other the
+/// time, and a node whose clock is more than a day away from the others does not use it. Smaller
+/// errors do no harm. The time is the `Date` of each response (`PeerReply.wall`).
+struct ClusterClock {
+    /// What is added to this node's own clock, nanoseconds.
+    private(set) var correction: Int64 = 0
+    /// This machine's wall clock minus its monotonic clock, when they were last read.
+    private var offset: Int64?
+    private let errorMax: Int64
+    /// Whether this clock still has to be compared with those of the other nodes, because this node
+    /// is starting or the clock has jumped.
+    private(set) var isUnsettled = true
+    /// The latest time of any step.
+    private var latest = WallTime.min
+
+    init(errorMax: Int64) { self.errorMax = errorMax }
+
+    /// If the wall clock jumps by more than a day, the node keeps counting from its old time until
+    /// another node tells the time. `isAlone`: no other node has ever told its time. Then this node
+    /// follows its own clock.
+    mutating func read(_ moment: Moment, isAlone: Bool) -> Moment {
+        let offset = moment.wall.subtractingSaturated(moment.monotonic)
+        let jump = offset.subtractingSaturated(self.offset ?? offset)
+        self.offset = offset
+        if isAlone {
+            correction = 0
+        } else if jump > errorMax || jump < -errorMax {
+            correction = correction.subtractingSaturated(jump)
+            isUnsettled = true
+        }
+        return Moment(
+            wall: moment.wall.addingSaturated(correction), monotonic: moment.monotonic)
+    }
+
+    /// By how much the time in use was ahead, if it has now gone back by more than `errorMax`.
+    @inline(__always)
+    mutating func takeError(at wall: WallTime) -> Int64? {
+        let error =
+            latest > wall + errorMax ? latest - wall : nil
+        latest = error == nil ? max(latest, wall) : wall
+        return error
+    }
+
+    /// Corrects the time by the clocks of the other nodes. The node sorts all clocks, including its
+    /// own, and takes the middle one for right. Of two in the middle, the one nearer to the time in
+    /// use is taken. While the node starts, its own clock is left out. `offsets`: the other nodes'
+    /// wall clocks minus this machine's monotonic clock. Returns whether the correction has
+    /// changed.
+    mutating func settle(_ offsets: [Int64], isStarting: Bool) -> Bool {
+        guard let offset, !offsets.isEmpty else { return false }
+        isUnsettled = isStarting
+        let leads = offsets.map { $0.subtractingSaturated(offset) }
+        let clocks = (isStarting ? leads : leads + [0]).sorted()
+        let (low, high) = (clocks[(clocks.count - 1) / 2], clocks[clocks.count / 2])
+        let isLowNearer =
+            low.subtractingSaturated(correction).magnitude
+            < high.subtractingSaturated(correction).magnitude
+        let middle = isLowNearer ? low : high
+        let former = correction
+        correction = middle > errorMax || middle < -errorMax ? middle : 0
+        // Small changes are ignored: responses take a while to arrive, and tell the time in whole
+        // seconds.
+        let change = correction.subtractingSaturated(former)
+        if change.magnitude < UInt64(Duration.minute) {
+            correction = former
+            return false
+        }
+        return true
+    }
+}

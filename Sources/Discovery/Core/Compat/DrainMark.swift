@@ -1,0 +1,32 @@
+/// The metadata entry of a drained instance whose own status is up: `VERSION BEGIN LENGTH`.
+///
+/// Go nodes know no drains, and hold such an instance with status 2. When they give it back, the
+/// mark says that this status is not the client's, and how long the drain lasts. So a node that has
+/// lost its drains neither takes the instance back early nor keeps it out for good.
+package struct DrainMark: Equatable {
+    package static let key = "discovery.drain"
+
+    /// The version of the instance. A `set` at a Go node makes another one, and keeps the mark.
+    let version: Int64
+    /// The version of the drain, which is the wall time of its beginning.
+    let begin: Int64
+    let length: Int64
+
+    var entry: InstanceContent.Entry {
+        .init(key: Array(Self.key.utf8), value: Array("\(version) \(begin) \(length)".utf8))
+    }
+}
+
+extension InstanceContent {
+    /// Nil without a mark, or with a malformed one.
+    var drainMark: DrainMark? {
+        guard hasReservedKey,
+            let entry = unpacked.metadata.first(where: { $0.key.elementsEqual(DrainMark.key.utf8) })
+        else { return nil }
+        let numbers = entry.value.split(separator: 0x20).compactMap {
+            Int64(String(decoding: $0, as: UTF8.self))
+        }
+        guard numbers.count == 3, numbers.allSatisfy({ $0 > 0 }) else { return nil }
+        return DrainMark(version: numbers[0], begin: numbers[1], length: numbers[2])
+    }
+}

@@ -1,0 +1,34 @@
+/// What a legacy peer lacks. The rest of Core asks only this, and never what a peer is.
+struct Gaps: OptionSet {
+    let rawValue: UInt8
+
+    /// The exchange: the peer is sent one write at a time, and knows no drains, no events and no
+    /// ages. Its responses do not name a process.
+    static let exchange = Gaps(rawValue: 1)
+    /// Verdicts, checks and declared lifetimes.
+    static let health = Gaps(rawValue: 2)
+
+    /// The gaps of a peer that has responded. `node`: nil for a Go node. Release 1.0 speaks only
+    /// version 1 of the exchange.
+    static func of(_ node: NodeID?, _ version: ExchangeVersion) -> Gaps {
+        node == nil ? [.exchange, .health] : version == .v1 ? .health : []
+    }
+
+    /// Whether two versions of an instance come from one write of its client.
+    func isSameWrite(_ one: Int64, _ other: Int64) -> Bool {
+        one == other
+            || (one.subtractingSaturated(other).magnitude < Record.reissuesMax && contains(.health))
+    }
+
+    /// Whether to keep quiet about an eviction. Release 1.0 knows only the node's own lease, and
+    /// would respond with an instance whose heartbeat is younger than that.
+    func contestsEviction(heartbeatAge: Int64, _ settings: NodeSettings) -> Bool {
+        contains(.health) && (0..<settings.overdueAfter).contains(heartbeatAge)
+    }
+}
+
+extension PeerReport.Kind {
+    init(_ node: NodeID?, _ gaps: Gaps) {
+        self = gaps.contains(.exchange) ? .go : node == nil ? .unknown : .own
+    }
+}

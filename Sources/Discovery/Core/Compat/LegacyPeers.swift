@@ -1,0 +1,140 @@
+/// Projects conditions onto status and metadata, for Go nodes and nodes of release 1.0.
+///
+/// These take only newer versions, so each change of a projection *reissues* the instance: its
+/// version grows by 1. Every node does that by itself, and all arrive at the same version. A drain
+/// always reissues, and health only while there are legacy peers. Released nodes compare digests,
+/// so both rules must stay.
+///
+/// A Go node is never shown an app without an instance that is up: its clients would ask for the
+/// empty list without a pause.
+struct LegacyPeers {
+    /// The gaps of all peers at the last review.
+    private var gaps: Gaps = []
+    private var hasNewGaps = false
+    /// When the permanent instances are next renewed at legacy peers, which would evict them.
+    private var nextRenewals = Instant.min
+    /// Apps with critical instances and none that is up, while there are Go nodes.
+    private var emptyApps: Set<AppIndex> = []
+    /// Whether drained instances get a `DrainMark`: from when a Go node is first heard of.
+    private var marksDrains = false
+    /// By drained instance: whether Go nodes were last sent it as waiting. Never walked.
+    private var drainsShown: [InstanceKey: Bool] = [:]
+
+    var hasEmptyApps: Bool { !emptyApps.isEmpty }
+
+    // MARK: Projecting
+
+    /// Completes a draft that is about to be stored. A critical instance needs no mark of its
+    /// drain: that of its health restores the status.
+    @inline(__always)
+    func annotate(_ draft: inout Instance.Draft, _ drains: borrowing Drains) {
+        draft.projection.annotation = nil
+        guard draft.conditions.isDrained, marksDrains, draft.spec.status == .up,
+            draft.conditions.health?.state != .critical, let terms = drains.terms(of: draft.key)
+        else { return }
+        draft.projection.annotation =
+            DrainMark(version: draft.version, begin: terms.version, length: terms.length).entry
+    }
+
+    /// Whether the instance has the mark that its present drain would give it.
+    func isAnnotated(_ instance: Instance, _ drains: borrowing Drains) -> Bool {
+        var draft = instance.draft
+        annotate(&draft, drains)
+        return draft.projection == instance.projection
+    }
+
+    /// Whether legacy peers are to be sent the instance as out, for its health.
+    static func projectsOut(
+        _ draft: Instance.Draft, at slot: Slot, _ registry: borrowing Registry, _ gaps: Gaps
+    ) -> Bool {
+        guard draft.conditions.health?.state == .critical, draft.spec.status == .up,
+            gaps.contains(.health)
+        else { return false }
+        return !gaps.contains(.exchange) || registry.upCount(beside: slot) > 0
+    }
+
+    static func isOutdated(_ slot: Slot, _ registry: borrowing Registry, _ gaps: Gaps) -> Bool {
+        let draft = registry[slot].draft
+        return draft.projection.isOut != projectsOut(draft, at: slot, registry, gaps)
+    }
+
+    /// Gives the draft the next version, and the projection that peers with this gap are to take.
+    mutating func reissue(
+        _ draft: inout Instance.Draft, for gap: Gaps, at slot: Slot, _ registry: borrowing Registry,
+        _ gaps: Gaps
+    ) {
+        if gap == .exchange {
+            draft.version = draft.version.addingSaturated(1)
+            guard registry.drains.holds(draft.key.drain) else { return }
+            drainsShown[draft.key] = registry.upCount(beside: slot) > 0
+        } else {
+            draft.version = draft.version.addingSaturated(gaps.contains(.health) ? 1 : 0)
+            draft.projection.isOut = Self.projectsOut(draft, at: slot, registry, gaps)
+        }
+    }
+
+    // MARK: Finding outdated projections
+
+    /// The drained instances to reissue after a change of their app, because it has lost its last
+    /// instance that is up, or has one again.
+    func outdatedDrains(in app: AppIndex, _ registry: borrowing Registry, _ gaps: Gaps) -> [Slot] {
+        let held = registry.apps[Int(app)]
+        guard gaps.contains(.exchange), held.count(in: nil, InstanceStatus.up.mask) <= 1,
+            held.count(in: nil, InstanceStatus.waiting.mask) > 0
+        else { return [] }
+        var slots: [Slot] = []
+        for key in registry.drains.keys(in: held.key).map(\.instance) {
+            guard let slot = registry.find(key), registry[slot].isDrained,
+                drainsShown[key] != (registry.upCount(beside: slot) > 0)
+            else { continue }
+            slots.append(slot)
+        }
+        return slots
+    }
+
+    /// The same for critical instances.
+    mutating func outdatedHealth(in app: AppIndex, _ registry: borrowing Registry, _ gaps: Gaps)
+        -> [Slot]
+    {
+        guard gaps.contains(.exchange) else { return [] }
+        let held = registry.apps[Int(app)]
+        let isEmpty = held.instanceCount > 0 && held.count(in: nil, InstanceStatus.up.mask) == 0
+        if isEmpty == emptyApps.contains(app) { return [] }
+        if isEmpty { emptyApps.insert(app) } else { emptyApps.remove(app) }
+        var slots: [Slot] = []
+        for member in held.zones.flatMap(\.members)
+        where member.instance.isCritical && Self.isOutdated(member.slot, registry, gaps) {
+            slots.append(member.slot)
+        }
+        return slots
+    }
+
+    /// Whether a record from a Go node has to be overruled: that node knows of no drain.
+    static func needsOverruling(_ instance: Instance) -> Bool {
+        instance.isDrained && instance.ownStatus == .up
+    }
+
+    mutating func forgetDrain(of key: InstanceKey) { drainsShown[key] = nil }
+
+    /// Returns true the first time. Then all drained instances need their marks.
+    mutating func beginMarkingDrains() -> Bool { !exchange(&marksDrains, with: true) }
+
+    /// Called whenever a peer may have turned out to be of another kind.
+    mutating func note(_ new: Gaps) {
+        if exchange(&gaps, with: new) != new { hasNewGaps = true }
+    }
+
+    /// Whether legacy peers have come or gone, so that any projection of health may be outdated.
+    mutating func takeNewGaps() -> Bool {
+        guard exchange(&hasNewGaps, with: false) else { return false }
+        emptyApps = []
+        return true
+    }
+
+    /// Whether it is time to renew the permanent instances at legacy peers.
+    mutating func takeRenewalsDue(lease: Int64, at now: Instant) -> Bool {
+        guard gaps.contains(.health), now >= nextRenewals else { return false }
+        nextRenewals = now + min(lease / 3, 30 * Duration.second)
+        return true
+    }
+}

@@ -1,0 +1,31 @@
+// Go nodes replicate by sending their clients' writes on, often without a version.
+
+extension Registration {
+    /// The record that a relayed register stands for.
+    func relayedRecord(held: Instance?, at wall: WallTime) -> Record {
+        let state = Record.State(
+            content: content, status: status, registered: wall, upSince: held?.upSince ?? wall)
+        return Record(
+            key: key, version: version > 0 ? version : wall.nanoseconds, kind: .instance(state))
+    }
+}
+
+extension Renewal {
+    /// The response to a relayed renewal of another version, which renews nothing.
+    @inline(__always)
+    func conflict(with held: Instance, renewed: WallTime) -> Outcome? {
+        guard sender == .ownZone || (sender == .otherZone && version > 0), version != held.version
+        else { return nil }
+        return version < held.version
+            ? .senderIsOlder(held, renewed: renewed.nanoseconds)
+            : .senderIsNewer(held, renewed: renewed.nanoseconds)
+    }
+}
+
+extension Cancellation {
+    /// The record that a relayed cancel stands for. Without a version it cancels what is held.
+    func relayedRecord(of key: InstanceKey, held: Instance?) -> Record? {
+        let version = version > 0 ? version : held?.version ?? 0
+        return version > 0 ? Record(key: key, version: version, kind: .cancelled) : nil
+    }
+}

@@ -1,0 +1,208 @@
+/// Finds crashed providers, with no help from their clients.
+///
+/// The node that hears a client connects to the instance once, and remembers which ports were open.
+/// After a hang-up or a late renewal it connects again. Only a port that was open and now refuses
+/// twice in a row is evidence, which `Verdicts` then holds.
+struct CrashDetector {
+    /// When an instance is probed first, and once more if it did not listen yet.
+    private static let firstProbeDelay = 250 * Duration.millisecond
+    private static let secondProbeDelay = 3 * Duration.second
+    /// A process that dies may close its connections before its listeners. So a hang-up is followed
+    /// by several probes, which take half a second together.
+    private static let probesPerHangUp: UInt8 = 4
+    private static let shortPause = 50 * Duration.millisecond
+    private static let longPause = 125 * Duration.millisecond
+    /// A client that closes so soon after its only request does so after each.
+    private static let promptHangUp = 250 * Duration.millisecond
+
+    private var ports: PortWatches
+    /// Nil: crash detection is off.
+    private var rule: ProbeRule?
+    private(set) var verdicts = Verdicts()
+
+    init(now: Instant) { ports = PortWatches(now: now) }
+
+    @inline(__always)
+    var nextDue: Instant? { ports.isIdle ? nil : ports.nextDue }
+
+    mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
+
+    /// If the verdict is wrong, the ports have to prove themselves again before the next one.
+    mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot) {
+        verdicts[slot] = verdict
+        ports.reset(slot)
+    }
+
+    /// Returns whether there was one.
+    mutating func dropVerdict(on slot: Slot) -> Bool { exchange(&verdicts[slot], with: nil) != nil }
+
+    /// Called when the instance has gone, or may be another process.
+    mutating func forgetPorts(of slot: Slot) { ports.reset(slot) }
+
+    func checkInvariants() { ports.checkInvariants() }
+
+    // MARK: Signs of life and death
+
+    /// Whether a register or renewal on this connection has to be passed to `watch`.
+    @inline(__always)
+    func needsWatch(_ slot: Slot, on channel: Channel) -> Bool {
+        !ports.isSettled(slot, on: channel) && rule != nil
+    }
+
+    mutating func watch(
+        _ instance: Instance, at slot: Slot, on channel: Channel, _ leases: borrowing Leases,
+        now: Instant
+    ) {
+        // Only a renewal ends a verdict, and a permanent instance need not send one.
+        guard let rule, !leases.isPermanent(slot) else { return }
+        switch ports[slot].phase {
+        case .unseen, .uncallable:
+            let addresses = instance.content.addresses
+            let callable = addresses.indices.filter { rule(addresses[$0], channel.source) }
+            guard let last = callable.last, last < ProbeLimits.addressesMax else {
+                ports[slot].count = channel.sourceMark
+                return ports[slot].phase = .uncallable
+            }
+            ports[slot].callable = callable.reduce(0) { $0 | 1 << $1 }
+            ports[slot].count = 0
+            ports[slot].phase = .unproven
+            ports.schedule(slot, at: now + Self.firstProbeDelay, now: now)
+        // After the first two attempts: at the renewals 1, 3, 7 and so on, then at every 129th.
+        case .unproven where ports[slot].count > 0:
+            ports[slot].count = ports[slot].count == .max ? 127 : ports[slot].count + 1
+            if ports[slot].count.nonzeroBitCount == 1 { ports.schedule(slot, at: now, now: now) }
+        case .away, .suspected, .refusing: awaitRenewal(of: slot, leases, at: now)
+        case .unproven, .proven: break
+        }
+        ports.link(slot, to: channel.id)
+    }
+
+    mutating func channelClosed(
+        _ channel: UInt32, byClient: Bool, _ heartbeats: Heartbeats, at now: Instant
+    ) {
+        for slot in ports.close(channel) where byClient && heartbeats[slot].isHere {
+            let watch = ports[slot]
+            guard watch.phase == .proven || watch.phase == .suspected,
+                watch.isChannelKept || heartbeats.age(of: slot, at: now) >= Self.promptHangUp
+            else { continue }
+            ports[slot].phase = .suspected
+            ports[slot].count = Self.probesPerHangUp
+            ports.schedule(slot, at: now + Self.shortPause, now: now)
+        }
+    }
+
+    // MARK: Probes
+
+    /// Handles the timers that have ended, and begins the probes for which there is room.
+    mutating func advance(
+        _ registry: borrowing Registry, _ leases: borrowing Leases, in step: inout Step
+    ) {
+        while let slot = ports.popTimer(at: step.now) { timerEnded(of: slot, leases, at: step.now) }
+        while let slot = ports.dequeue(at: step.now) {
+            let addresses = registry[slot].content.addresses
+            let called = ports[slot].callable.setBits.map { addresses[$0] }
+            step.effects.append(.probe(ports.begin(slot, called)))
+        }
+    }
+
+    private mutating func timerEnded(of slot: Slot, _ leases: borrowing Leases, at now: Instant) {
+        switch ports[slot].phase {
+        case .unproven: ports.enqueue(slot, in: ports[slot].count == 0 ? .normal : .low)
+        case .suspected, .refusing: ports.enqueue(slot, in: .high)
+        case .proven:
+            let (age, lease) = (leases.heartbeats.age(of: slot, at: now), leases.length(of: slot))
+            if !leases.heartbeats[slot].isHere || age >= lease { return ports[slot].phase = .away }
+            let late = Self.lateness(lease)
+            if age < late.after { return awaitRenewal(of: slot, leases, at: now) }
+            ports[slot].phase = .suspected
+            ports[slot].count = 1
+            ports.enqueue(slot, in: age < late.after + late.pause ? .normal : .low)
+        case .unseen, .uncallable, .away: break
+        }
+    }
+
+    /// With a lease of 90 s, a renewal is late after 35 s, and the instance is probed every 10 s.
+    private static func lateness(_ lease: Int64) -> (after: Int64, pause: Int64) {
+        (lease / 18 * 7, lease / 9)
+    }
+
+    private mutating func awaitRenewal(of slot: Slot, _ leases: borrowing Leases, at now: Instant) {
+        let late = Self.lateness(leases.length(of: slot))
+        let left = late.after - leases.heartbeats.age(of: slot, at: now)
+        ports[slot].phase = .proven
+        ports.schedule(slot, at: now + (left > 0 ? left : late.pause), now: now)
+    }
+
+    /// Returns the instance and the evidence, if the results show a crash.
+    mutating func probed(
+        _ id: UInt64, _ results: [Probe.Result], _ leases: borrowing Leases, in step: inout Step
+    ) -> (slot: Slot, reason: Reason)? {
+        for result in results { step.journal.statistics.count(result) }
+        guard let slot = ports.end(id) else { return nil }
+        var (open, refused, port): (UInt8, UInt8, UInt16?) = (0, 0, nil)
+        // Results that have waited for the end of a pause say nothing of the present.
+        for (index, result) in zip(ports[slot].callable.setBits, results) where step.input.age == 0
+        {
+            if result == .open { open |= 1 << index }
+            if case .refused(let number) = result, ports[slot].wasOpen & 1 << index != 0 {
+                (refused, port) = (refused | 1 << index, port ?? number)
+            }
+        }
+        if ports[slot].phase == .unproven {
+            prove(slot, open: open, leases, at: step.now)
+            return nil
+        }
+        let isDown = open == 0 && refused == ports[slot].wasOpen
+        ports[slot].wasOpen |= open
+        let refusing = isDown ? port : nil
+        guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
+        else { return nil }
+        ports.reset(slot)
+        return verdicts[slot] == nil ? (slot, .portRefuses(refusing)) : nil
+    }
+
+    private mutating func prove(
+        _ slot: Slot, open: UInt8, _ leases: borrowing Leases, at now: Instant
+    ) {
+        ports[slot].wasOpen = open
+        if open != 0 { return awaitRenewal(of: slot, leases, at: now) }
+        guard ports[slot].count == 0 else { return }
+        ports[slot].count = 1
+        ports.schedule(slot, at: now + Self.secondProbeDelay, now: now)
+    }
+
+    /// Whether this is the second refusal in a row. If not, plans the next probe.
+    /// `isRefusing`: all ports that were open refuse, and no other accepts.
+    private mutating func isConfirmed(
+        _ slot: Slot, isRefusing: Bool, _ leases: borrowing Leases, at now: Instant
+    ) -> Bool {
+        if !leases.heartbeats[slot].isHere {
+            ports[slot].phase = .away
+        } else if isRefusing {
+            if ports[slot].phase == .refusing { return true }
+            ports[slot].phase = .refusing
+            ports.schedule(slot, at: now + Self.shortPause, now: now)
+        } else if ports[slot].count <= 1 {
+            awaitRenewal(of: slot, leases, at: now)
+        } else {
+            ports[slot].count -= 1
+            ports[slot].phase = .suspected
+            ports.schedule(slot, at: now + Self.longPause, now: now)
+        }
+        return false
+    }
+}
+
+extension UInt8 {
+    fileprivate var setBits: [Int] { (0..<bitWidth).filter { self & 1 << $0 != 0 } }
+}
+
+extension NodeStatistics {
+    fileprivate mutating func count(_ result: Probe.Result) {
+        switch result {
+        case .open: probesOpen += 1
+        case .refused: probesRefused += 1
+        case .unknown: probesUnknown += 1
+        }
+    }
+}

@@ -1,0 +1,121 @@
+/// The nodes that can make checks, as one node sees them. Zones are hashes of their names.
+struct Roster {
+    struct Member: Equatable {
+        let id: NodeID
+        let zone: UInt64
+        let address: String
+        let isWitness: Bool
+        /// False if its calls to this node fail: then this node would never get its results.
+        let callsThisNode: Bool
+    }
+
+    /// The cluster at one moment.
+    struct Nodes {
+        var members: [Member] = []
+        /// How many nodes each zone has, reachable or not.
+        var sizes: [UInt64: Int] = [:]
+        /// Whether no other node is known, of whatever kind.
+        var isAlone = true
+    }
+
+    /// The nodes of one zone, or all.
+    private struct Group {
+        /// The addresses of the reachable witnesses.
+        var witnesses: [String] = []
+        var changed: Instant
+        var majoritySince: Instant?
+        /// The most members at once, as far as they are still known or `forgotten`.
+        var peak = 0
+        /// Members that are no seeds, and were evicted while they were unreachable. They may be
+        /// behind a partition, which must not make a majority of the rest.
+        var forgotten = 0
+    }
+
+    /// The reachable nodes that can make checks, and this node while it serves.
+    private(set) var members: [Member] = []
+    /// The zones with a node that could make checks, reachable or not. No result depends on the
+    /// table's order.
+    private var zones: [UInt64: Group] = [:]
+    private var all: Group
+    /// Whether owners are to be chosen again.
+    var hasNewMembers = false
+    private(set) var isAlone = true
+
+    init(now: Instant) { all = Group(changed: now) }
+
+    static func zone(_ name: Span<UInt8>) -> UInt64 { ByteHash.common.wide(name) }
+
+    mutating func update(_ nodes: Nodes, at now: Instant) {
+        let (new, sizes) = (nodes.members, nodes.sizes)
+        isAlone = nodes.isAlone
+        func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
+            let witnesses = members.filter(\.isWitness).map(\.address)
+            let peak = max(members.count, min(old?.peak ?? 0, size + (old?.forgotten ?? 0)))
+            return Group(
+                witnesses: witnesses,
+                changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
+                majoritySince: members.count * 2 > max(size, peak)
+                    ? old?.majoritySince ?? now : nil,
+                peak: peak, forgotten: max(0, peak - size))
+        }
+        if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
+        members = new
+        all = updated(all, new, size: sizes.values.reduce(0, +))
+        zones = Dictionary(
+            uniqueKeysWithValues: sizes.map { zone, size in
+                (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
+            })
+    }
+
+    /// Called when an unreachable node is forgotten, before the next `update`.
+    mutating func noteForgotten(in zone: UInt64) {
+        all.forgotten += 1
+        zones[zone]?.forgotten += 1
+    }
+
+    /// Other zones step in only for a zone without nodes: if one is cut off, they could not reach
+    /// its instances either.
+    private func serves(_ member: Member, _ entry: CheckedInstance) -> Bool {
+        member.zone == entry.zone || zones[entry.zone] == nil
+    }
+
+    /// The node that the source names, in any zone: only it can call that address.
+    private func host(of entry: CheckedInstance) -> Member? {
+        entry.source.localNode.flatMap { node in
+            members.first { node.elementsEqual($0.address.utf8) }
+        }
+    }
+
+    /// Rendezvous hashing, so a node that comes or goes moves only its own share.
+    func owner(
+        of entry: CheckedInstance, among admits: (Member) -> Bool = { _ in true }
+    ) -> Member? {
+        if let host = host(of: entry), admits(host) { return host }
+        let hash = ByteHash.common.wide(entry.key.packed.span)
+        var best: (member: Member, rank: UInt64)?
+        // Only witnesses make implicit checks.
+        for member in members
+        where serves(member, entry) && member.callsThisNode && admits(member)
+            && (member.isWitness || !entry.isImplicit)
+        {
+            let rank = ByteHash.join(hash, member.id.rawValue)
+            if rank >= best?.rank ?? 0 { best = (member, rank) }
+        }
+        return best?.member
+    }
+
+    /// The reachable nodes that can find out for themselves whether the instance answers.
+    func witnesses(of entry: CheckedInstance) -> [Member] {
+        let host = host(of: entry)
+        return members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
+    }
+
+    /// When the nodes to ask about the zone's instances last changed.
+    func lastChange(in zone: UInt64) -> Instant {
+        guard let group = zones[zone], !group.witnesses.isEmpty else { return all.changed }
+        return group.changed
+    }
+
+    /// Since when most nodes that serve the zone have been reachable; nil if they are not.
+    func majoritySince(in zone: UInt64) -> Instant? { (zones[zone] ?? all).majoritySince }
+}

@@ -1,0 +1,34 @@
+/// The crashes that this node or a peer has found.
+///
+/// A verdict is a record beside one version of its instance, and holds until the client is heard
+/// again. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
+/// verdict is in no digest and is not stored: each round of anti-entropy sends it again.
+struct Verdicts {
+    struct Verdict {
+        let evidence: Health
+        /// The time of `evidence.since`.
+        let time: Instant
+    }
+
+    private var verdicts: [Slot: Verdict] = [:]
+
+    @inline(__always)
+    var isEmpty: Bool { verdicts.isEmpty }
+    var count: Int { verdicts.count }
+    /// In ascending order.
+    var slots: [Slot] { verdicts.keys.sorted() }
+
+    subscript(slot: Slot) -> Verdict? {
+        get { verdicts.isEmpty ? nil : verdicts[slot] }
+        set { if newValue != nil || !verdicts.isEmpty { verdicts[slot] = newValue } }
+    }
+
+    func record(on instance: Instance, at slot: Slot, now: Instant) -> Record? {
+        self[slot].map {
+            Record(
+                key: instance.key.health, version: instance.version,
+                kind: .critical(reason: $0.evidence.reason), origin: $0.evidence.observer,
+                silence: now - $0.time)
+        }
+    }
+}

@@ -1,0 +1,49 @@
+/// When the client of each instance was last heard, here or at a peer. Leases, TTL checks and crash
+/// detection all read this, and each has its own idea of how long is too long.
+struct Heartbeats {
+    struct Heartbeat {
+        var time = Instant(0)
+        /// False for a slot whose renewals matter to nothing.
+        var isTracked = false
+        /// Whether the client has called this node, and not a peer.
+        var isHere = false
+    }
+
+    /// A renewal that a peer sends back looks later by its time under way.
+    private static let echo = 250 * Duration.millisecond
+
+    private var heartbeats: [Heartbeat] = []
+    /// The last start of this node, or the end of its last pause. It has heard nothing before.
+    var listeningSince: Instant
+
+    init(now: Instant) { listeningSince = now }
+
+    subscript(slot: Slot) -> Heartbeat {
+        Int(slot) < heartbeats.count ? heartbeats[Int(slot)] : Heartbeat()
+    }
+
+    /// Nanoseconds; 0 for a slot that is not tracked.
+    @inline(__always)
+    func age(of slot: Slot, at now: Instant) -> Int64 {
+        let heartbeat = self[slot]
+        return heartbeat.isTracked ? max(0, now - heartbeat.time) : 0
+    }
+
+    mutating func track(_ slot: Slot, from time: Instant, isHere: Bool) {
+        while heartbeats.count <= Int(slot) { heartbeats.append(Heartbeat()) }
+        heartbeats[Int(slot)] = Heartbeat(time: time, isTracked: true, isHere: isHere)
+    }
+
+    mutating func forget(_ slot: Slot) { heartbeats[Int(slot)] = Heartbeat() }
+
+    /// Returns false, and changes nothing, unless the heartbeat is later than the last one.
+    @inline(__always)
+    mutating func record(_ slot: Slot, at time: Instant, isHere: Bool) -> Bool {
+        let last = self[slot]
+        guard last.isTracked, time > last.time else { return false }
+        let isEcho = time - last.time < Self.echo
+        heartbeats[Int(slot)] = Heartbeat(
+            time: time, isTracked: true, isHere: isHere || (isEcho && last.isHere))
+        return true
+    }
+}

@@ -1,0 +1,379 @@
+/// The policy of expiry: which instances are late by their `Heartbeats`, and which may be evicted.
+///
+/// An instance is looked at only when its lease could have run out. It is `fresh`, then `overdue`
+/// (renewals were missed), then `lapsed` (evicted unless many are late), then `expired` (evicted
+/// however many are late). One with an `Exemption` is counted nowhere, and evicted when it lapses.
+struct Leases {
+    enum State: UInt8 {
+        case none, fresh, overdue, lapsed, expired
+    }
+
+    /// What a new instance may still take over from a silent one; see `SuccessorDetector`.
+    enum Claim: UInt8 {
+        case nothing, address, addressOrPlace
+    }
+
+    struct Lease {
+        var zone: UInt16 = 0
+        var state = State.none
+        var hasRenewed = false
+        var exemption: Exemption?
+        var claim = Claim.nothing
+        /// Whether the instance has been in `newlyQuiet` since its last renewal.
+        var isQuiet = false
+    }
+
+    /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or
+    /// is gone: then the slot's heartbeat has another time.
+    struct Lapse {
+        let slot: Slot
+        let renewed: Instant
+    }
+
+    struct Zone {
+        /// Instances, exempt ones among them.
+        var count = 0
+        var guardState = SelfPreservation.State()
+        /// The instances that may be evicted, in the order in which their leases ended.
+        var lapsed = Queue<Lapse>()
+        /// The zone is in `troubled`.
+        var isTroubled = false
+    }
+
+    let settings: NodeSettings
+    private(set) var heartbeats: Heartbeats
+    /// Sorted where its order would matter.
+    private(set) var permanents: Set<Slot> = []
+    private(set) var wheel: TimerWheel
+    private(set) var leases: [Lease] = []
+    /// By slot, for the instances that declare a lease of their own. Never walked.
+    private(set) var lengths: [Slot: Int64] = [:]
+    private(set) var zones: [Zone] = []
+    private var zoneNumbers = ZoneNumbers()
+    /// Zones with overdue instances, and zones that are still protected. A check looks only at
+    /// these, however many zones there are.
+    private var troubled: [UInt32] = []
+    private(set) var overall = SelfPreservation.State()
+    private(set) var isAnyZoneProtected = false
+    private(set) var expired = Queue<Lapse>()
+    /// Exempt instances whose lease is over.
+    private(set) var unprotected = Queue<Lapse>()
+    private(set) var exemptCount = 0
+    private var budget: EvictionBudget
+    /// Leases that are over, `expired` ones among them.
+    private(set) var lapsedCount = 0
+    private var lastCheck: Instant
+    /// No instance is evicted before this time. After a time in which this node received nothing,
+    /// each instance has one lease to renew.
+    private var evictsFrom: Instant
+    /// Until when lapsed instances stay after a protection. The network has healed then, but the
+    /// last clients have yet to renew.
+    private var protectionEnd = Instant.min
+    /// When a peer last came back.
+    private var lastReunion = Instant.min
+    /// Position in `troubled`: the zones before it have nothing to evict until the next check.
+    private var evictionZone = 0
+    private var isInterrupted = false
+    /// Instances that became overdue in the last check.
+    private(set) var newlyOverdue: [Slot] = []
+    /// Instances with a longer lease that would have become overdue by the node's own.
+    private(set) var newlyQuiet: [Slot] = []
+
+    /// A quarter of a second keeps evictions well within a second of their due time.
+    private static let tick = 250 * Duration.millisecond
+    /// Lapsed instances that may not be evicted yet are looked at this often.
+    private static let recheck = Duration.second
+
+    init(settings: NodeSettings, now: Instant) {
+        self.settings = settings
+        // 512 ticks of a quarter second reach past the lease of 90 s.
+        wheel = TimerWheel(tick: Leases.tick, buckets: 512, now: now)
+        budget = EvictionBudget(percentMax: settings.evictionPercentMax)
+        (lastCheck, heartbeats) = (now, Heartbeats(now: now))
+        evictsFrom = now.addingSaturated(settings.lease)
+    }
+
+    /// Called after a pause. A long one gives every instance a whole lease to renew.
+    mutating func resume(afterLongPause isLong: Bool, at now: Instant) {
+        heartbeats.listeningSince = now
+        if isLong { evictsFrom = now.addingSaturated(settings.lease) }
+    }
+
+    /// Called when a peer has come back.
+    mutating func noteReunion(at now: Instant) { lastReunion = now }
+
+    /// How long after a healing a client takes to be heard everywhere.
+    private var renewalGrace: Int64 { settings.lease / 3 + 5 * Duration.second }
+
+    /// Whether the network has healed a moment ago. What another node has evicted on its side says
+    /// nothing then.
+    func awaitsRenewals(at now: Instant) -> Bool {
+        now < max(protectionEnd, lastReunion + renewalGrace)
+    }
+
+    /// When to call `check` next.
+    @inline(__always)
+    var nextDue: Instant? {
+        if isInterrupted { return .min }
+        let needsRecheck = lapsedCount > 0 || overall.isProtected || isAnyZoneProtected
+        var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
+        // No protection begins before `evictsFrom`, so the overdue instances are counted then.
+        if recheck == nil, lastCheck < evictsFrom, overall.all.overdue > 0 { recheck = evictsFrom }
+        guard let due = wheel.nextDue else { return recheck }
+        return min(due, recheck ?? due)
+    }
+
+    /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
+    mutating func grant(
+        _ slot: Slot, zone: Span<UInt8>, _ declared: Declarations = Declarations(),
+        at renewed: Instant, hasRenewed: Bool = true, isHere: Bool = false, claim: Claim = .nothing
+    ) {
+        let isPermanent = declared.lifetime == .permanent
+        if isPermanent { permanents.insert(slot) }
+        // The renewals of a permanent instance matter only to a TTL check.
+        if isPermanent, declared.renewalInterval == nil { return }
+        defer { if isPermanent { setExemption(.permanent, of: slot) } }
+        if let length = declared.leaseLength { lengths[slot] = length }
+        heartbeats.track(slot, from: renewed, isHere: isHere)
+        while leases.count <= Int(slot) { leases.append(Lease()) }
+        precondition(leases[Int(slot)].state == .none, "the slot has a lease already")
+        let zoneIndex = zoneNumbers.number(of: zone)
+        if zoneIndex == zones.count { zones.append(Zone()) }
+        leases[Int(slot)] = Lease(
+            zone: zoneIndex, state: .fresh, hasRenewed: hasRenewed, claim: claim)
+        zones[Int(zoneIndex)].count += 1
+        count(slot) { $0.expected += 1 }
+        wheel.catchUp(to: renewed)
+        wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
+    }
+
+    /// Grants the lease anew, by other declarations. A shorter one counts from now: the client did
+    /// not know of it before.
+    mutating func regrant(
+        _ slot: Slot, zone: Span<UInt8>, _ declared: Declarations, at now: Instant
+    ) {
+        let (old, heard) = (self[slot], heartbeats[slot])
+        let isNew = old.state == .none || declared.leaseLength ?? settings.lease < length(of: slot)
+        end(slot)
+        grant(
+            slot, zone: zone, declared, at: isNew ? now : heard.time, hasRenewed: old.hasRenewed,
+            isHere: heard.isHere, claim: old.claim)
+    }
+
+    /// How long after a renewal the lease is looked at.
+    private func firstLook(at slot: Slot) -> Int64 {
+        min(overdueAfter(of: slot), settings.overdueAfter)
+    }
+
+    /// The hot path: one store while the instance is fresh. `renewed` is before now if the client
+    /// renewed at another node. A time before the last renewal changes nothing.
+    mutating func renew(_ slot: Slot, at renewed: Instant, isHere: Bool = false) {
+        let index = Int(slot)
+        guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
+        if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
+        if leases[index].state == .fresh, !leases[index].isQuiet { return }
+        // The wheel still has the end of the old lease. If the renewal comes late from another
+        // node, the instance may be overdue again before that.
+        wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
+        leases[index].isQuiet = false
+        if leases[index].state == .fresh { return }
+        if leases[index].state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
+        leases[index].state = .fresh
+        count(slot) { $0.overdue -= 1 }
+        if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
+    }
+
+    private mutating func noteFirstRenewal(of slot: Slot) {
+        count(slot, by: -1)
+        leases[Int(slot)].hasRenewed = true
+        count(slot, by: 1)
+    }
+
+    /// Takes the instance out of self-preservation and the budget; nil puts it back.
+    mutating func setExemption(_ exemption: Exemption?, of slot: Slot) {
+        let old = leases[Int(slot)]
+        count(slot, by: -1)
+        leases[Int(slot)].exemption = exemption
+        count(slot, by: 1)
+        exemptCount += (exemption == nil ? 0 : 1) - (old.exemption == nil ? 0 : 1)
+        if old.state != .fresh { markTroubled(Int(old.zone)) }
+        if exemption != nil, old.state.rawValue >= State.lapsed.rawValue {
+            unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
+        }
+    }
+
+    mutating func setClaim(_ claim: Claim, of slot: Slot) { leases[Int(slot)].claim = claim }
+
+    private mutating func count(_ slot: Slot, by difference: Int) {
+        let isOverdue = leases[Int(slot)].state != .fresh
+        count(slot) {
+            $0.expected += difference
+            if isOverdue { $0.overdue += difference }
+        }
+    }
+
+    /// Changes all the numbers that the instance is counted in.
+    private mutating func count(
+        _ slot: Slot, _ change: (inout SelfPreservation.Numbers) -> Void
+    ) {
+        let lease = leases[Int(slot)]
+        if lease.exemption != nil { return }
+        change(&overall.all)
+        change(&zones[Int(lease.zone)].guardState.all)
+        if lease.hasRenewed { return }
+        change(&overall.neverRenewed)
+        change(&zones[Int(lease.zone)].guardState.neverRenewed)
+    }
+
+    /// Ends the lease of a removed instance. Does nothing for an instance without a lease.
+    mutating func end(_ slot: Slot) {
+        if !permanents.isEmpty { permanents.remove(slot) }
+        let index = Int(slot)
+        guard index < leases.count, leases[index].state != .none else { return }
+        let lease = leases[index]
+        wheel.cancel(slot.index)
+        if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
+        count(slot, by: -1)
+        if lease.exemption != nil { exemptCount -= 1 }
+        leases[index] = Lease()
+        heartbeats.forget(slot)
+        if !lengths.isEmpty { lengths[slot] = nil }
+        let zone = Int(lease.zone)
+        zones[zone].count -= 1
+        // The next check frees a troubled zone, after it has reported that the protection ended.
+        if zones[zone].count == 0, !zones[zone].isTroubled { free(zone) }
+    }
+
+    /// Finds the overdue instances and the protected zones. Call before `nextEviction`.
+    mutating func check(at now: Instant, notes: inout [Effect]) {
+        lastCheck = now
+        evictionZone = 0
+        (newlyOverdue, newlyQuiet) = ([], [])
+        while let slot = wheel.popDue(at: now) { advance(Slot(slot), at: now) }
+        // While nothing is evicted, no protection has to begin.
+        let percent = settings.overduePercentMax
+        let canBegin = now >= evictsFrom
+        if canBegin || overall.isProtected,
+            let note = overall.settle(percentMax: percent, scope: .overall)
+        {
+            notes.append(.note(note))
+            if !overall.isProtected { protectionEnd = now + renewalGrace }
+        }
+        isAnyZoneProtected = false
+        for zone in troubled {
+            let index = Int(zone)
+            let name = zoneNumbers[index]
+            if canBegin || zones[index].guardState.isProtected,
+                let note = zones[index].guardState.settle(
+                    percentMax: percent, scope: .zone(String(decoding: name, as: UTF8.self)))
+            {
+                notes.append(.note(note))
+                if !zones[index].guardState.isProtected { protectionEnd = now + renewalGrace }
+            }
+            if zones[index].guardState.isProtected {
+                isAnyZoneProtected = true
+            } else if zones[index].guardState.all.overdue == 0 {
+                zones[index].isTroubled = false
+                if zones[index].count == 0 { free(index) }
+            }
+        }
+        troubled.removeAll { !zones[Int($0)].isTroubled }
+    }
+
+    /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
+    mutating func nextEviction(at now: Instant) -> Slot? {
+        if lapsedCount == 0 || now < evictsFrom { return nil }
+        while let lapse = unprotected.popFirst() {
+            let isExempt = leases[Int(lapse.slot)].exemption != nil
+            if isExempt, Leases.isValid(lapse, leases, heartbeats) { return lapse.slot }
+        }
+        dropRenewed(from: \.expired)
+        if let lapse = expired.first {
+            guard budget.take(of: overall.all.expected, at: now) else { return nil }
+            _ = expired.popFirst()
+            return lapse.slot
+        }
+        if overall.isProtected || now < protectionEnd { return nil }
+        while evictionZone < troubled.count {
+            let zone = Int(troubled[evictionZone])
+            if !zones[zone].guardState.isProtected {
+                dropRenewed(from: \.zones[zone].lapsed)
+                if let lapse = zones[zone].lapsed.first {
+                    guard budget.take(of: overall.all.expected, at: now) else { return nil }
+                    _ = zones[zone].lapsed.popFirst()
+                    return lapse.slot
+                }
+            }
+            evictionZone += 1
+        }
+        return nil
+    }
+
+    /// `isInterrupted`: the step has reached its limit of evictions, so the next one goes on.
+    mutating func endEvictions(isInterrupted: Bool) { self.isInterrupted = isInterrupted }
+
+    /// Removes outdated entries from the front of the queue.
+    private mutating func dropRenewed(from queue: WritableKeyPath<Leases, Queue<Lapse>>) {
+        while let lapse = self[keyPath: queue].first, !Leases.isValid(lapse, leases, heartbeats) {
+            _ = self[keyPath: queue].popFirst()
+        }
+    }
+
+    /// Whether the instance has not renewed since the entry was made.
+    private static func isValid(_ lapse: Lapse, _ leases: [Lease], _ heartbeats: Heartbeats) -> Bool
+    {
+        leases[Int(lapse.slot)].state.rawValue >= State.lapsed.rawValue
+            && heartbeats[lapse.slot].time == lapse.renewed
+    }
+
+    private mutating func advance(_ slot: Slot, at now: Instant) {
+        let index = Int(slot)
+        let renewed = heartbeats[slot].time
+        let age = now - renewed
+        if age < firstLook(at: slot) {
+            return wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
+        }
+        if age < overdueAfter(of: slot) {
+            if !exchange(&leases[index].isQuiet, with: true) { newlyQuiet.append(slot) }
+            return wheel.schedule(slot.index, at: renewed.addingSaturated(overdueAfter(of: slot)))
+        }
+        let zone = Int(leases[index].zone)
+        if leases[index].state == .fresh {
+            leases[index].state = .overdue
+            count(slot) { $0.overdue += 1 }
+            newlyOverdue.append(slot)
+            markTroubled(zone)
+        }
+        let start = lengths[slot] == nil ? renewed : max(renewed, heartbeats.listeningSince)
+        let end = start.addingSaturated(length(of: slot))
+        if now < end { return wheel.schedule(slot.index, at: end) }
+        let lapse = Lapse(slot: slot, renewed: renewed)
+        if leases[index].state == .overdue {
+            leases[index].state = .lapsed
+            lapsedCount += 1
+            // While a zone is protected, its entries are not taken out. Each instance that renews
+            // and lapses again adds one more, so the outdated ones have to go.
+            if zones[zone].lapsed.count > 2 * zones[zone].count {
+                let (leases, heartbeats) = (leases, heartbeats)
+                zones[zone].lapsed.removeAll { !Leases.isValid($0, leases, heartbeats) }
+            }
+            zones[zone].lapsed.append(lapse)
+            if leases[index].exemption != nil { unprotected.append(lapse) }
+        }
+        if age < settings.protectionCeiling {
+            wheel.schedule(slot.index, at: renewed.addingSaturated(settings.protectionCeiling))
+            return
+        }
+        leases[index].state = .expired
+        expired.append(lapse)
+    }
+
+    private mutating func markTroubled(_ zone: Int) {
+        if !exchange(&zones[zone].isTroubled, with: true) { troubled.append(UInt32(zone)) }
+    }
+
+    private mutating func free(_ zone: Int) {
+        zoneNumbers.free(zone)
+        zones[zone] = Zone()
+    }
+}

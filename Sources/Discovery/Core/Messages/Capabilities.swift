@@ -1,0 +1,13 @@
+/// What a node can do beyond what its exchange version implies. Nodes announce it with each
+/// response.
+package struct Capabilities: OptionSet, Sendable {
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    /// The node responds an `Inquiry`, and makes the implicit checks of permanent instances.
+    package static let witness = Capabilities(rawValue: 1)
+
+    /// The capabilities of this release.
+    package static let all: Capabilities = [.witness]
+}

@@ -1,0 +1,98 @@
+/// Something that a node wants done. The caller carries out the effects in order; Core does no I/O.
+package enum Effect {
+    /// Respond to this request. Every request gets exactly one response, unless its client left.
+    case answer(RequestID, Outcome)
+    /// Send this message to another node.
+    case call(PeerCall)
+    /// Connect to an instance.
+    case probe(Probe)
+    /// Make a check that an instance has declared.
+    indirect case check(CheckRun)
+    /// The node has finished asking the other nodes what they hold. Open the port, then send
+    /// `Input.announced`.
+    case joined
+    /// Write this to the store, then say `Input.saved`.
+    case save(Transaction)
+    /// Something an operator may want to read.
+    case note(Note)
+}
+
+package enum ProtectionScope: Equatable, Sendable {
+    case overall
+    case zone(String)
+}
+
+package enum Note: Sendable {
+    case added(Instance)
+    case replaced(Instance)
+    case removed(InstanceKey)
+    /// Clients will use the default instead of this weight. Reported at most once a minute.
+    case invalidWeight(InstanceKey, [UInt8])
+    /// A peer has sent a cancel with a newer version, but the client registered here after
+    /// that cancel. The instance stays, and gets a new version.
+    case survivedCancel(Instance)
+    /// The instance was evicted `silence` nanoseconds after its last renewal.
+    case evicted(InstanceKey, silence: Int64, exemption: Exemption?)
+    /// A newer instance has replaced this overdue one, which goes when its lease ends.
+    case superseded(InstanceKey, by: InstanceKey)
+    /// Another node had evicted the instance, so this one did too, `silence` nanoseconds after the
+    /// last renewal it knows of.
+    case evictedElsewhere(InstanceKey, silence: Int64)
+    /// The instance has crashed, on the evidence of this node or another.
+    case critical(InstanceKey, Health)
+    /// The client of a crashed instance was heard again.
+    case recovered(InstanceKey)
+    /// The checks of the instance have another state, by this node or another.
+    case checksChanged(InstanceKey, Health)
+    /// The instance has been silent for its `remove_after`, and is left out of all lists.
+    case hidden(InstanceKey)
+    /// Another node had missed the last register of the instance, which is in force again.
+    case reinstated(Instance)
+    /// `silent` of the machines of a zone do not answer; see `Doubt`.
+    case doubtChanged(isOn: Bool, silent: Int, of: Int)
+    /// An operator has drained the instance, or ended its drain early.
+    case drained(InstanceKey, Drain)
+    /// The time of the drain is over.
+    case drainEnded(InstanceKey)
+    case protectionEntered(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
+    case protectionLeft(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
+    case startupProtectionEnded
+    /// The start has taken so many instances from the store, which was last written `away`
+    /// nanoseconds ago.
+    case restored(instances: Int, away: Int64)
+    /// The start is over, and `nodes` of the configured nodes are reachable.
+    case joined(nodes: Int, of: Int, instances: Int)
+    /// Another node responded for the first time.
+    case peerFound(String, zone: String)
+    case peerLost(String, zone: String, reason: String)
+    case peerRecovered(String, zone: String)
+    /// Another node responds that this one is not in its cluster.
+    case notAdmitted(String, zone: String, reason: String)
+    /// Another node refuses even the messages that have no content.
+    case notUnderstood(String, zone: String, reason: String)
+    /// Another node is sent a lower exchange version than before. Reported at most once a minute.
+    case earlierVersion(String, ExchangeVersion)
+    /// Another node has left the cluster: its instance in `infra.discovery` is gone, and the
+    /// configuration does not name it.
+    case peerForgotten(String, zone: String)
+    /// Another node did not take a write. Reported at most once a minute per node.
+    case writeRefused(InstanceKey, by: String, reason: String)
+    /// More than `countMax` writes waited for a node. They were dropped, and anti-entropy finds
+    /// what the node lacks.
+    case outboxOverflowed(String, countMax: Int)
+    /// Another node sent instances that break this node's limits. Reported at most once a minute.
+    case recordsSkipped(String, count: Int)
+    /// One bucket of the registry cannot be compared, because its keys have too many bytes.
+    /// Reported at most once a minute.
+    case bucketTooLarge(bytes: Int, bytesMax: Int)
+    /// This node's clock is more than a day away from the clocks of the other nodes, so it uses
+    /// their time. 0: its own clock is right again.
+    case clockCorrected(by: Int64)
+    /// A version is too far ahead of this node's clock. Reported at most once a minute.
+    case versionRefused(InstanceKey, version: Int64)
+    /// Another node sent a newer record of this node's own instance. Either a second node has the
+    /// same name, or the record is from before a restart of this one.
+    case nameContested(InstanceKey)
+    /// There is no room for an instance from another node, or from the store.
+    case limitReached(String)
+}

@@ -1,0 +1,131 @@
+/// A message from one node to another. `DiscoveryWire` turns it into bytes.
+package enum Exchange: Equatable, Sendable {
+    /// Writes and renewals. A message without any only asks whether the node is reachable.
+    case changes(Changes)
+    /// The digest of all that the sender holds. If the receiver's digest differs, the receiver
+    /// responds with the digests of all buckets.
+    case compare(digest: UInt64)
+    /// What the sender holds in the buckets that differ. The response brings the records that the
+    /// sender lacks, and names those that the receiver wants.
+    case entries(Entries)
+    /// An operator's query: what does the receiver remember?
+    case events(EventQuery)
+    /// Only for a node with `Capabilities.witness`.
+    case inquiries([Inquiry])
+}
+
+package enum ExchangeReply: Equatable, Sendable {
+    case changes(ChangesReply)
+    /// Both nodes hold the same. `isComplete`: whether the responder knows all instances (see
+    /// `Readiness`), so that it can send a starting node everything.
+    case same(isComplete: Bool)
+    case digests([UInt64], isComplete: Bool)
+    case entries(Differences)
+    /// The latest first.
+    case events([Event])
+    case testimonies([Testimony])
+    /// The node is reachable, but cannot respond to this query at present.
+    case later
+}
+
+package struct Changes: Equatable, Sendable {
+    package struct Renewal: Equatable, Sendable {
+        /// A packed instance key in `Changes.bytes`.
+        package var key: ByteRange
+        package var version: Int64
+        /// How long ago the client renewed, nanoseconds; on the wire whole milliseconds. A renewal
+        /// that is at least `overdueAfter` old is a query: does the receiver know of a later
+        /// one?
+        package var silence: Int64
+
+        package init(key: ByteRange, version: Int64, silence: Int64) {
+            self.key = key
+            self.version = version
+            self.silence = silence
+        }
+    }
+
+    /// Whether both nodes are in the same zone. If so, the receiver passes nothing on. If not, it
+    /// passes the changes on within its zone.
+    package var isSameZone: Bool
+    /// The keys of the renewals: one array instead of an allocation each.
+    package var bytes: [UInt8] = []
+    package var renewals: [Renewal] = []
+    package var records: [Record] = []
+    /// Keys of records that the receiver left out while reading, because they break its limits. Not
+    /// on the wire.
+    package var unreadable: [InstanceKey] = []
+
+    package init(isSameZone: Bool) { self.isSameZone = isSameZone }
+
+    package func key(of renewal: Renewal) -> InstanceKey {
+        InstanceKey(packed: bytes.copy(renewal.key))
+    }
+}
+
+package struct ChangesReply: Equatable, Sendable {
+    /// Responds to a renewal that was a query.
+    package struct Heard: Equatable, Sendable {
+        /// The index in `Changes.renewals`.
+        package var renewal: UInt32
+        /// How long ago the client renewed at the responder, nanoseconds.
+        package var silence: Int64
+
+        package init(renewal: UInt32, silence: Int64) {
+            self.renewal = renewal
+            self.silence = silence
+        }
+    }
+
+    /// Indexes of renewals whose instance the responder lacks, or holds in an older version.
+    package var wanted: [UInt32] = []
+    package var heard: [Heard] = []
+    /// Records of the responder that are newer than what it was sent.
+    package var newer: [Record] = []
+    /// Instances that the responder did not take, because of its limits.
+    package var refused: [InstanceKey] = []
+    /// The addresses of the nodes that the responder calls in vain, if it has checks.
+    package var missed: [String] = []
+
+    package init() {}
+}
+
+/// The instances that a node holds in some buckets of the registry, without their contents.
+package struct Entries: Equatable, Sendable {
+    package struct Entry: Equatable, Sendable {
+        package var key: InstanceKey
+        package var version: Int64
+        /// Tells contents of the same version apart.
+        package var digest: UInt64
+
+        package init(key: InstanceKey, version: Int64, digest: UInt64) {
+            self.key = key
+            self.version = version
+            self.digest = digest
+        }
+    }
+
+    package var buckets: [UInt16]
+    /// All instances in `buckets`.
+    package var instances: [Entry]
+
+    package init(buckets: [UInt16] = [], instances: [Entry] = []) {
+        self.buckets = buckets
+        self.instances = instances
+    }
+}
+
+/// How the responder differs from the `Entries` that it was sent.
+package struct Differences: Equatable, Sendable {
+    /// Keys of the records that the asking node is to send: it holds them newer, or alone.
+    package var wanted: [InstanceKey] = []
+    /// Records that the asking node lacks, or holds in an older version.
+    package var records: [Record] = []
+    /// How many of the buckets were compared. For the others the response had no room.
+    package var bucketCount = 0
+    /// Records that the asking node left out while reading, because they break its limits. Not on
+    /// the wire.
+    package var skipped = 0
+
+    package init() {}
+}

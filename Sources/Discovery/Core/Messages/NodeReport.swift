@@ -1,0 +1,42 @@
+/// A node's state in numbers, at one moment.
+package struct NodeReport: Sendable {
+    package let statistics: NodeStatistics
+    package let instances: Census
+    package let applications: Int
+    package let waiters: Int
+    package let tombstones: Int
+    package let tombstonesDropped: Int
+    package let drains: Int
+    package let health: HealthReport
+    package let expected: Int
+    package let overdue: Int
+    package let isSelfPreserving: Bool
+    package let isProtectedAtStart: Bool
+    /// Whether the node refuses to say "nothing"; see `Readiness`.
+    package let withholdsEmpty: Bool
+    package let isStopping: Bool
+    /// Whether the node does not listen yet, because it is still asking the other nodes what they
+    /// hold.
+    package let isJoining: Bool
+    /// Whether every reachable node has acknowledged everything.
+    package let isFlushed: Bool
+    /// Records that the store has not written yet.
+    package let unsaved: Int
+    /// How long the store has been behind, nanoseconds.
+    package let savingLag: Int64
+    package let peers: [PeerReport]
+    package let membersRefused: Int
+}
+
+package struct HealthReport: Sendable {
+    /// Instances.
+    package let critical: Int
+    package let warning: Int
+    package let permanent: Int
+    package let hidden: Int
+    package let suspected: Int
+    /// Checks that this node makes, and runs of them that wait for a socket or for the rate limit.
+    package let ownedChecks: Int
+    package let waitingChecks: Int
+    package let isInDoubt: Bool
+}

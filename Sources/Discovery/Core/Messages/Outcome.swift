@@ -1,0 +1,69 @@
+/// The result of an `Operation`. Expected failures are values, not errors.
+package enum Outcome: Sendable {
+    /// A successful register, cancel or set.
+    case done
+    case renewed(Instance, renewed: Int64)
+    /// A renewal from a node that holds an older version. That node takes over ours.
+    case senderIsOlder(Instance, renewed: Int64)
+    /// A renewal from a node that holds a newer version. That node then sends a register.
+    case senderIsNewer(Instance, renewed: Int64)
+    /// There is no such instance, or drain. `hasSiblings`, for a renewal: its app has other
+    /// instances in its zone.
+    case notFound(hasSiblings: Bool = false)
+    case apps([AppView], missing: [MissingApp] = [])
+    case catalog(CatalogView)
+    case everything(RegistryView)
+    /// Nothing has changed until the end of a wait.
+    case unchanged
+    case nodes([NodeEntry])
+    case drained(DrainReport)
+    case drains([DrainEntry])
+    case events(EventReport)
+    case inspection(Inspection, RegistryView)
+    /// The response to another node, in the version of its request.
+    case exchanged(ExchangeReply, ExchangeVersion = .v1)
+    /// With an error message for the caller.
+    case refused(Refusal, String)
+}
+
+package enum Refusal: Sendable, CaseIterable {
+    /// The request cannot be right.
+    case invalid
+    /// The caller may not ask for this.
+    case forbidden
+    /// The node started a moment ago and serves no reads yet.
+    case notReady
+    /// A limit is reached.
+    case overloaded
+    /// The node is about to stop, and holds no more queries.
+    case stopping
+}
+
+/// An app of a query that has no instance in the zone asked for, or is hidden.
+package struct MissingApp: Hashable, Sendable {
+    package let key: AppKey
+    /// The app's timestamp, if it has instances in other zones and the query did not wait.
+    package let latestElsewhere: Int64?
+
+    package init(_ key: AppKey, latestElsewhere: Int64? = nil) {
+        self.key = key
+        self.latestElsewhere = latestElsewhere
+    }
+}
+
+/// One line of `/nodes`.
+package struct NodeEntry: Equatable, Sendable {
+    package var address: String
+    /// 0: reachable. 1: unreachable.
+    package var status: Int
+    package var zone: String
+    /// Whether the node responds, but refuses every message. Only told where all zones are listed.
+    package var isRefusing: Bool
+
+    package init(address: String, status: Int, zone: String, isRefusing: Bool = false) {
+        self.isRefusing = isRefusing
+        self.address = address
+        self.status = status
+        self.zone = zone
+    }
+}

@@ -1,0 +1,103 @@
+/// A read of instances: which ones, and whether it waits for a change.
+package struct Query: Sendable {
+    package enum Scope: Sendable {
+        /// These entries of `Batch.askedApps`.
+        case apps(Range<Int>, Filter = Filter())
+        /// All apps of an env. `latest`: the timestamp that the client has, 0 if it has nothing.
+        case catalog(env: [UInt8], latest: Int64 = 0)
+        /// The catalog of an env with its `RecentChanges`. Never waits.
+        case changes(env: [UInt8])
+        /// All instances. Never waits.
+        case everything
+    }
+
+    /// Only apps are filtered here. All callers share the view of a larger scope.
+    package struct Filter: Sendable {
+        /// A zone name in `Batch.bytes`; empty: all zones.
+        package var zone: ByteRange
+        /// Bits of `InstanceStatus.mask`; at least one.
+        package var statuses: UInt8
+        /// Whether the times of renewals may be `NodeSettings.fetchAge` old at most. Otherwise a
+        /// view is used until its app changes. Ignored with a wait.
+        package var needsRenewalTimes: Bool
+
+        package static var anyStatus: Filter {
+            Filter(statuses: InstanceStatus.up.mask | InstanceStatus.waiting.mask)
+        }
+
+        package init(
+            zone: ByteRange = .empty, statuses: UInt8 = InstanceStatus.up.mask,
+            needsRenewalTimes: Bool = false
+        ) {
+            self.zone = zone
+            self.statuses = statuses
+            self.needsRenewalTimes = needsRenewalTimes
+        }
+    }
+
+    /// Holds the query until the client's timestamps are out of date. The outcome of a wait on apps
+    /// has only those that have changed.
+    package struct Wait: Sendable {
+        package struct Options: OptionSet, Sendable {
+            package let rawValue: UInt8
+
+            package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+            /// Like `[]`, which costs a thousand instructions outside this module.
+            package static var plain: Options { Options(rawValue: 0) }
+            /// The outcome has the unchanged apps too, for clients that replace all they know.
+            package static var includesUnchanged: Options { Options(rawValue: 1) }
+            /// The wait does not begin if none of the apps has an instance.
+            package static var needsInstance: Options { Options(rawValue: 2) }
+            /// A list that is empty already ends the wait at once, if the client has another one.
+            /// Not for clients that ignore empty lists: they would ask again without a pause.
+            /// A wait on a catalog always behaves so.
+            package static var emptyIsChange: Options { Options(rawValue: 4) }
+            /// The response will be compressed, so it costs less; see `WatchThrottle`.
+            package static var isCompressed: Options { Options(rawValue: 8) }
+            /// The deadline gives the list again instead of `.unchanged`. For a catalog or one app.
+            package static var endsWithList: Options { Options(rawValue: 16) }
+        }
+
+        /// Nanoseconds. `NodeSettings.pollHold` is the limit.
+        package var hold: Int64
+        /// The hostname that the client gives, in `Batch.bytes`. It only tells operators who asks.
+        package var consumer: ByteRange
+        package var options: Options
+
+        package init(hold: Int64, consumer: ByteRange = .empty, options: Options = .plain) {
+            self.hold = hold
+            self.consumer = consumer
+            self.options = options
+        }
+    }
+
+    package var scope: Scope
+    package var wait: Wait?
+    /// The encoder picks a part of a catalog or of all instances, so its response may be empty
+    /// although the outcome is not; see `Readiness`.
+    package var isFilteredLater: Bool
+
+    package init(_ scope: Scope, wait: Wait? = nil, isFilteredLater: Bool = false) {
+        self.scope = scope
+        self.wait = wait
+        self.isFilteredLater = isFilteredLater
+    }
+}
+
+/// One of the apps of a query.
+package struct AskedApp: Sendable {
+    /// A packed application key in `Batch.bytes`.
+    package var app: ByteRange
+    /// The `latest_timestamp` the client has, 0 if it has nothing.
+    package var latest: Int64
+    /// The caller may not read the app. It is reported as missing, and never waited for.
+    package var isHidden = false
+    /// Only in a wait: the client takes a delta, and has the list with this cursor.
+    package var cursor: Cursor?
+
+    package init(app: ByteRange, latest: Int64) {
+        self.app = app
+        self.latest = latest
+    }
+}

@@ -1,0 +1,32 @@
+/// The rejections that several operations share.
+extension Outcome {
+    static var notReady: Outcome {
+        .refused(.notReady, "this node started a moment ago and does not know all instances yet")
+    }
+
+    static var stopping: Outcome { .refused(.stopping, "this node is about to stop") }
+
+    /// Only a node itself writes its instance, because clients find the nodes by it.
+    static var ownInstance: Outcome {
+        .refused(
+            .invalid,
+            "hostname belongs to this node's own instance in infra.discovery, which only the "
+                + "node itself may write")
+    }
+
+    static var changedMeanwhile: Outcome {
+        .refused(.overloaded, "another request has changed the instance meanwhile: try again")
+    }
+
+    static func tooFarAhead(_ name: String) -> Outcome {
+        .refused(.invalid, "\(name) is more than a day ahead of this node's clock")
+    }
+}
+
+extension Step {
+    /// Rejects for a limit on instances, apps or held polls. Only deprecated keys set those.
+    mutating func reject(forLimit key: String, _ limit: Int) -> Outcome {
+        journal.statistics.refusedForCount += 1
+        return .refused(.overloaded, "this node has reached \(key), which is \(limit)")
+    }
+}

@@ -1,0 +1,100 @@
+/// What a node keeps for its operators.
+struct Journal {
+    var statistics = NodeStatistics()
+    var events = EventRing()
+    fileprivate var throttle = LogThrottle<String>()
+    /// When the next rejected register may become an event.
+    fileprivate var nextRejection = Instant.min
+}
+
+/// One call of `Node.step`, as its parts see it: the time, what is known of the present input, and
+/// where their output goes. It exists only during that call.
+struct Step {
+    /// Where the input that is being applied comes from.
+    struct Provenance {
+        /// The address of the client that writes; empty if it is no client.
+        var author: [UInt8] = []
+        /// How long the input may have waited for the end of a pause, nanoseconds.
+        var age: Int64 = 0
+        /// Whether a start or a long round of anti-entropy brings it. That is no event: there would
+        /// be too many.
+        var isCatchUp = false
+    }
+
+    let now: Instant
+    /// By the cluster's clock.
+    let wall: WallTime
+    /// How far a version may be ahead of `wall`.
+    let skewMax: Int64
+    var input = Provenance()
+    var effects: [Effect] = []
+    var journal = Journal()
+    var random: SplitMix64
+    /// The drains, once a query of this step has listed them.
+    var listedDrains: [DrainEntry]?
+
+    init(at moment: Moment, skewMax: Int64 = .max, random: SplitMix64 = SplitMix64(seed: 0)) {
+        (now, wall, self.skewMax, self.random) = (moment.instant, moment.wallTime, skewMax, random)
+    }
+
+    var moment: Moment { Moment(wall: wall.nanoseconds, monotonic: now.nanoseconds) }
+
+    /// Carries out a client's write, so that its events name the client.
+    @inline(__always)
+    mutating func acting(for author: [UInt8], _ write: (inout Step) -> Void) {
+        input.author = author
+        write(&self)
+        input.author = []
+    }
+
+    @inline(__always)
+    mutating func respond(to id: RequestID, _ outcome: Outcome) {
+        effects.append(.answer(id, outcome))
+    }
+
+    mutating func log(_ note: Note) { effects.append(.note(note)) }
+
+    /// Logs one note a minute for each subject.
+    mutating func log(_ note: Note, throttledAs subject: String) {
+        if journal.throttle.admits(subject, at: now.nanoseconds) { log(note) }
+    }
+
+    /// Keeps an event for `why`. `time`: nil for now.
+    mutating func record(
+        _ kind: Event.Kind, _ key: InstanceKey, version: Int64, origin: [UInt8] = [],
+        silence: Int64 = 0, text: [UInt8] = [], at time: WallTime? = nil
+    ) {
+        if input.isCatchUp { return }
+        journal.events.append(
+            Event(
+                kind: kind, key: key, version: version, time: (time ?? wall).nanoseconds,
+                origin: origin,
+                author: input.author, silence: silence, text: text))
+    }
+
+    /// Rejected clients try again and again. With more than one such event a second, all others
+    /// would soon be forgotten.
+    mutating func recordRejection(_ rejection: Outcome, of key: InstanceKey, version: Int64) {
+        guard case .refused(_, let message) = rejection, journal.nextRejection <= now else {
+            return
+        }
+        journal.nextRejection = now + Duration.second
+        record(.refused, key, version: version, text: Array(message.utf8))
+    }
+
+    /// The present time as a version.
+    var version: Int64 { wall.nanoseconds }
+
+    /// The version of a write: the present time, or one more than the newest of `versions` if that
+    /// is later.
+    func nextVersion(after versions: Int64?...) -> Int64 {
+        let newest = versions.compactMap { $0 }.max()
+        return max(self.version, newest?.addingSaturated(1) ?? .min)
+    }
+
+    /// Whether only a wrong clock can have made this version.
+    func isTooFarAhead(_ version: Int64) -> Bool { WallTime(version) > wall + skewMax }
+
+    /// An age from a message, with the time that the message may have waited. At most a day.
+    func aged(_ age: Int64) -> Int64 { min(max(0, age).addingSaturated(input.age), Duration.day) }
+}

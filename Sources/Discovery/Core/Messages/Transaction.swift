@@ -1,0 +1,45 @@
+/// What a node hands to its store at once, and what it gets back from it at the next start.
+package struct Transaction: Sendable {
+    /// What the store holds of one key.
+    package struct Row: Sendable {
+        package var key: InstanceKey
+        /// Nil if the node knows nothing of the key any more: the store deletes the row.
+        package var record: Record?
+        /// When the client was last heard of, or when the instance was cancelled or evicted. Nil
+        /// for an instance that renews in time: its renewals are not written.
+        package var heard: Int64?
+
+        package init(key: InstanceKey, record: Record?, heard: Int64?) {
+            self.key = key
+            self.record = record
+            self.heard = heard
+        }
+
+        /// The row of a record when this machine's clock shows `time`.
+        init(_ record: Record, at time: Int64, overdueAfter: Int64) {
+            let isInTime = record.state != nil && record.silence < overdueAfter
+            let heard = time.subtractingSaturated(record.silence)
+            var record = record
+            record.silence = 0
+            self.init(key: record.key, record: record, heard: isInTime ? nil : heard)
+        }
+    }
+
+    /// This machine's clock, wall nanoseconds. The next start sees from it how long the node was
+    /// away.
+    package var time: Int64
+    package var rows: [Row]
+    /// Roughly how many records the store lacks after this; the largest number if that cannot be
+    /// known, because the node does not know all instances itself.
+    package var missing = 0
+    /// New events. At a start: all that are kept.
+    package var events: [Event] = []
+    /// Whether the store forgets everything else first, events too, because it has missed changes.
+    package var startsOver: Bool
+
+    package init(time: Int64, rows: [Row] = [], startsOver: Bool = false) {
+        self.time = time
+        self.rows = rows
+        self.startsOver = startsOver
+    }
+}

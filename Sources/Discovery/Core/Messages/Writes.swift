@@ -1,0 +1,120 @@
+/// The sender of a write: decides whether it gets a new version, and which peers are sent it.
+package enum Sender: Sendable {
+    /// A client. Its write always takes effect.
+    case client
+    /// A node of this zone (`replication=true`).
+    case ownZone
+    /// A node of another zone (`from_zone=true`, `replication=false`).
+    case otherZone
+
+    package var isClient: Bool { self == .client }
+}
+
+package struct Registration: Sendable {
+    package var key: InstanceKey
+    package var content: InstanceContent
+    package var status: InstanceStatus
+    package var sender: Sender
+    /// The version that a relaying node gives; 0 if it gives none. Ignored if a client writes.
+    package var version: Int64
+    /// The address of the client; empty if a peer relays the write.
+    package var author: [UInt8] = []
+    /// Nil unless a client sends this on a connection that can be watched.
+    package var channel: Channel?
+    /// For the checks that `content` declares.
+    package var checkHeaders: [CheckHeader] = []
+    /// The positions of the checks that keep the headers they have, if they are unchanged.
+    package var keptChecks: [Int] = []
+    /// An instance that is cancelled if this one is accepted.
+    package var replaces: InstanceKey?
+    /// Set if this only amends the instance in that version, which keeps the source of its
+    /// register. Refused if the instance has changed since.
+    package var basis: Int64?
+
+    package init(
+        key: InstanceKey, content: InstanceContent, status: InstanceStatus,
+        sender: Sender = .client,
+        version: Int64 = 0
+    ) {
+        self.key = key
+        self.content = content
+        self.status = status
+        self.sender = sender
+        self.version = version
+    }
+}
+
+package struct Renewal: Sendable {
+    /// A packed instance key in `Batch.bytes`.
+    package var key: ByteRange
+    package var sender: Sender
+    /// The version that the relaying node holds. Ignored if a client renews.
+    package var version: Int64
+    /// As in `Registration`.
+    package var channel: Channel?
+
+    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
+        self.key = key
+        self.sender = sender
+        self.version = version
+    }
+}
+
+package struct Cancellation: Sendable {
+    /// A packed instance key in `Batch.bytes`.
+    package var key: ByteRange
+    package var sender: Sender
+    /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
+    /// whatever version is stored.
+    package var version: Int64
+    /// The address of the client; empty if a peer relays the write.
+    package var author: [UInt8] = []
+
+    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
+        self.key = key
+        self.sender = sender
+        self.version = version
+    }
+}
+
+/// A `set`: new status, new metadata, or both, for hosts of one application in one zone.
+package struct SetRequest: Sendable {
+    package enum Metadata: Equatable, Sendable {
+        case unchanged
+        /// Each entry is added, or replaces the one with the same key.
+        case merged([InstanceContent.Entry])
+        /// The client sent `null`: all metadata is removed.
+        case cleared
+    }
+
+    package struct Change: Equatable, Sendable {
+        package var key: InstanceKey
+        package var status: InstanceStatus?
+        package var metadata: Metadata
+        /// The version that the change was computed from, if any. Refused if there is another.
+        package var basis: Int64?
+
+        package init(
+            key: InstanceKey, status: InstanceStatus? = nil, metadata: Metadata = .unchanged
+        ) {
+            self.key = key
+            self.status = status
+            self.metadata = metadata
+        }
+    }
+
+    package var changes: [Change]
+    package var sender: Sender
+    /// The version a relaying node gives the change (`set_timestamp`); 0 if none.
+    package var version: Int64
+    /// The address of the client; empty if a peer relays the write.
+    package var author: [UInt8] = []
+    /// Whether the provider itself sends this as a heartbeat, so that it counts as a renewal.
+    package var renews = false
+
+    package init(changes: [Change], sender: Sender = .client, version: Int64 = 0) {
+        self.changes = changes
+        self.sender = sender
+        self.version = version
+    }
+}

@@ -1,0 +1,50 @@
+/// What holds of an instance besides what its client has said. Each has one producer.
+package struct Conditions: Equatable, Sendable {
+    /// An operator keeps the instance out of traffic.
+    package var isDrained = false
+    /// A port that was open refuses connections.
+    package var crash: Health?
+    /// Nil while the checks pass.
+    package var check: Health?
+    /// The checks have been silent for `remove_after`.
+    package var isHidden = false
+
+    package init() {}
+
+    @inline(__always)
+    var isEmpty: Bool {
+        guard case nil = crash, case nil = check else { return false }
+        return !isDrained && !isHidden
+    }
+
+    /// The evidence to show; nil if there is none. A crash outweighs the results of checks.
+    package var health: Health? { crash ?? check }
+}
+
+/// Why an instance takes no traffic. Protocols switch over this without a default, so the compiler
+/// finds every place that has to show a new case.
+package enum Cause: Equatable, Sendable {
+    /// The client has set status 2.
+    case client
+    case crash(Health)
+    case check(Health)
+    case drain
+}
+
+/// Whether an instance takes traffic. Nothing else decides that.
+package struct Availability: Equatable, Sendable {
+    /// All that keep the instance out, in the order of `Cause`.
+    package private(set) var causes: [Cause] = []
+    /// A fault that keeps nothing out.
+    package private(set) var warning: Health?
+
+    package init(_ status: InstanceStatus, _ conditions: Conditions) {
+        if status == .waiting { causes.append(.client) }
+        if let crash = conditions.crash { causes.append(.crash(crash)) }
+        if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
+        if conditions.isDrained { causes.append(.drain) }
+        if conditions.health?.state == .warning { warning = conditions.health }
+    }
+
+    package var status: InstanceStatus { causes.isEmpty ? .up : .waiting }
+}

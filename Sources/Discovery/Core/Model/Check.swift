@@ -1,0 +1,192 @@
+/// A health check that an instance declares. Durations are nanoseconds.
+package struct Check: Equatable, Sendable {
+    package enum Kind: String, Sendable {
+        case tcp, http, https
+        /// Fails while the last renewal is older than `interval`.
+        case ttl
+    }
+
+    package var kind: Kind
+    /// A name or an IP address, in lower case.
+    package var host = ""
+    package var port: UInt16 = 0
+    /// With the query.
+    package var path = ""
+    package var interval = 10 * Duration.second
+    package var timeout = 2 * Duration.second
+    /// How many results in a row make the state worse, and better.
+    package var failures = 2
+    package var successes = 1
+    package var verifiesCertificate = true
+    package var method = "GET"
+    /// Whether a new instance is critical until its checks have passed.
+    package var startsCritical = false
+    /// Whether crash detection has added the check; see `CheckScheduler+Ports.swift`.
+    var isImplicit = false
+
+    /// Only methods that change nothing: a client could otherwise use a node to stop other
+    /// services.
+    package static let methods = ["GET", "HEAD", "OPTIONS"]
+
+    package var sendsBytes: Bool { kind == .http || kind == .https }
+    /// 0 for a probe.
+    var ttl: Int64 { kind == .ttl ? interval : 0 }
+    /// The value of a `Host` header.
+    package var authority: String {
+        let name = host.contains(":") ? "[\(host)]" : host
+        return (kind, port) == (.http, 80) || (kind, port) == (.https, 443)
+            ? name : "\(name):\(port)"
+    }
+
+    static func isLoopback(_ host: String) -> Bool {
+        host == "localhost" || host == "::1" || host.hasPrefix("127.")
+    }
+
+    /// Names the check in evidence. The query is left out.
+    package var subject: String {
+        if kind == .ttl { return "ttl" }
+        return String("\(kind.rawValue)://\(authority)\(path.prefix { $0 != "?" })".prefix(100))
+    }
+}
+
+extension Check {
+    /// The check of a permanent instance that declares none. Nil if no address has a port.
+    static func implicit(for addresses: [[UInt8]]) -> Check? {
+        do throws(Malformed) {
+            var check = try Check(Array("tcp interval=30s".utf8), addresses: addresses)
+            check.isImplicit = true
+            return check
+        } catch {
+            return nil
+        }
+    }
+}
+
+/// Why a declaration is malformed.
+struct Malformed: Error {
+    let message: String
+
+    init(_ message: String) { self.message = message }
+
+    /// A client's text, short and printable.
+    static func quote(_ text: some Sequence<UInt8>) -> String {
+        let bytes = text.prefix(60).map { (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?") }
+        return "\"\(String(decoding: bytes, as: UTF8.self))\""
+    }
+
+    /// Reads a duration like `10s` in a range of milliseconds, and returns nanoseconds.
+    static func duration(
+        _ text: some Collection<UInt8>, _ name: String, in range: ClosedRange<Int>
+    ) throws(Malformed) -> Int64 {
+        guard let value = DurationText.milliseconds(String(decoding: text, as: UTF8.self)),
+            range.contains(value)
+        else {
+            let bounds = [range.lowerBound, range.upperBound].map(DurationText.text)
+            throw Malformed(
+                "\(name) must be a whole number with a unit, from \(bounds[0]) to \(bounds[1]), "
+                    + "got \(quote(text))")
+        }
+        return Int64(value) * Duration.millisecond
+    }
+}
+
+/// Reads `TARGET name=value …`.
+extension Check {
+    static let bytesMax = 1_024
+
+    /// `addresses`: those of the instance, to which the targets `tcp` and `/path` refer.
+    init(_ text: [UInt8], addresses: [[UInt8]]) throws(Malformed) {
+        if text.count > Self.bytesMax { throw Malformed("more than \(Self.bytesMax) bytes") }
+        let words = text.split { $0 == 0x20 || (0x09...0x0D).contains($0) }
+        let target = Array(words.first ?? [])
+        if target.starts(with: "ttl=".utf8) {
+            if words.count > 1 { throw Malformed("a ttl check has no options") }
+            self.init(kind: .ttl, failures: 1)
+            interval = try Malformed.duration(target.dropFirst(4), "ttl", in: 1_000...86_400_000)
+            return
+        }
+        self = try Self.read(target, addresses)
+        for word in words.dropFirst() { try set(word) }
+    }
+
+    private static func read(_ target: [UInt8], _ addresses: [[UInt8]]) throws(Malformed) -> Check {
+        if target.elementsEqual("tcp".utf8) {
+            guard let url = addresses.lazy.compactMap(URLParts.init).first else {
+                throw Malformed("tcp needs an address with a port in addrs")
+            }
+            return try check(.tcp, at: url, path: [])
+        }
+        if target.first == UInt8(ascii: "/") {
+            for url in addresses.compactMap(URLParts.init) {
+                guard let kind = kind(of: url), kind != .tcp else { continue }
+                return try check(kind, at: url, path: target.prefix { $0 != UInt8(ascii: "#") })
+            }
+            throw Malformed("a path needs an http:// or https:// address in addrs")
+        }
+        guard let url = URLParts(target), let kind = kind(of: url) else {
+            throw Malformed(
+                "the check must begin like http://host:port/path, tcp://host:port, /path, tcp or "
+                    + "ttl=30s, got \(Malformed.quote(target))")
+        }
+        if url.hasUser { throw Malformed("a URL must have no password: consumers see metadata") }
+        if kind == .tcp, url.path.count > 1 { throw Malformed("a tcp check has no path") }
+        return try check(kind, at: url, path: url.path)
+    }
+
+    private static func kind(of url: URLParts) -> Kind? {
+        let kind = Kind(rawValue: String(decoding: url.scheme, as: UTF8.self).lowercased())
+        return kind == .ttl ? nil : kind
+    }
+
+    /// Host and path go into a request as they are, so they hold nothing that could break it.
+    private static func check(
+        _ kind: Kind, at url: URLParts, path: ArraySlice<UInt8>
+    ) throws(Malformed) -> Check {
+        let host = String(decoding: url.host, as: UTF8.self).lowercased()
+        guard (1...253).contains(url.host.count), url.host.allSatisfy({ $0 < 0x80 }),
+            host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:".contains($0) })
+        else { throw Malformed("\(Malformed.quote(url.host)) is no host name or IP address") }
+        guard path.allSatisfy({ (0x21..<0x7F).contains($0) }) else {
+            throw Malformed("the path must be percent-encoded, got \(Malformed.quote(path))")
+        }
+        let slash = path.first == UInt8(ascii: "/") ? "" : "/"
+        return Check(
+            kind: kind, host: host, port: url.port,
+            path: kind == .tcp ? "" : slash + String(decoding: path, as: UTF8.self))
+    }
+
+    private mutating func set(_ option: ArraySlice<UInt8>) throws(Malformed) {
+        let name = String(decoding: option.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+        let value = option.drop { $0 != UInt8(ascii: "=") }.dropFirst()
+        let text = String(decoding: value, as: UTF8.self)
+        switch name {
+        case "interval": interval = try Malformed.duration(value, name, in: 1_000...3_600_000)
+        case "timeout": timeout = try Malformed.duration(value, name, in: 100...30_000)
+        case "failures", "successes":
+            guard let count = Int(text), (1...100).contains(count) else {
+                throw Malformed("\(name) must be from 1 to 100, got \(Malformed.quote(value))")
+            }
+            if name == "failures" { failures = count } else { successes = count }
+        case "verify":
+            guard kind == .https, let flag = Bool(text) else {
+                throw Malformed("verify must be true or false, and is only for https")
+            }
+            verifiesCertificate = flag
+        case "method":
+            guard sendsBytes, Self.methods.contains(text) else {
+                throw Malformed("method must be GET, HEAD or OPTIONS, and is not for tcp")
+            }
+            method = text
+        case "initial":
+            guard ["passing", "critical"].contains(text) else {
+                throw Malformed(
+                    "initial must be passing or critical, got \(Malformed.quote(value))")
+            }
+            startsCritical = text == "critical"
+        default:
+            throw Malformed(
+                "\(Malformed.quote(option)) is no option; there are interval, timeout, failures, "
+                    + "successes, verify, method and initial")
+        }
+    }
+}

@@ -1,0 +1,132 @@
+/// What an instance declares in its metadata: how long it lives, and its checks. Every client can
+/// send metadata, and nodes of every release pass it on.
+package struct Declarations: Equatable, Sendable {
+    package enum Lifetime: Equatable, Sendable {
+        case nodeLease
+        /// Nanoseconds.
+        case lease(Int64)
+        /// The instance needs no renewals.
+        case permanent
+    }
+
+    package static let leaseKey = "discovery.lease"
+    /// Further checks have a dot and any name behind this key.
+    package static let checkKey = "discovery.check"
+    package static let removeAfterKey = "discovery.remove_after"
+    package static let permanent = "permanent"
+    package static let checksMax = 8
+
+    /// The key under which the commands and the library declare their check at this position.
+    package static func checkKey(at index: Int) -> String {
+        index == 0 ? checkKey : "\(checkKey).\(index + 1)"
+    }
+
+    package private(set) var lifetime = Lifetime.nodeLease
+    package private(set) var checks: [Check] = []
+    /// `checks`, or the implicit one of a permanent instance that has none.
+    private(set) var checksToRun: [Check] = []
+    /// How long a permanent instance may fail before it is cancelled, or be silent before it is
+    /// hidden, nanoseconds.
+    package private(set) var removeAfter: Int64?
+    /// What is wrong with the first malformed entry. Such entries are left out: a client is
+    /// refused, but a Go node takes anything.
+    package private(set) var problem: String?
+
+    init() {}
+
+    package init(_ content: InstanceContent) {
+        let parts = content.hasReservedKey ? content.unpacked : nil
+        self.init(metadata: parts?.metadata ?? [], addresses: parts?.addrs ?? [])
+    }
+
+    package init(metadata: [InstanceContent.Entry], addresses: [[UInt8]]) {
+        for entry in metadata {
+            do throws(Malformed) {
+                try read(entry, addresses)
+            } catch {
+                problem = problem ?? "metadata \(Malformed.quote(entry.key)): \(error.message)"
+            }
+        }
+        let implicit =
+            lifetime == .permanent && checks.isEmpty ? Check.implicit(for: addresses) : nil
+        checksToRun = implicit.map { [$0] } ?? checks
+        if removeAfter != nil, lifetime != .permanent || checks.isEmpty {
+            removeAfter = nil
+            problem =
+                problem ?? "metadata \"\(Self.removeAfterKey)\" is only for a permanent instance "
+                + "with a check"
+        }
+    }
+
+    private mutating func read(
+        _ entry: InstanceContent.Entry, _ addresses: [[UInt8]]
+    ) throws(Malformed) {
+        // A `set` cannot remove a key, only empty it.
+        if entry.value.isEmpty { return }
+        switch String(decoding: entry.key, as: UTF8.self) {
+        case Self.leaseKey where entry.value.elementsEqual(Self.permanent.utf8):
+            lifetime = .permanent
+        case Self.leaseKey:
+            let name = "a lease that is not \"\(Self.permanent)\""
+            lifetime = .lease(try Malformed.duration(entry.value, name, in: 5_000...3_600_000))
+        case Self.removeAfterKey:
+            removeAfter = try Malformed.duration(entry.value, "it", in: 5_000...2_592_000_000)
+        case let key where key == Self.checkKey || key.hasPrefix(Self.checkKey + "."):
+            if checks.count == Self.checksMax {
+                throw Malformed("an instance may have at most \(Self.checksMax) checks")
+            }
+            checks.append(try Check(entry.value, addresses: addresses))
+        default: break
+        }
+    }
+
+    /// The longest time between two renewals that leaves room for two lost ones, nanoseconds; nil
+    /// if nothing here asks for renewals.
+    package var renewalInterval: Int64? {
+        let ttls = checks.filter { $0.kind == .ttl }.map(\.interval)
+        guard case .lease(let length) = lifetime else { return ttls.min().map { $0 / 3 } }
+        return ttls.reduce(length, min) / 3
+    }
+
+    /// The length of a permanent instance's lease.
+    private static let endless = 36_500 * Duration.day
+
+    /// Two renewals of three were missed then.
+    static func overdueAfter(length: Int64) -> Int64 { length / 3 * 2 }
+
+    /// Nil for the node's lease.
+    var leaseLength: Int64? {
+        switch lifetime {
+        case .nodeLease: nil
+        case .lease(let length): length
+        case .permanent: Self.endless
+        }
+    }
+
+    /// After how long without a renewal the instance is overdue. `usual`: with the node's lease.
+    package func overdueAfter(usual: Int64) -> Int64 {
+        leaseLength.map(Self.overdueAfter) ?? usual
+    }
+}
+
+extension InstanceContent {
+    /// Whether a metadata key begins with `discovery.`. Allocates nothing.
+    var hasReservedKey: Bool {
+        let span = packed.span
+        var reader = self.reader
+        for _ in 0..<2 { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) {
+            let key = span.extracting(reader.field(of: span).range)
+            if key.count > Self.reservedPrefix.count, key[0] == UInt8(ascii: "d"),
+                Self.reservedPrefix.holdsSame(as: key.extracting(..<Self.reservedPrefix.count))
+            {
+                return true
+            }
+            _ = reader.field(of: span)
+        }
+        return false
+    }
+
+    private static let reservedPrefix = Array("discovery.".utf8)
+}

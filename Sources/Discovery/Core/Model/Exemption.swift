@@ -1,0 +1,9 @@
+/// Why the silence of an instance says nothing of the network.
+package enum Exemption: Sendable {
+    /// Its port was open, and refuses connections now.
+    case crashed
+    /// A newer instance has its address, or its place in the app.
+    case replaced
+    /// The instance needs no renewals.
+    case permanent
+}

@@ -1,0 +1,57 @@
+/// What a node finds of one check. The raw values are on the wire.
+///
+/// The greatest finding of several nodes counts. So silence counts only if nobody has an answer,
+/// or may still get one.
+package enum Finding: UInt8, Comparable, Sendable {
+    /// The node cannot make the check.
+    case unable
+    case silent
+    /// The node has too few results so far.
+    case pending
+    case failing
+    /// The check passes, or warns.
+    case passing
+
+    package static func < (one: Finding, other: Finding) -> Bool { one.rawValue < other.rawValue }
+}
+
+/// One node's question to another about an instance, or its notice of one.
+package struct Inquiry: Equatable, Sendable {
+    package var key: InstanceKey
+    /// A hash of the checks that are meant.
+    package var signature: UInt64
+    /// How long ago a run may have begun to count as recent, nanoseconds. Nil: no testimony is
+    /// wanted.
+    package var ageMax: Int64?
+    /// Whether the instance is silent to the sender, so that the receiver should inquire too.
+    package var isSuspected = false
+    /// Whether the sender would testify differently than before.
+    package var hasNews = false
+
+    package init(key: InstanceKey, signature: UInt64) {
+        self.key = key
+        self.signature = signature
+    }
+}
+
+/// The response to an `Inquiry`.
+package struct Testimony: Equatable, Sendable {
+    /// The position of the inquiry in its message.
+    package var inquiry: UInt32 = 0
+    /// One for each check; none if the node has no instance with these checks.
+    package var findings: [Finding]
+    /// Whether the findings of all probes come from recent runs.
+    package var isRecent: Bool
+    /// What the first silent check has run into.
+    package var reason: Reason
+    /// For how long silence has kept the instance out at the node, nanoseconds.
+    package var outFor: Int64?
+
+    package init(findings: [Finding] = [], isRecent: Bool = true, reason: Reason = .none) {
+        self.findings = findings
+        self.isRecent = isRecent
+        self.reason = reason
+    }
+
+    subscript(check: Int) -> Finding { check < findings.count ? findings[check] : .unable }
+}

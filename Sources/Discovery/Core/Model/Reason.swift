@@ -1,0 +1,52 @@
+/// Why an instance does not pass, as the sentence that nodes exchange and store.
+///
+/// Released nodes compare and parse these sentences, so they are a wire format. This file alone
+/// makes and reads them.
+package struct Reason: Equatable, Sendable {
+    /// The most that a sentence may have: texts in records have at most 255 bytes.
+    static let bytesMax = 250
+
+    package let text: [UInt8]
+
+    package init(text: [UInt8]) { self.text = text }
+
+    private init(_ sentence: String) { text = Array(sentence.utf8.prefix(Self.bytesMax)) }
+
+    package static let none = Reason(text: [])
+    /// The instance starts critical, and no result has come yet.
+    package static let awaitingFirstPass = Reason("its checks have not passed yet")
+
+    package static func portRefuses(_ port: UInt16) -> Reason {
+        Reason("port \(port) refuses connections")
+    }
+
+    /// `problem`: continues the name of the check, as in "refuses connections".
+    package static func check(_ check: Check, _ problem: String) -> Reason {
+        Reason("\(check.subject) \(problem)")
+    }
+
+    package static func check(_ check: Check, status: Int) -> Reason {
+        let redirect = (300..<400).contains(status) ? ", and redirects are not followed" : ""
+        return .check(check, "answers \(status)\(redirect)")
+    }
+
+    package static func skipped(_ check: Check, because obstacle: String) -> Reason {
+        .check(check, "is not checked: \(obstacle)")
+    }
+
+    package static func expired(_ ttl: Check) -> Reason {
+        let length = DurationText.text(milliseconds: Int(ttl.interval / Duration.millisecond))
+        return .check(ttl, "of \(length) has run out")
+    }
+
+    /// The same silence, while doubt keeps the instance in.
+    package var doubted: Reason {
+        let doubt = ", but most hosts are silent, so this may be the network"
+        return Reason(text: Array((text + doubt.utf8).prefix(Self.bytesMax)))
+    }
+
+    /// Whether a service has answered 429, and so has asked for less traffic itself.
+    package var isOverload: Bool { text.reversed().starts(with: " answers 429".utf8.reversed()) }
+
+    package func isAbout(_ check: Check) -> Bool { text.starts(with: "\(check.subject) ".utf8) }
+}

@@ -1,0 +1,134 @@
+/// What a node knows of one key: the instance itself, or that it was cancelled, or that it was
+/// evicted; or the drain of an instance, or a verdict on it.
+///
+/// Records may arrive late, twice and in any order: `Node+Merge.swift` says why nodes converge.
+package struct Record: Equatable, Sendable {
+    package enum Kind: Equatable, Sendable {
+        case instance(State)
+        case cancelled
+        /// The instance did not renew for a whole lease, as far as the sender knows.
+        case evicted
+        /// The key is an `InstanceKey.drain`.
+        case drained(Drain)
+        /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
+        /// node that has the evidence.
+        case critical(reason: Reason)
+    }
+
+    /// What a client said about its instance, with the times that readers are shown.
+    package struct State: Equatable, Sendable {
+        package var content: InstanceContent
+        package var status: InstanceStatus
+        /// As in `Instance`.
+        package var registered: WallTime
+        package var upSince: WallTime
+        /// What Go nodes are told of a drained instance, with status 2. They are not told so of the
+        /// last one that takes traffic: their clients would ask for the empty list without a pause.
+        /// Nodes of this project are sent the drain itself.
+        package var drainedContent: InstanceContent?
+        /// For an instance with checks: where its register came from (see `Source`), and the
+        /// last result. Both are in no digest of an instance, and older nodes drop
+        /// them. The source is no metadata, so that no client can name one.
+        package var source: [UInt8] = []
+        package var health: Health?
+        /// How long ago `health` was first reported, nanoseconds.
+        package var healthAge: Int64 = 0
+        package var silenceReport: SilenceReport?
+        package var amendment: Amendment?
+        /// The headers of checks are taken only together with a source.
+        package var checkHeaders: [CheckHeader] = []
+
+        package init(
+            content: InstanceContent, status: InstanceStatus, registered: WallTime,
+            upSince: WallTime
+        ) {
+            self.content = content
+            self.status = status
+            self.registered = registered
+            self.upSince = upSince
+        }
+
+        /// With times as they are on the wire.
+        package init(
+            content: InstanceContent, status: InstanceStatus, registered: Int64, upSince: Int64
+        ) {
+            self.init(
+                content: content, status: status, registered: WallTime(registered),
+                upSince: WallTime(upSince))
+        }
+    }
+
+    package var key: InstanceKey
+    /// The instance's `dirty_timestamp`, or the version of its cancel.
+    package var version: Int64
+    package var kind: Kind
+    /// host:port of the node whose client made this version; empty if that is not known.
+    package var origin: [UInt8]
+    /// How long ago the client was last heard of, nanoseconds: the last renewal of an instance, or
+    /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
+    /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
+    package var silence: Int64
+    /// The `silence` of a write that is no sign of life: any heartbeat is later.
+    static let noHeartbeat = Duration.day
+    /// Whether this is the cancel of a permanent instance, which is remembered for longer.
+    package var isLasting = false
+    /// For an eviction in the store; see `LapsedRecords`.
+    package var lapsed: Lapsed?
+
+    /// Indirect, so that records stay small.
+    package indirect enum Lapsed: Equatable, Sendable {
+        case instance(State)
+
+        package var state: State {
+            switch self {
+            case .instance(let state): state
+            }
+        }
+    }
+
+    package init(
+        key: InstanceKey, version: Int64, kind: Kind, origin: [UInt8] = [], silence: Int64 = 0
+    ) {
+        self.key = key
+        self.version = version
+        self.kind = kind
+        self.origin = origin
+        self.silence = silence
+    }
+
+    /// The instance, if the record is one.
+    package var state: State? {
+        guard case .instance(let state) = kind else { return nil }
+        return state
+    }
+
+    /// The drain, if the record is one.
+    package var drain: Drain? {
+        guard case .drained(let drain) = kind else { return nil }
+        return drain
+    }
+
+    /// Roughly the bytes that the record takes in a message.
+    var sizeEstimate: Int {
+        key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
+            + (state?.health.map { $0.reason.text.count + $0.observer.count + 32 } ?? 0)
+            + (state?.silenceReport.map { $0.health.reason.text.count + 64 } ?? 0)
+            + (state?.checkHeaders.byteCount ?? 0)
+            + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
+            + (lapsed?.state.content.packed.count ?? 0)
+    }
+}
+
+extension Record {
+    /// The digest that the record has on a node that holds it; 0 for the kinds without one.
+    package var digest: UInt64 {
+        let content: UInt64
+        switch kind {
+        case .instance(let state): content = Instance.hash(key, state.content, state.status)
+        case .drained(let drain):
+            content = ByteHash.join(ByteHash.common.wide(key.packed.span), drain.digest)
+        case .cancelled, .evicted, .critical: return 0
+        }
+        return ByteHash.join(content, UInt64(bitPattern: version))
+    }
+}

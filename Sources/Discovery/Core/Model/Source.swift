@@ -1,0 +1,50 @@
+/// Where the register of an instance came from.
+///
+/// In a record it is the 16 bytes of an IPv6 address. A loopback or link-local address means
+/// something only at the node that took the register, so host:port of that node follows it.
+struct Source: Equatable {
+    let bytes: [UInt8]
+
+    init(bytes: [UInt8]) { self.bytes = bytes }
+
+    /// `node`: host:port of this node.
+    init(_ channel: Channel?, at node: [UInt8]) {
+        guard let (high, low) = channel?.source else {
+            self = .unknown
+            return
+        }
+        let isLocal =
+            high == 0
+            ? low == 1 || low >> 24 == 0xFF_FF7F || low >> 16 == 0xFFFF_A9FE : high >> 54 == 0x3FA
+        let address = [high, low].flatMap { half in
+            (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) }
+        }
+        bytes = isLocal ? address + node : address
+    }
+
+    static let unknown = Source(bytes: [])
+
+    var isKnown: Bool { !bytes.isEmpty }
+
+    /// host:port of the only node at which the address means something; nil if it does at all.
+    var localNode: ArraySlice<UInt8>? { bytes.count > 16 ? bytes[16...] : nil }
+
+    func isOfOtherNode(than node: [UInt8]) -> Bool { localNode?.elementsEqual(node) == false }
+
+    /// The same, unless both nodes have one host in their addresses.
+    func isOfOtherMachine(than node: [UInt8]) -> Bool {
+        guard let localNode, isOfOtherNode(than: node) else { return false }
+        return URLParts(Array(localNode))?.host != URLParts(node)?.host
+    }
+
+    /// Empty if there is none, or if it means another machine at `node`.
+    func address(at node: [UInt8]) -> [UInt8] {
+        isOfOtherNode(than: node) ? [] : Array(bytes.prefix(16))
+    }
+
+    /// Tells machines apart. A loopback host is another one for each source.
+    func machine(_ host: [UInt8], _ hash: ByteHash) -> UInt64 {
+        let name = Check.isLoopback(String(decoding: host, as: UTF8.self)) ? host + bytes : host
+        return hash.wide(name.span)
+    }
+}

@@ -1,0 +1,162 @@
+/// The three ways in which the registry's instances change: `insert`, `commit` and `remove`. Each
+/// stores, lets consumers know, and keeps the other parts in step.
+extension Node {
+    /// A change of an instance that stays. A new condition is one more case.
+    enum Change {
+        /// A newer version from its client, here or at a peer.
+        case write(Record, Record.State, InstanceSpec)
+        case drain(isOn: Bool)
+        case crash(Health?)
+        case check(Health?, isHidden: Bool)
+        /// The same write in another version.
+        case version(Int64)
+        /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
+        case reissue(for: Gaps)
+    }
+
+    mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
+        let (old, app) = (registry[slot], registry.app(of: slot))
+        var draft = old.draft
+        var renewed: WallTime?
+        switch change {
+        case .write(let record, let state, let spec):
+            (draft.spec, draft.version) = (spec, record.version)
+            (draft.registered, draft.upSince) = (state.registered, state.upSince)
+            draft.origin = registry.internOrigin(record.origin)
+            draft.conditions.isDrained = registry.drains.isOn(record.key)
+            draft.projection.isOut =
+                old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
+            renewed = max(
+                registry.slots[Int(slot)].renewed, step.wall - record.silence)
+        case .drain(let isOn):
+            draft.conditions.isDrained = isOn
+            legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
+        case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
+        case .check(let health, let isHidden):
+            (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
+            draft.projection.isOut = false
+        case .version(let version): draft.version = version
+        case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
+        }
+        legacy.annotate(&draft, registry.drains)
+        let new = Instance(draft)
+        registry.replace(slot, with: new, renewed: renewed)
+
+        switch change {
+        case .write(let record, _, let spec) where !old.holdsSame(spec.content, spec.status):
+            publish(app, version: record.version, in: &step)
+            step.log(.replaced(new))
+            step.logInvalidWeight(of: new)
+            step.record(
+                old.content.hasSameAddresses(as: spec.content) ? .changed : .moved, record.key,
+                version: record.version, origin: record.origin, text: old.changes(to: new))
+        case .drain:
+            cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
+            publish(app, version: step.version, in: &step)
+        case .crash, .check:
+            if new.contentHash == old.contentHash, new.isHidden == old.isHidden {
+                registry.dropViews(app)
+            } else {
+                publish(app, version: step.version, in: &step)
+                if new.isHidden { watches.prune(app, &registry) }
+            }
+            if old.projection.isOut
+                || LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
+            {
+                commit(.reissue(for: .health), to: slot, in: &step)
+            }
+        case .reissue(let gap):
+            cluster.replicate(new.key, toPeersLacking: gap, at: step.now)
+            registry.dropViews(app)
+        case .write, .version: registry.dropViews(app)
+        }
+    }
+
+    /// The app must exist, and `publish` must follow.
+    mutating func insert(
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, into app: AppIndex,
+        in step: inout Step
+    ) -> Slot {
+        var draft = Instance.Draft(
+            key: record.key, spec: spec, origin: registry.internOrigin(record.origin),
+            registered: state.registered, upSince: state.upSince, version: record.version)
+        draft.conditions.isDrained = registry.drains.isOn(record.key)
+        legacy.annotate(&draft, registry.drains)
+        let slot = registry.insert(
+            Instance(draft), app: app, renewed: step.wall - record.silence)
+        registry.setAmendment(state.amendment, of: slot)
+        registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
+        return slot
+    }
+
+    /// `cancelled`: the version of the cancel; nil if the instance was not cancelled. `age`: how
+    /// long ago a peer took the cancel.
+    mutating func remove(
+        _ slot: Slot, cancelled: Int64?, age: Int64 = 0, isLasting: Bool = false,
+        in step: inout Step
+    ) {
+        let (old, app) = (registry[slot], registry.app(of: slot))
+        let isLasting = isLasting || leases.isPermanent(slot)
+        if leases[slot].exemption == nil { successors.noteDeparture(of: old.key, at: step.moment) }
+        registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
+        registry.remove(slot)
+        leases.end(slot)
+        crashes.forgetPorts(of: slot)
+        _ = crashes.dropVerdict(on: slot)
+        checks.forget(slot)
+        cluster.forgetRenewals(of: slot)
+        own.noteRemoved(slot)
+        if let cancelled {
+            removals.addCancel(
+                old.key, version: cancelled, age: age, isLasting: isLasting, at: step.now)
+        }
+        publish(app, version: cancelled, in: &step)
+        watches.prune(app, &registry)
+    }
+
+    /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if
+    /// no write did.
+    mutating func publish(_ app: AppIndex, version: Int64?, in step: inout Step) {
+        watches.publish(app, version: version, &registry, at: step.now)
+        if registry.drains.nextEnd != nil {
+            for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
+                commit(.reissue(for: .exchange), to: slot, in: &step)
+            }
+        }
+        if hasHealthWork { reissueCritical(in: app, in: &step) }
+        noteChange(of: app)
+    }
+
+    /// The members of the cluster are the instances of one app.
+    mutating func noteChange(of app: AppIndex) {
+        if registry.apps[Int(app)].key == watches.nodesAppKey { cluster.noteMembersChanged() }
+    }
+
+    /// Gives an instance another version, and replicates it as if a client had written it.
+    mutating func restamp(_ slot: Slot, to version: Int64, in step: inout Step) {
+        commit(.version(version), to: slot, in: &step)
+        cluster.replicate([registry[slot].key], at: step.now)
+    }
+
+    /// Gives new versions to what this node wrote while its clock was ahead by `error`. Peers
+    /// refuse those versions, and no later write could beat them. So each gets the time at which it
+    /// was really written.
+    mutating func restampFutureVersions(by error: Int64, in step: inout Step) {
+        let (wall, limit) = (step.version, (step.wall + step.skewMax).nanoseconds)
+        func corrected(_ version: Int64) -> Int64 { min(wall, version.subtractingSaturated(error)) }
+        watches.clamp(&registry, to: wall)
+        removals.restamp(after: limit, corrected)
+        cluster.replicate(
+            registry.drains.restamp(after: limit, corrected, at: step.now), at: step.now)
+        for slot in registry.allSlots where registry[slot].version > limit {
+            restamp(slot, to: corrected(registry[slot].version), in: &step)
+        }
+    }
+}
+
+extension Step {
+    mutating func logInvalidWeight(of instance: Instance) {
+        guard let weight = instance.shown.invalidWeight else { return }
+        log(.invalidWeight(instance.key, weight), throttledAs: "weight")
+    }
+}

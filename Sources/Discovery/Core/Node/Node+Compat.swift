@@ -1,0 +1,59 @@
+/// Commits what `Compat/` decides for legacy peers.
+extension Node {
+    /// Called when an app has changed.
+    mutating func reissueCritical(in app: AppIndex, in step: inout Step) {
+        guard !crashes.verdicts.isEmpty || checks.hasCritical || legacy.hasEmptyApps else { return }
+        for slot in legacy.outdatedHealth(in: app, registry, cluster.gaps) {
+            commit(.reissue(for: .health), to: slot, in: &step)
+        }
+    }
+
+    /// Called when a write from a peer without the exchange has been taken.
+    mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
+        guard let slot = registry.find(key), LegacyPeers.needsOverruling(registry[slot]) else {
+            return
+        }
+        commit(.reissue(for: .exchange), to: slot, in: &step)
+    }
+
+    mutating func beginMarkingDrains(in step: inout Step) {
+        guard legacy.beginMarkingDrains() else { return }
+        for key in registry.drains.keys { applyDrain(of: key.instance, in: &step) }
+    }
+
+    /// Called once a second while there is health work.
+    mutating func reviewLegacyPeers(in step: inout Step) {
+        let gaps = cluster.gaps
+        legacy.note(gaps)
+        for slot in legacy.takeNewGaps() ? crashes.verdicts.slots + checks.slots : [] {
+            if LegacyPeers.isOutdated(slot, registry, gaps) {
+                commit(.reissue(for: .health), to: slot, in: &step)
+            }
+            reissueCritical(in: registry.app(of: slot), in: &step)
+        }
+        guard legacy.takeRenewalsDue(lease: settings.lease, at: step.now) else { return }
+        cluster.replicateRenewals(of: leases.unrenewed, toPeersLacking: .health, at: step.now)
+    }
+
+    /// Merges an instance that has come back with the mark of a drain.
+    mutating func merge(
+        _ record: Record, _ state: Record.State, _ mark: DrainMark, in step: inout Step
+    ) -> Merged {
+        beginMarkingDrains(in: &step)
+        let decoded = DrainDecoding(
+            record, state, mark, held: registry.instance(record.key)?.content)
+        let merged = merge(decoded.record, in: &step)
+        guard let slot = registry.find(record.key), registry[slot].version == record.version else {
+            return merged
+        }
+        if !registry.drains.holds(record.key.drain),
+            let lost = decoded.lostDrain(origin: own.origin, in: step)
+        {
+            _ = merge(lost, in: &step)
+        }
+        if decoded.needsReissue(of: registry[slot]) {
+            commit(.reissue(for: .exchange), to: slot, in: &step)
+        }
+        return merged
+    }
+}

@@ -1,0 +1,134 @@
+/// Commits what crash detection and the checks find.
+extension Node {
+    @inline(__always)
+    var hasHealthWork: Bool {
+        mutating get { !checks.isEmpty || !crashes.verdicts.isEmpty || !leases.permanents.isEmpty }
+    }
+
+    // MARK: Crashes
+
+    /// Called when the client has registered or renewed here.
+    @inline(__always)
+    mutating func watchPorts(of slot: Slot, on channel: Channel, at now: Instant) {
+        guard crashes.needsWatch(slot, on: channel) else { return }
+        crashes.watch(registry[slot], at: slot, on: channel, leases, now: now)
+    }
+
+    mutating func probed(_ id: UInt64, _ results: [Probe.Result], in step: inout Step) {
+        guard let (slot, reason) = crashes.probed(id, results, leases, in: &step) else { return }
+        step.journal.statistics.crashes += 1
+        let evidence = Health(.critical, reason: reason, observer: own.origin, since: step.version)
+        hold(.init(evidence: evidence, time: step.now), on: slot, in: &step)
+        cluster.replicate([registry[slot].key.health], at: step.now)
+    }
+
+    mutating func mergeVerdict(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
+        guard let slot = registry.find(record.key.instance), slot != own.slot,
+            crashes.verdicts[slot] == nil, !leases.isPermanent(slot)
+        else { return .same }
+        let (held, age) = (registry[slot].version, step.aged(record.silence))
+        let version = cluster.gaps.isSameWrite(held, record.version) ? record.version : held
+        if version > record.version || leases.heartbeats.age(of: slot, at: step.now) <= age {
+            return .stale(records.record(at: slot, step.now))
+        }
+        if version < record.version { return .same }
+        let evidence = Health(
+            .critical, reason: reason, observer: record.origin,
+            since: (step.wall - age).nanoseconds)
+        hold(.init(evidence: evidence, time: step.now - age), on: slot, in: &step)
+        return .taken
+    }
+
+    private mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot, in step: inout Step) {
+        let (instance, evidence) = (registry[slot], verdict.evidence)
+        crashes.hold(verdict, on: slot)
+        if leases[slot].exemption == nil {
+            successors.noteDeparture(of: instance.key, at: step.moment)
+        }
+        leases.setExemption(.crashed, of: slot)
+        commit(.crash(evidence), to: slot, in: &step)
+        step.log(.critical(instance.key, evidence))
+        step.record(
+            .critical, instance.key, version: instance.version, origin: evidence.observer,
+            text: evidence.reason.text, at: WallTime(evidence.since))
+    }
+
+    /// Called when the client was heard, here or at a peer. Ends an earlier verdict.
+    @inline(__always)
+    mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
+        if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
+        guard !crashes.verdicts.isEmpty, let verdict = crashes.verdicts[slot],
+            leases.heartbeats[slot].time >= verdict.time
+        else { return }
+        dropVerdict(on: slot, in: &step)
+        // As a write, the heartbeat ends the verdict at peers without the delay of renewals.
+        if leases.heartbeats[slot].isHere { cluster.replicate([registry[slot].key], at: step.now) }
+    }
+
+    mutating func dropVerdict(on slot: Slot, in step: inout Step) {
+        guard crashes.dropVerdict(on: slot) else { return }
+        let instance = registry[slot]
+        leases.setExemption(nil, of: slot)
+        commit(.crash(nil), to: slot, in: &step)
+        step.log(.recovered(instance.key))
+        step.record(.recovered, instance.key, version: instance.version)
+    }
+
+    // MARK: Checks
+
+    /// Must follow each call of the scheduler that can change an entry.
+    mutating func carryOutCheckActions(in step: inout Step) {
+        while let action = checks.nextAction() {
+            switch action {
+            case .show(let slot, let health, let isHidden):
+                commit(.check(health, isHidden: isHidden), to: slot, in: &step)
+            case .persist(let slot): registry.markUnsaved(slot)
+            case .replicate(let slot): cluster.replicate([registry[slot].key], at: step.now)
+            case .replicateHeartbeat(let slot): cluster.replicateRenewal(of: slot, at: step.now)
+            case .remove(let slot, let reason):
+                // The cancel has the version of the instance, so that a register which this node
+                // has not heard of outlives it.
+                let old = registry[slot]
+                remove(slot, cancelled: old.version, in: &step)
+                step.record(
+                    .cancelled, old.key, version: old.version, origin: own.origin,
+                    text: Array(reason.utf8))
+                cluster.replicate([old.key], at: step.now)
+            }
+        }
+    }
+
+    mutating func advanceChecks(in step: inout Step) {
+        if hasHealthWork {
+            if checks.takeReviewDue(at: step.now) {
+                if checks.hasDeclaredChecks {
+                    cluster.pingCheckers(silentFor: CheckScheduler.pingInterval, in: &step)
+                }
+                if !checks.isEmpty { checks.reviewOwners(among: checkers(), in: &step) }
+                reviewLegacyPeers(in: &step)
+            }
+            checks.advance(leases.heartbeats, in: &step)
+        }
+        checks.reviewDoubt(leases.heartbeats, in: &step)
+        carryOutCheckActions(in: &step)
+    }
+
+    mutating func checkers() -> Roster.Nodes {
+        cluster.checkers(isServing: !cluster.address.isEmpty && !watches.isStopping)
+    }
+
+    mutating func testify(_ inquiries: [Inquiry], in step: inout Step) -> [Testimony] {
+        var testimonies: [Testimony] = []
+        for (position, inquiry) in inquiries.enumerated() {
+            let slot = registry.find(inquiry.key)
+            guard
+                var testimony = checks.testify(
+                    inquiry, about: slot, leases.heartbeats, at: step.now)
+            else { continue }
+            testimony.inquiry = UInt32(position)
+            testimonies.append(testimony)
+        }
+        carryOutCheckActions(in: &step)
+        return testimonies
+    }
+}

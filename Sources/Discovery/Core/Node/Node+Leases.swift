@@ -1,0 +1,87 @@
+/// Renewals, and the evictions that follow without them.
+extension Node {
+    /// The hot path.
+    mutating func renew(_ key: Span<UInt8>, _ renewal: Renewal, in step: inout Step) -> Outcome {
+        step.journal.statistics.renewals += 1
+        guard let slot = registry.find(key) else {
+            if renewal.sender.isClient { noteUnknown(key, at: step.now) }
+            return .notFound(hasSiblings: registry.hasSiblings(of: key))
+        }
+        if !renewal.sender.isClient,
+            let conflict = renewal.conflict(
+                with: registry[slot], renewed: registry.slots[Int(slot)].renewed)
+        {
+            return conflict
+        }
+        noteHeartbeat(of: slot, age: 0, from: renewal.sender, in: &step)
+        if !successors.isIdle { successors.noteRenewal(of: slot, registry, &leases, in: &step) }
+        if let channel = renewal.channel { watchPorts(of: slot, on: channel, at: step.now) }
+        return .renewed(registry[slot], renewed: step.wall.nanoseconds)
+    }
+
+    /// The client has renewed `age` nanoseconds ago, here or at a peer.
+    mutating func noteHeartbeat(of slot: Slot, age: Int64, from sender: Sender, in step: inout Step)
+    {
+        let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
+        guard age < known else { return }
+        registry.renew(slot, wall: step.wall - age)
+        // The store has the time of a heartbeat that was this old.
+        if known >= settings.overdueAfter || leases.isOverdue(slot) { registry.markUnsaved(slot) }
+        leases.renew(slot, at: step.now - age, isHere: sender.isClient)
+        noteSignOfLife(of: slot, in: &step)
+        cluster.replicateRenewal(of: slot, from: sender, at: step.now)
+    }
+
+    /// Called when a client renews an instance that is not here. One that was cancelled or evicted
+    /// here is no sign of an empty start: the node knows what became of it.
+    mutating func noteUnknown(_ key: Span<UInt8>, at now: Instant) {
+        guard watches.readiness.looksForSigns(at: now) else { return }
+        if removals.holds(InstanceKey(packed: key.copied), at: now) { return }
+        watches.readiness.noteBetterInformedClient()
+    }
+
+    /// Removes instances whose lease has ended. `Leases` says which, and how many at once.
+    mutating func evictLapsed(in step: inout Step) {
+        findOverdue(in: &step)
+        var budget = settings.evictionsPerStepMax
+        while budget > 0, let slot = leases.nextEviction(at: step.now) {
+            budget -= 1
+            let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: step.now))
+            step.log(.evicted(instance.key, silence: age, exemption: leases[slot].exemption))
+            evict(slot, version: instance.version, in: &step)
+        }
+        leases.endEvictions(isInterrupted: budget == 0)
+        // The last evictions may have ended a self-preservation.
+        findOverdue(in: &step)
+    }
+
+    private mutating func findOverdue(in step: inout Step) {
+        let now = step.now
+        leases.check(at: now, notes: &step.effects)
+        // A start must not take these for alive.
+        for slot in leases.newlyQuiet + leases.newlyOverdue { registry.markUnsaved(slot) }
+        if leases.newlyOverdue.isEmpty { return }
+        cluster.queryRenewals(of: leases.newlyOverdue, registry, at: now)
+        for slot in leases.newlyOverdue {
+            let lastHeard = leases.heartbeats[slot].time
+            successors.noteOverdue(registry[slot], at: slot, lastHeard: lastHeard, now: now)
+        }
+    }
+
+    mutating func evict(_ slot: Slot, version: Int64, in step: inout Step) {
+        step.journal.statistics.evictions += 1
+        let (key, now) = (registry[slot].key, step.now)
+        let isReplaced = leases[slot].exemption == .replaced
+        step.record(
+            .evicted, key, version: version,
+            origin: leases.heartbeats[slot].isHere ? own.origin : [],
+            silence: leases.heartbeats.age(of: slot, at: now),
+            text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
+        if !key.isOfNode, cluster.mayHaveMissed(key) {
+            let last = records.record(at: slot, now).unmarked
+            removals.keepLapsed(last, at: now)
+        }
+        remove(slot, cancelled: nil, in: &step)
+        removals.addEviction(key, version: version, at: now)
+    }
+}

@@ -1,0 +1,210 @@
+/// Takes in the records of peers and of the store. There is no other way in for them.
+///
+/// Merging is not commutative: it reads the clock, the leases and the tombstones, and may issue a
+/// version. Nodes converge all the same. Of two records of a key, all nodes prefer the same one:
+/// the higher version, then a cancel, then a fixed order of contents. Where that would be wrong, a
+/// node issues a version above both and replicates it like a client's write. It does so only for a
+/// register that the other record has missed, so that ends. Anti-entropy then brings every node the
+/// greatest record. Evictions are not agreed on: each node evicts by its own `Heartbeats`.
+extension Node {
+    mutating func merge(_ record: Record, in step: inout Step) -> Merged {
+        if step.isTooFarAhead(record.version), !record.key.isHealth {
+            step.journal.statistics.refusedVersions += 1
+            step.log(.versionRefused(record.key, version: record.version), throttledAs: "version")
+            return .refused(.tooFarAhead("dirty_timestamp"))
+        }
+        if let slot = own.slot, record.key == own.key { return mergeSelf(record, slot, in: &step) }
+        let slot = registry.find(record.key)
+        guard let state = record.state else { return mergeByVersion(record, slot, in: &step) }
+        if let mark = state.content.drainMark { return merge(record, state, mark, in: &step) }
+        guard settings.isHealthAware,
+            state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true
+        else { return mergeByVersion(record, slot, in: &step) }
+        return mergeWithHealth(record, state, slot, in: &step)
+    }
+
+    /// The evidence of checks has its own version, so either half of the record may be the newer.
+    private mutating func mergeWithHealth(
+        _ record: Record, _ state: Record.State, _ known: Slot?, in step: inout Step
+    ) -> Merged {
+        let wasEvicted =
+            known == nil && removals.evictionVersion(of: record.key, at: step.now) != nil
+        guard
+            let decoded = HealthDecoding(
+                record, state, held: known.map { registry[$0] }, wasEvicted: wasEvicted)
+        else { return .same }
+        var merged = mergeByVersion(decoded.record, known, in: &step)
+        guard let slot = known ?? registry.find(record.key) else { return merged }
+        switch (merged, mergeEvidence(decoded.state, into: slot, in: &step)) {
+        case (.same, .newer): merged = .taken
+        case (.same, .older): merged = .stale(records.record(at: slot, step.now))
+        case (.stale, .newer), (.taken, .older): cluster.replicate([record.key], at: step.now)
+        default: break
+        }
+        // Evidence that came while the instance was evicted was dropped. The peers send it back.
+        if wasEvicted, checks.isChecked(slot) { cluster.replicate([record.key], at: step.now) }
+        if decoded.needsReissue(of: registry[slot], cluster.gaps) {
+            commit(.reissue(for: .health), to: slot, in: &step)
+        }
+        return merged
+    }
+
+    private mutating func mergeEvidence(_ state: Record.State, into slot: Slot, in step: inout Step)
+        -> CheckScheduler.Comparison
+    {
+        defer { carryOutCheckActions(in: &step) }
+        return checks.merge(state, into: slot, held: registry[slot].content, in: &step)
+    }
+
+    private mutating func mergeByVersion(_ record: Record, _ slot: Slot?, in step: inout Step)
+        -> Merged
+    {
+        if let slot, registry[slot].version > record.version {
+            return .stale(records.record(at: slot, step.now))
+        }
+        switch record.kind {
+        case .cancelled: return mergeCancel(record, slot, in: &step)
+        case .evicted: return slot.map { mergeEviction(record, $0, in: &step) } ?? .same
+        case .instance(let state): return mergeInstance(record, state, slot, in: &step)
+        case .drained(let drain): return mergeDrain(record, drain, in: &step)
+        case .critical(let reason): return mergeVerdict(record, reason, in: &step)
+        }
+    }
+
+    // MARK: Removals
+
+    private mutating func mergeCancel(_ record: Record, _ slot: Slot?, in step: inout Step)
+        -> Merged
+    {
+        let age = max(0, record.silence)
+        guard let slot else {
+            if let known = removals.cancel(of: record.key, at: step.now),
+                known.version >= record.version
+            {
+                return known.version == record.version ? .same : .stale(known)
+            }
+            removals.addCancel(
+                record.key, version: record.version, age: age, isLasting: record.isLasting,
+                at: step.now)
+            return .taken
+        }
+        // Versions do not show whether the client has registered here since the cancel, because the
+        // clocks of two nodes differ. `since` is negative if the clock was set back meanwhile.
+        let held = registry[slot]
+        let since = step.wall - held.registered
+        if !own.origin.isEmpty, registry.origins[held.origin] == own.origin,
+            (0..<age).contains(since)
+        {
+            restamp(slot, to: step.nextVersion(after: record.version), in: &step)
+            step.log(.survivedCancel(registry[slot]))
+            return .stale(records.record(at: slot, step.now))
+        }
+        remove(slot, cancelled: record.version, age: age, isLasting: record.isLasting, in: &step)
+        step.log(.removed(record.key))
+        step.record(
+            .cancelled, record.key, version: record.version, at: step.wall - age
+        )
+        return .taken
+    }
+
+    /// A peer has evicted the instance. This node follows if the lease is over here too.
+    private mutating func mergeEviction(_ record: Record, _ slot: Slot, in step: inout Step)
+        -> Merged
+    {
+        let age = leases.heartbeats.age(of: slot, at: step.now)
+        // A peer that knows only the node's lease would respond to an older heartbeat with the
+        // eviction again.
+        if age < min(leases.overdueAfter(of: slot), settings.overdueAfter) {
+            return .stale(records.record(at: slot, step.now))
+        }
+        if age < leases.length(of: slot) || leases.awaitsRenewals(at: step.now) { return .same }
+        step.log(.evictedElsewhere(record.key, silence: age))
+        evict(slot, version: record.version, in: &step)
+        return .taken
+    }
+
+    /// The response to a peer that has an instance which is gone here; nil if it may come back.
+    mutating func rejectRemoved(
+        _ key: InstanceKey, version: Int64, heartbeatAge: Int64,
+        _ declared: Declarations = Declarations(), in step: borrowing Step
+    ) -> Merged? {
+        switch removals.admit(key, version: version, heartbeatAge: heartbeatAge, declared, in: step)
+        {
+        case .admitted: return nil
+        case .unproven: return .same
+        case .cancelled(let cancel): return .stale(cancel)
+        case .evicted(let age):
+            // After a pause, this node may itself be wrong about which clients are dead.
+            guard !cluster.gaps.contestsEviction(heartbeatAge: age, settings),
+                !pauses.isJustOver(at: step.now),
+                let eviction = removals.eviction(of: key, at: step.now)
+            else { return .same }
+            return .stale(eviction)
+        }
+    }
+
+    // MARK: Instances
+
+    private mutating func mergeInstance(
+        _ record: Record, _ state: Record.State, _ slot: Slot?, in step: inout Step
+    ) -> Merged {
+        if let slot, case let old = registry[slot], old.version == record.version {
+            if old.holdsSame(state.content, state.status) { return .same }
+            // A legacy peer gives back the status of a projection. A node that has learned the
+            // instance from it takes over the client's status from the others.
+            if old.status != old.ownStatus, old.content == state.content { return .same }
+            if !old.loses(to: state.content, state.status) {
+                return .stale(records.record(at: slot, step.now))
+            }
+        }
+        let spec = settings.spec(of: record.key, state)
+        if slot == nil,
+            let rejected = rejectRemoved(
+                record.key, version: record.version, heartbeatAge: record.silence, spec.declared,
+                in: step)
+        {
+            return rejected
+        }
+        var record = record
+        record.silence = step.aged(record.silence)
+        if let missed = registerMissed(by: record, slot, at: step.now),
+            let merged = reinstate(missed, in: &step)
+        {
+            return merged
+        }
+        guard let rejection = put(record, state, spec, in: &step) else { return .taken }
+        if case .refused(.overloaded, let message) = rejection { step.log(.limitReached(message)) }
+        return .refused(rejection)
+    }
+
+    /// A later register than that of the record, which this node holds or has evicted. It comes
+    /// with the record's sign of life, and with what a `set` has changed there.
+    private mutating func registerMissed(by record: Record, _ slot: Slot?, at now: Instant)
+        -> Record?
+    {
+        if let slot {
+            guard record.state?.amendment != nil else { return nil }
+            return record.rebased(on: records.record(at: slot, now).unmarked, settings)
+        }
+        guard var last = removals.lapsedRecord(of: record.key, at: now) else { return nil }
+        last.silence = record.silence
+        return last.version > record.version ? last : record.rebased(on: last, settings)
+    }
+
+    /// Stores a register that a peer has missed, and replicates it.
+    private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
+        guard var state = record.state else { return nil }
+        let spec = settings.spec(of: record.key, state)
+        if let slot = registry.find(record.key) {
+            state.checkHeaders = checks.headers(of: slot, keptIn: spec.declared.checks)
+        }
+        guard put(record, state, spec, in: &step) == nil, let slot = registry.find(record.key)
+        else {
+            return nil
+        }
+        _ = mergeEvidence(state, into: slot, in: &step)
+        step.log(.reinstated(registry[slot]))
+        cluster.replicate([record.key], at: step.now)
+        return .stale(records.record(at: slot, step.now))
+    }
+}

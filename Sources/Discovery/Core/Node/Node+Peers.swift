@@ -1,0 +1,196 @@
+/// Routes between the `Cluster`, which sends, and the merge of what arrives.
+extension Node {
+    /// The cluster's part of a step, after the inputs have been applied.
+    mutating func advanceCluster(in step: inout Step) {
+        if cluster.needsMembers {
+            let departures = cluster.updateMembers(registry, own: own.key, in: &step)
+            noteMembers(after: departures, at: step.now)
+        }
+        if cluster.hasDeadlines { cluster.expireAcks(until: step.now, in: &step) }
+        let peers = (0..<cluster.peerCount).lazy.map(PeerIndex.init)
+        for peer in peers where cluster.hasRound(with: peer) {
+            continueRound(with: peer, in: &step)
+        }
+        if cluster.finishBootstrap(instances: registry.instanceCount, in: &step) {
+            watches.readiness.notePortOpen(at: step.now)
+        }
+        for peer in peers where cluster.isSyncDue(with: peer, at: step.now) {
+            cluster.beginSync(with: peer, records, in: &step)
+        }
+        for peer in peers where cluster.prepareBatch(for: peer, in: &step) {
+            cluster.sendBatch(to: peer, records, in: &step)
+        }
+        if checks.isEmpty || !checks.hasInquiries { return }
+        for peer in peers {
+            let inquiries = checks.nextInquiries(
+                to: cluster.address(of: peer), cluster.settings, leases.heartbeats, at: step.now)
+            if let inquiries { cluster.send(inquiries, to: peer, in: &step) }
+        }
+    }
+
+    mutating func noteMembers(after departures: Cluster.Departures, at now: Instant) {
+        for address in departures.addresses { checks.dropInquiries(to: address) }
+        for zone in departures.unreachableZones { checks.noteForgottenNode(in: zone) }
+        checks.noteNodes(checkers(), at: now)
+    }
+
+    private mutating func continueRound(with peer: PeerIndex, in step: inout Step) {
+        for _ in 0..<cluster.mergeBudget {
+            guard let (record, isCatchUp) = cluster.nextRecord(from: peer) else { break }
+            step.input.isCatchUp = isCatchUp
+            let merged = merge(record, in: &step)
+            if case .taken = merged { noteTaken(record.key, from: peer, in: &step) }
+            cluster.noteMerged(merged, record.key, from: peer, at: step.now)
+        }
+        step.input.isCatchUp = false
+        guard cluster.mayContinueRound(with: peer),
+            cluster.continueRound(with: peer, records, in: &step)
+        else { return }
+        watches.readiness.noteCaughtUp(in: &step)
+    }
+
+    private mutating func noteTaken(_ key: InstanceKey, from peer: PeerIndex, in step: inout Step) {
+        if cluster.gaps(of: peer).contains(.exchange) { overruleLegacyWrite(of: key, in: &step) }
+    }
+
+    // MARK: Responses of peers
+
+    mutating func receive(_ reply: PeerReply, to call: UInt64, in step: inout Step) {
+        if eventQueries.awaits(call) {
+            if let survey = eventQueries.take(reply, to: call) { respond(to: survey, in: &step) }
+            return
+        }
+        guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
+        let peer = contact.peer
+        if contact.isGivenUp { checks.dropInquiries(to: cluster.address(of: peer)) }
+        if let transition = contact.transition {
+            checks.noteNodes(checkers(), at: step.now)
+            let isReunion = transition == .found || transition == .recovered
+            if isReunion, !cluster.address.isEmpty { leases.noteReunion(at: step.now) }
+        }
+        guard contact.hasResponded else { return }
+        if hasHealthWork { legacy.note(cluster.gaps) }
+        if cluster.gaps(of: peer).contains(.exchange) { beginMarkingDrains(in: &step) }
+        switch cluster.conclude(call, to: peer, reply.outcome, in: &step) {
+        case .changes(let reply, let sent): take(reply, to: sent, from: peer, in: &step)
+        case .testimonies(let testimonies):
+            let address = cluster.address(of: peer)
+            checks.takeTestimonies(testimonies, from: address, leases.heartbeats, in: &step)
+            carryOutCheckActions(in: &step)
+        case .sync(let kind, let reply):
+            cluster.advanceRound(with: peer, after: kind, reply, records, in: &step)
+        case nil: break
+        }
+    }
+
+    /// Takes the later heartbeats and newer records, of which there is at most one for each that
+    /// was sent.
+    private mutating func take(
+        _ reply: ChangesReply, to sent: Changes, from peer: PeerIndex, in step: inout Step
+    ) {
+        for heard in reply.heard.prefix(sent.renewals.count)
+        where Int(heard.renewal) < sent.renewals.count {
+            let renewal = sent.renewals[Int(heard.renewal)]
+            let key = sent.bytes.span.extracting(renewal.key.range)
+            guard let slot = registry.find(key), registry[slot].version == renewal.version else {
+                continue
+            }
+            noteHeartbeat(of: slot, age: heard.silence, from: sent.sender, in: &step)
+        }
+        for record in reply.newer.prefix(sent.records.count + sent.renewals.count) {
+            switch mergeAndPassOn(record, from: sent.sender, in: &step) {
+            case .taken:
+                step.journal.statistics.conflicts += 1
+                noteTaken(record.key, from: peer, in: &step)
+            case .stale: cluster.resend(record.key, to: peer, at: step.now)
+            case .same, .refused: break
+            }
+        }
+    }
+
+    // MARK: Requests of peers
+
+    mutating func take(_ changes: Changes, in step: inout Step) -> ChangesReply {
+        var (reply, size) = (ChangesReply(), 0)
+        (reply.refused, reply.missed) = (
+            changes.unreadable, checks.isEmpty ? [] : cluster.missedAddresses
+        )
+        let bytesMax = settings.cluster.replyBytesMax
+        // Anti-entropy finds what the response has no room for.
+        func sendBack(_ record: Record) {
+            if size >= bytesMax { return }
+            reply.newer.append(record)
+            size += record.sizeEstimate
+        }
+        step.journal.statistics.recordsReceived += changes.records.count
+        step.journal.statistics.renewalsReceived += changes.renewals.count
+        for record in changes.records {
+            switch mergeAndPassOn(record, from: changes.sender, in: &step) {
+            case .taken, .same: break
+            case .stale(let newer): sendBack(newer)
+            case .refused: reply.refused.append(record.key)
+            }
+        }
+        for (index, renewal) in changes.renewals.enumerated() {
+            let key = changes.bytes.span.extracting(renewal.key.range)
+            guard let slot = registry.find(key) else {
+                let rejected = rejectRemoved(
+                    InstanceKey(packed: key.copied), version: renewal.version,
+                    heartbeatAge: renewal.silence, in: step)
+                if case .stale(let removal)? = rejected { sendBack(removal) }
+                if case nil = rejected { reply.wanted.append(UInt32(index)) }
+                continue
+            }
+            let version = registry[slot].version
+            if version != renewal.version {
+                if version < renewal.version { reply.wanted.append(UInt32(index)) }
+                if version > renewal.version { sendBack(records.record(at: slot, step.now)) }
+                guard hasHealthWork, cluster.gaps.isSameWrite(version, renewal.version) else {
+                    continue
+                }
+            }
+            if let age = take(renewal, of: slot, from: changes.sender, in: &step) {
+                reply.heard.append(ChangesReply.Heard(renewal: UInt32(index), silence: age))
+            }
+        }
+        return reply
+    }
+
+    /// An overdue renewal is a query, and gets the age of a later heartbeat if there is one. It
+    /// renews nothing: nodes that query each other would keep dead instances alive.
+    @inline(__always)
+    private mutating func take(
+        _ renewal: Changes.Renewal, of slot: Slot, from sender: Sender, in step: inout Step
+    ) -> Int64? {
+        let overdueAfter = leases.overdueAfter(of: slot)
+        guard renewal.silence < overdueAfter else {
+            let age = leases.heartbeats.age(of: slot, at: step.now)
+            return age < overdueAfter ? age : nil
+        }
+        noteHeartbeat(of: slot, age: renewal.silence, from: sender, in: &step)
+        if !successors.isIdle { successors.noteRenewal(of: slot, registry, &leases, in: &step) }
+        return nil
+    }
+
+    private mutating func mergeAndPassOn(_ record: Record, from sender: Sender, in step: inout Step)
+        -> Merged
+    {
+        let merged = merge(record, in: &step)
+        switch merged {
+        case .taken: cluster.replicate([record.key], from: sender, at: step.now)
+        case .same where record.kind != .evicted:
+            // If this node knows the record from anti-entropy, its zone has not got it yet.
+            cluster.replicate([record.key], from: sender, at: step.now)
+            // The record also has the age of the last heartbeat, which may be a later one.
+            if record.state != nil, let slot = registry.find(record.key) {
+                noteHeartbeat(of: slot, age: record.silence, from: sender, in: &step)
+            }
+        case .same, .stale, .refused: break
+        }
+        return merged
+    }
+}
+
+extension Changes {
+    fileprivate var sender: Sender { isSameZone ? .ownZone : .otherZone }
+}

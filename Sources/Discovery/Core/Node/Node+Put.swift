@@ -1,0 +1,126 @@
+/// Stores a newer version of an instance, from a client, a peer or the store, and puts what it
+/// declares into effect.
+extension Node {
+    /// Returns a rejection if a limit is reached.
+    mutating func put(
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, in step: inout Step
+    ) -> Outcome? {
+        guard let slot = registry.find(record.key) else {
+            return add(record, state, spec, in: &step)
+        }
+        if spec.content.packed.count > registry[slot].content.packed.count,
+            let rejection = rejectForMemory(in: &step)
+        {
+            return rejection
+        }
+        replace(slot, record, state, spec, in: &step)
+        leases.renew(slot, at: step.now - record.silence, isHere: record.origin == own.origin)
+        noteSignOfLife(of: slot, in: &step)
+        // A peer that has restarted registers the same content in a newer version. Consumers see
+        // no change, but this node may call it again at once.
+        noteChange(of: registry.app(of: slot))
+        return nil
+    }
+
+    private mutating func add(
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, in step: inout Step
+    ) -> Outcome? {
+        let key = record.key
+        let packed = key.packed.span
+        let (appKey, zone) = (
+            packed.extracting(key.application.range), packed.extracting(key.zone.range)
+        )
+        let known = registry.findApp(appKey)
+        if let rejection = rejectForMemory(in: &step) { return rejection }
+        if let rejection = rejectForCount(in: known, zone: zone, &step) { return rejection }
+        let app = known ?? registry.ensureApp(appKey)
+        let slot = insert(record, state, spec, into: app, in: &step)
+        let instance = registry[slot]
+        removals.forget(key)
+        // An instance that starts in the future has the time of a clock that is ahead.
+        let isAhead = state.upSince > step.wall + 2 * Duration.second
+        // A fresh register arrives within a second, so the client of an older record has renewed.
+        leases.grant(
+            slot, zone: zone, spec.declared, at: step.now - record.silence,
+            hasRenewed: record.silence >= Duration.second, isHere: record.origin == own.origin,
+            claim: isAhead ? .nothing : .addressOrPlace)
+        if !spec.declaresNothing {
+            checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
+        }
+        publish(app, version: record.version, in: &step)
+        step.log(.added(instance))
+        step.logInvalidWeight(of: instance)
+        step.record(
+            .registered, key, version: record.version, origin: record.origin, at: state.registered)
+        return nil
+    }
+
+    /// The lease goes on as it was.
+    mutating func replace(
+        _ slot: Slot, _ record: Record, _ state: Record.State, _ spec: InstanceSpec,
+        in step: inout Step
+    ) {
+        let old = registry[slot]
+        let (before, declared) = (old.declared, spec.declared)
+        // A register may come from a new process, of which nothing is known.
+        let isNewProcess = state.registered != old.registered
+        let hasNewLease =
+            before.lifetime != declared.lifetime
+            || before.renewalInterval != declared.renewalInterval
+        if isNewProcess || hasNewLease || !old.content.hasSameAddresses(as: spec.content) {
+            dropVerdict(on: slot, in: &step)
+            crashes.forgetPorts(of: slot)
+        }
+        if hasNewLease {
+            let key = old.key
+            leases.regrant(
+                slot, zone: key.packed.span.extracting(key.zone.range), declared, at: step.now)
+        }
+        if before.checksToRun != declared.checksToRun {
+            checks.forget(slot)
+            commit(.check(nil, isHidden: false), to: slot, in: &step)
+        }
+        checks.update(slot, old.key, declared, state, isNewProcess: isNewProcess, in: &step)
+        carryOutCheckActions(in: &step)
+        registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
+        registry.setAmendment(state.amendment, of: slot)
+        commit(.write(record, state, spec), to: slot, in: &step)
+    }
+
+    // MARK: Limits
+
+    /// Once the instances take all the memory that they may, nothing is added and nothing grows.
+    /// Renewals still work.
+    mutating func rejectForMemory(in step: inout Step) -> Outcome? {
+        let byteCount =
+            registry.byteCount + registry.populatedCount * App.byteCount + checks.declaredBytes
+            + registry.externalIDs.byteCount
+        if byteCount < settings.instanceBytesMax { return nil }
+        step.journal.statistics.refusedForMemory += 1
+        let message =
+            "the instances on this node take all the memory that they may: "
+            + "\(settings.instanceBytesMax >> 20) MB, half of limits.memory_megabytes"
+        return .refused(.overloaded, message)
+    }
+
+    /// `app`: that of a new instance, if the registry knows it.
+    private mutating func rejectForCount(in app: AppIndex?, zone: Span<UInt8>, _ step: inout Step)
+        -> Outcome?
+    {
+        if registry.instanceCount >= settings.instancesMax {
+            return step.reject(forLimit: "registry.instances_max", settings.instancesMax)
+        }
+        if registry.populatedCount >= settings.appsMax,
+            app.map({ registry.apps[Int($0)].instanceCount }) ?? 0 == 0
+        {
+            return step.reject(forLimit: "registry.apps_max", settings.appsMax)
+        }
+        guard let app, registry.apps[Int(app)].zones.count >= NodeSettings.zonesPerAppMax,
+            registry.apps[Int(app)].zoneIndex(zone) == nil
+        else { return nil }
+        return .refused(
+            .invalid,
+            "an application may be in at most \(NodeSettings.zonesPerAppMax) zones: use the name "
+                + "of the data centre as zone")
+    }
+}

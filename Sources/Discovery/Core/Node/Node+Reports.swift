@@ -1,0 +1,162 @@
+/// What operators, the server and tests are shown of a node. None of this changes an instance.
+extension Node {
+    package var id: NodeID { cluster.id }
+    package var statistics: NodeStatistics { journal.statistics }
+    package var isStopping: Bool { watches.isStopping }
+    /// Whether the node does not listen yet.
+    package var isJoining: Bool { cluster.address.isEmpty }
+    package var isProtectedAtStart: Bool { watches.readiness.isProtected }
+    package var isSelfPreserving: Bool { leases.isSelfPreserving }
+
+    // MARK: Sizes
+
+    /// The memory for an app that exists only because one poll waits for it.
+    package static let askedAppBytes = App.byteCount + Watches.subscriptionBytes
+
+    /// Roughly the memory that the node takes, without the views.
+    package var byteCount: Int {
+        mutating get {
+            registry.byteCount + registry.detailBytes + registry.appCount * App.byteCount
+                + watches.byteCount
+                + (removals.count + registry.amendments.count) * 250 + removals.lapsedBytes
+                + successors.byteCount + checks.byteCount + registry.externalIDs.byteCount
+                + registry.historyCount * History.entryBytes + registry.changeLog.byteCount
+        }
+    }
+
+    package var instanceCount: Int { registry.instanceCount }
+    package var applicationCount: Int { registry.appCount }
+    package var waiterCount: Int { watches.waiterCount }
+    package var tombstoneCount: Int { removals.cancelCount }
+    package var tombstonesDropped: Int { removals.droppedCount }
+    package var census: Census { registry.census }
+    package var drainCount: Int { registry.drains.activeCount }
+    package var overdueCount: Int { leases.overall.significant.overdue }
+    package var expectedCount: Int { leases.overall.significant.expected }
+
+    /// Drops all views, because memory is short. They can be made again.
+    package mutating func dropViews() { watches.dropViews(&registry) }
+
+    // MARK: Peers and store
+
+    /// `/nodes`: this node and the others of its zone.
+    package var nodes: [NodeEntry] { cluster.nodes(ofAllZones: false) }
+    /// The peers that are sent the writes made here, in no particular order.
+    package var targets: [String] { cluster.targetAddresses }
+    /// Whether every reachable target has acknowledged everything.
+    package var isFlushed: Bool { cluster.isFlushed }
+    /// How many clients wait until peers have their writes.
+    package var waitingWrites: Int { cluster.waitingWrites }
+    /// How many announced nodes are not called because there are too many.
+    package var membersRefused: Int { cluster.membersRefused }
+
+    package func peerReports(at now: Moment) -> [PeerReport] { cluster.reports(at: now.instant) }
+
+    package var unsavedCount: Int { store.unsavedCount(slotCount: registry.slots.count) }
+
+    package func countUnstored() -> Int { store.countUnstored(records) }
+
+    package func savingLag(at now: Int64) -> Int64 { store.lag(at: Instant(now)) }
+
+    /// `moment` is by this machine's clock, right or wrong, like the time of a transaction.
+    package func snapshot(at moment: Moment) -> Snapshot {
+        let holdsAll = watches.readiness.holdsAll(at: moment.instant)
+        return Snapshot(records, events: journal.events, holdsAll: holdsAll, at: moment)
+    }
+
+    // MARK: Instances
+
+    package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
+
+    /// All instances of an app, in no particular order; nil if there are none.
+    package func held(_ key: AppKey) -> (
+        latest: Int64, instances: [Instance], schedule: ZoneSchedule?
+    )? {
+        guard let app = registry.findApp(key.packed.span).map({ registry.apps[Int($0)] }),
+            app.instanceCount > 0
+        else { return nil }
+        return (app.latest(), app.zones.flatMap(\.members).map(\.instance), app.schedule)
+    }
+
+    package func drains(at now: Moment) -> [DrainEntry] { registry.drainEntries(at: now) }
+
+    package var healthReport: HealthReport {
+        checks.report(crashed: crashes.verdicts.slots, permanent: leases.permanents.count)
+    }
+
+    package func report(at now: Moment) -> NodeReport { report(journal.statistics, at: now) }
+
+    private func report(_ statistics: NodeStatistics, at now: Moment) -> NodeReport {
+        NodeReport(
+            statistics: statistics, instances: census, applications: applicationCount,
+            waiters: waiterCount, tombstones: tombstoneCount, tombstonesDropped: tombstonesDropped,
+            drains: drainCount, health: healthReport, expected: expectedCount,
+            overdue: overdueCount,
+            isSelfPreserving: isSelfPreserving, isProtectedAtStart: isProtectedAtStart,
+            withholdsEmpty: watches.readiness.withholdsEmpty(at: now.instant),
+            isStopping: isStopping,
+            isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
+            savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),
+            membersRefused: membersRefused)
+    }
+
+    mutating func inspect(_ env: [UInt8], _ key: AppKey?, in step: inout Step) -> Inspection {
+        let app = key.flatMap { registry.findApp($0.packed.span) }
+        var health: [InstanceKey: Health] = [:]
+        for zone in app.map({ registry.apps[Int($0)].zones }) ?? [] where hasHealthWork {
+            for member in zone.members {
+                health[member.instance.key] = member.instance.conditions.health
+            }
+        }
+        let (drains, now) = (listDrains(in: &step), step.now)
+        return Inspection(
+            at: step.moment, report: report(step.journal.statistics, at: step.moment),
+            catalogLatest: watches.catalogLatest(of: env), drains: drains,
+            events: step.journal.events,
+            app: app.map { watches.inspect($0, &registry, at: now) }, health: health)
+    }
+
+    mutating func respond(to survey: EventSurvey, in step: inout Step) {
+        let rows = rows(of: survey.query, at: step.now)
+        let report = survey.report(rows: rows, isSelfPreserving: leases.isSelfPreserving)
+        step.respond(to: survey.request, .events(report))
+    }
+
+    /// The instances with the hostname that the query names, hidden ones too.
+    private func rows(of query: EventQuery, at now: Instant) -> [EventReport.Row] {
+        guard !query.hostname.isEmpty, let app = registry.findApp(query.app.packed.span) else {
+            return []
+        }
+        var zones = registry.apps[Int(app)].zones.map(\.name)
+        for key in registry.apps[Int(app)].hiddenCount > 0 ? checks.hiddenKeys : [] {
+            let zone = Array(key.packed[key.zone.range])
+            if key.app == query.app, !zones.contains(zone) { zones.append(zone) }
+        }
+        return zones.prefix(EventReport.rowsMax).compactMap { zone in
+            guard let key = InstanceKey(query.app, zone: zone, hostname: query.hostname),
+                let slot = registry.find(key)
+            else { return nil }
+            let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: now))
+            return EventReport.Row(
+                key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
+                isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
+                isPermanent: leases.isPermanent(slot), isHidden: instance.isHidden,
+                checker: checks.owner(of: slot))
+        }
+    }
+
+    /// Checks all running counts by counting again. O(n): only tests call this.
+    package func checkInvariants() {
+        for slot in registry.allSlots {
+            let (conditions, entry) = (registry[slot].conditions, checks.entries.entry(of: slot))
+            precondition(
+                conditions.crash == crashes.verdicts[slot]?.evidence
+                    && conditions.check?.state ?? .passing == entry?.state ?? .passing,
+                "a condition is not committed")
+        }
+        leases.checkInvariants()
+        crashes.checkInvariants()
+        registry.checkInvariants()
+        watches.checkInvariants(registry)
+    }
+}

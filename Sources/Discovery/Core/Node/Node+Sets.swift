@@ -1,0 +1,162 @@
+extension Node {
+    /// All or nothing: looks everything up and makes every new content before it stores anything.
+    /// Returns the cost, as the number of bytes that could have been copied meanwhile.
+    mutating func set(_ id: RequestID, _ request: SetRequest, in step: inout Step) -> Int {
+        step.journal.statistics.sets += 1
+        if !request.sender.isClient, step.isTooFarAhead(request.version) {
+            step.respond(to: id, .tooFarAhead("set_timestamp"))
+            return 0
+        }
+        var cost = request.changes.count * Backlogs.bytesPerLookUp
+        switch plans(for: request, &cost) {
+        case .refused(let rejection): step.respond(to: id, rejection)
+        case .made(let plans):
+            if plans.contains(where: \.isLarger), let rejection = rejectForMemory(in: &step) {
+                step.respond(to: id, rejection)
+                return cost
+            }
+            let changed = plans.compactMap { carryOut($0, request, in: &step) }
+            if request.sender.isClient {
+                cluster.replicate(changed, for: id, in: &step)
+            } else {
+                cluster.replicate(changed, from: request.sender, at: step.now)
+                step.respond(to: id, .done)
+            }
+        }
+        return cost
+    }
+
+    private enum Plans {
+        case made([Plan])
+        case refused(Outcome)
+    }
+
+    private mutating func plans(for request: SetRequest, _ cost: inout Int) -> Plans {
+        var plans: [Plan] = []
+        var named: Set<Slot> = []
+        for change in request.changes {
+            guard let slot = registry.find(change.key) else {
+                return .refused(
+                    .refused(
+                        .invalid, "hostname \(change.hostname) is not registered in this zone"))
+            }
+            if slot == own.slot { return .refused(.ownInstance) }
+            guard named.insert(slot).inserted else {
+                return .refused(.refused(.invalid, "hostname \(change.hostname) is given twice"))
+            }
+            let old = registry[slot]
+            if change.basis ?? old.version != old.version { return .refused(.changedMeanwhile) }
+            // A new version needs a new digest, which is computed from all bytes.
+            cost += old.content.packed.count
+            if change.metadata != .unchanged {
+                cost += old.content.metadataSize.entries * Backlogs.bytesPerLookUp
+            }
+            guard cost <= Node.setCostMax else {
+                return .refused(
+                    .refused(
+                        .invalid,
+                        "these hosts have too much metadata for one request: send fewer hosts"))
+            }
+            guard var content = merge(change.metadata, into: old.content) else {
+                let (bytes, entries) = (settings.metadataBytesMax, NodeSettings.metadataEntriesMax)
+                return .refused(
+                    .refused(
+                        .invalid,
+                        "metadata may have at most \(bytes) bytes and \(entries) entries, "
+                            + "together with what is stored already"))
+            }
+            content = content.withoutDrainMark
+            let state = Record.State(
+                content: content, status: change.status ?? old.ownStatus,
+                registered: old.registered, upSince: old.upSince)
+            let spec = settings.spec(of: old.key, state)
+            if request.sender.isClient,
+                let rejection = checks.rejection(
+                    of: spec.declared, after: old.declared, from: checks.source(of: slot))
+            {
+                return .refused(rejection)
+            }
+            plans.append(
+                Plan(
+                    slot: slot, spec: spec,
+                    keys: change.metadata.keys(changedIn: old.content),
+                    hasStatus: change.status != nil, isSetUp: change.status == .up,
+                    isLarger: content.packed.count > old.content.packed.count))
+        }
+        return .made(plans)
+    }
+
+    /// The most that one `set` may cost: some 8 ms, in which no other request is served. That is
+    /// enough for a thousand instances with 3 KB of metadata in a few entries each.
+    static let setCostMax = 4 << 20
+
+    /// Stores the new state of one instance, and returns its key. Returns nil if the `set` is
+    /// relayed, and not newer than what is here.
+    private mutating func carryOut(_ plan: Plan, _ request: SetRequest, in step: inout Step)
+        -> InstanceKey?
+    {
+        let (slot, old) = (plan.slot, registry[plan.slot])
+        var state = Record.State(
+            content: plan.spec.content, status: plan.spec.status, registered: old.registered,
+            upSince: plan.isSetUp ? step.wall : old.upSince)
+        state.amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
+        state.amendment?.add(keys: plan.keys, hasStatus: plan.hasStatus)
+        state.source = checks.source(of: slot).bytes
+        state.checkHeaders = checks.headers(of: slot, keptIn: plan.spec.declared.checks)
+        var record = Record(
+            key: old.key, version: step.nextVersion(after: old.version), kind: .instance(state),
+            silence: Record.noHeartbeat)
+        if !request.sender.isClient, request.version > 0 {
+            record.version = request.version
+            guard case .taken = merge(record, in: &step) else { return nil }
+            overruleLegacyWrite(of: record.key, in: &step)
+            // The relaying node keeps its mark, which would overrule a status 2 that was set there.
+            if old.isCritical, plan.spec.status == .waiting {
+                commit(.reissue(for: .health), to: slot, in: &step)
+            }
+            return old.key
+        }
+        record.origin = request.sender.isClient ? own.origin : []
+        replace(slot, record, state, plan.spec, in: &step)
+        if request.renews { noteHeartbeat(of: slot, age: 0, from: .client, in: &step) }
+        return old.key
+    }
+
+    /// The new state that a `set` gives one instance.
+    private struct Plan {
+        let slot: Slot
+        let spec: InstanceSpec
+        let keys: [[UInt8]]
+        let hasStatus: Bool
+        let isSetUp: Bool
+        let isLarger: Bool
+    }
+
+    private mutating func merge(
+        _ metadata: SetRequest.Metadata, into content: InstanceContent
+    ) -> InstanceContent? {
+        switch metadata {
+        case .unchanged: content
+        case .merged(let entries):
+            settings.withinLimit(
+                content.merging(entries.withoutHealthMark, keepsOld: true))
+        case .cleared: content.merging([], keepsOld: false)
+        }
+    }
+}
+
+extension SetRequest.Metadata {
+    fileprivate func keys(changedIn content: InstanceContent) -> [[UInt8]] {
+        switch self {
+        case .unchanged: []
+        case .merged(let entries): entries.map(\.key)
+        case .cleared: content.unpacked.metadata.map(\.key)
+        }
+    }
+}
+
+extension SetRequest.Change {
+    fileprivate var hostname: String {
+        String(decoding: key.packed[key.hostname.range], as: UTF8.self)
+    }
+}

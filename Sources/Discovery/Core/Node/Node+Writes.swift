@@ -1,0 +1,123 @@
+/// Registers and cancels. A client's write always takes effect, so it gets a version above any that
+/// this node knows. A relayed one is merged.
+extension Node {
+    mutating func register(_ id: RequestID, _ registration: Registration, in step: inout Step) {
+        step.journal.statistics.registrations += 1
+        guard registration.sender.isClient else {
+            let record = registration.relayedRecord(
+                held: registry.instance(registration.key), at: step.wall)
+            let merged = merge(record, in: &step)
+            if case .refused(let rejection) = merged { return step.respond(to: id, rejection) }
+            // The relaying node does not say when it heard the client, so the same version renews
+            // nothing.
+            if case .taken = merged {
+                overruleLegacyWrite(of: record.key, in: &step)
+                cluster.replicate([record.key], from: registration.sender, at: step.now)
+            }
+            return step.respond(to: id, .done)
+        }
+        if let rejection = putForClient(registration, in: &step) {
+            return step.respond(to: id, rejection)
+        }
+        var keys = [registration.key]
+        if let replaced = registration.replaces, replaced != registration.key,
+            let slot = registry.find(replaced), slot != own.slot
+        {
+            cancelForClient(slot, in: &step)
+            keys.append(replaced)
+        }
+        cluster.replicate(keys, for: id, in: &step)
+    }
+
+    /// Returns the rejection, if there is one.
+    private mutating func putForClient(_ registration: Registration, in step: inout Step)
+        -> Outcome?
+    {
+        let key = registration.key
+        let stored = registry.find(key)
+        if let stored, stored == own.slot { return .ownInstance }
+        let old = stored.map { registry[$0] }
+        if let expected = registration.basis, expected != old?.version { return .changedMeanwhile }
+        // An instance that was evicted here may still be held by a peer.
+        let version = step.nextVersion(
+            after: old?.version, removals.cancelVersion(of: key, at: step.now),
+            removals.evictionVersion(of: key, at: step.now))
+        var state = Record.State(
+            content: registration.content, status: registration.status, registered: step.wall,
+            upSince: old?.upSince ?? step.wall)
+        let mayDeclare = state.content.hasReservedKey && settings.isHealthAware
+        if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
+        let spec =
+            mayDeclare ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
+        let passed = mayDeclare ? stored.map { checks.passedChecks(of: $0) } ?? [] : []
+        let record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
+        let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
+        if let rejection = invalid ?? put(record, state, spec, in: &step) {
+            step.recordRejection(rejection, of: key, version: version)
+            return rejection
+        }
+        guard let slot = stored ?? registry.find(key) else { return nil }
+        if let channel = registration.channel { watchPorts(of: slot, on: channel, at: step.now) }
+        if mayDeclare {
+            checks.holdUntilFirstPass(of: slot, except: passed, in: &step)
+            carryOutCheckActions(in: &step)
+        }
+        if stored == nil, checks.hasHidden {
+            let source = Source(registration.channel, at: own.origin)
+            checks.removePredecessor(of: slot, from: source, registry, in: &step)
+            carryOutCheckActions(in: &step)
+        }
+        return nil
+    }
+
+    /// Adds what checks need besides their declarations.
+    private mutating func takeChecks(
+        of registration: Registration, at stored: Slot?, into state: inout Record.State
+    ) {
+        state.removeMarks()
+        var source = Source(registration.channel, at: own.origin)
+        if let stored, registration.basis != nil, checks.isChecked(stored) {
+            source = checks.source(of: stored)
+        }
+        state.source = source.bytes
+        state.checkHeaders =
+            registration.checkHeaders
+            + (stored.map { checks.headers(of: $0, keptBy: registration, from: source) } ?? [])
+    }
+
+    private mutating func rejection(of declared: Declarations, _ state: Record.State) -> Outcome? {
+        state.checkHeaders.byteCount > CheckHeader.bytesMax
+            ? .refused(.invalid, "the headers of an instance's checks may have 8 KB together")
+            : checks.rejection(of: declared, from: Source(bytes: state.source))
+    }
+
+    mutating func cancel(
+        _ id: RequestID, _ key: InstanceKey, _ cancellation: Cancellation, in step: inout Step
+    ) {
+        step.journal.statistics.cancels += 1
+        let stored = registry.find(key)
+        if cancellation.sender.isClient {
+            guard let stored else { return step.respond(to: id, .notFound()) }
+            if stored == own.slot { return step.respond(to: id, .ownInstance) }
+            cancelForClient(stored, in: &step)
+            return cluster.replicate([key], for: id, in: &step)
+        }
+        if step.isTooFarAhead(cancellation.version) {
+            return step.respond(to: id, .tooFarAhead("dirty_timestamp"))
+        }
+        if let record = cancellation.relayedRecord(of: key, held: stored.map { registry[$0] }),
+            case .taken = merge(record, in: &step)
+        {
+            cluster.replicate([key], from: cancellation.sender, at: step.now)
+        }
+        step.respond(to: id, stored == nil ? .notFound() : .done)
+    }
+
+    private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {
+        let old = registry[slot]
+        let version = step.nextVersion(after: old.version)
+        remove(slot, cancelled: version, in: &step)
+        step.log(.removed(old.key))
+        step.record(.cancelled, old.key, version: version, origin: own.origin)
+    }
+}

@@ -1,0 +1,208 @@
+/// One node of the registry: a pure state machine.
+///
+/// Inputs go in with the time, effects come out in order. A node does no I/O, reads no clock and
+/// draws no random numbers, so equal inputs give equal effects. Its owner calls `step` from one
+/// thread at a time, carries the effects out, and calls again at `nextDeadline`.
+///
+/// The node routes between its parts, which do not know it. The compiler may copy the whole node
+/// for a call that is not mutating, so functions on busy paths are mutating although they only
+/// read.
+package struct Node {
+    package private(set) var settings: NodeSettings
+    var registry: Registry
+    var removals: Removals
+    var legacy = LegacyPeers()
+    var leases: Leases
+    var successors: SuccessorDetector
+    var pauses: PauseDetector
+    var crashes: CrashDetector
+    var checks: CheckScheduler
+    var watches: Watches
+    var cluster: Cluster
+    var own: SelfRegistration
+    var store: StoreQueue
+    var eventQueries = EventQueries()
+    var backlogs = Backlogs()
+    /// Both are lent to the `Step` while there is one.
+    private(set) var journal = Journal()
+    private var random: SplitMix64
+
+    package static var nodesAppID: [UInt8] { AppKey.nodesAppID }
+
+    /// Whether the key of an app names `infra.discovery`, in whatever env.
+    package static func isNodesApp(_ key: Span<UInt8>) -> Bool { AppKey.namesNodes(key) }
+
+    /// `id` and `seed` are drawn from the system's randomness at each start. The seed keeps clients
+    /// from choosing names that collide, and spreads the calls to other nodes in time.
+    /// `makeAttachment` is called for each new view.
+    package init(
+        settings: NodeSettings, id: NodeID, seed: UInt64, now moment: Moment,
+        makeAttachment: AttachmentMaker? = nil
+    ) {
+        let now = moment.instant
+        self.settings = settings
+        registry = Registry(
+            hashSeed: seed, buckets: settings.cluster.buckets, nodeID: id.rawValue,
+            makeAttachment: makeAttachment)
+        if settings.hasStore { registry.trackChanges() }
+        removals = Removals(settings: settings, hashSeed: seed)
+        leases = Leases(settings: settings, now: now)
+        successors = SuccessorDetector(settings: settings, hashSeed: seed)
+        pauses = PauseDetector(lease: settings.lease, now: now)
+        crashes = CrashDetector(now: now)
+        checks = CheckScheduler(id: id, settings: settings, hashSeed: seed, now: now)
+        own = SelfRegistration(settings: settings)
+        watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
+        cluster = Cluster(id: id, settings: settings, now: now)
+        store = StoreQueue(settings: settings, now: now)
+        random = SplitMix64(seed: seed)
+    }
+
+    /// Applies one turn's inputs, then wakes the waiters. Queries come after the writes, so an app
+    /// is looked up once, however often it has changed in this turn.
+    package mutating func step(_ batch: borrowing Batch, at moment: Moment, effects: inout [Effect])
+    {
+        var step = Step(at: cluster.readClock(moment), skewMax: settings.skewMax, random: random)
+        swap(&step.effects, &effects)
+        swap(&step.journal, &journal)
+        begin(&step)
+        registry.prefetchRenewed(in: batch)
+        let mayHaveWaited = pauses.isJustOver(at: step.now)
+        var firstQuery = batch.inputs.count
+        for index in batch.inputs.indices {
+            let input = batch.inputs[index]
+            if input.comesAfterWrites {
+                firstQuery = min(firstQuery, index)
+                continue
+            }
+            if mayHaveWaited { step.input.age = pauses.age(of: input, at: step.now) }
+            apply(input, batch, in: &step)
+        }
+        step.input.age = 0
+        if !backlogs.isEmpty { workOffBacklogs(in: &step) }
+        for index in firstQuery..<batch.inputs.count {
+            let input = batch.inputs[index]
+            if input.comesAfterWrites { apply(input, batch, in: &step) }
+        }
+        finish(&step)
+        swap(&step.effects, &effects)
+        swap(&step.journal, &journal)
+        random = step.random
+    }
+
+    @inline(__always)
+    private mutating func begin(_ step: inout Step) {
+        let now = step.now
+        registry.changeLog.time = now
+        registry.deltaBudget = Watches.deltaChangesPerStepMax
+        if pauses.isLate(for: pauses.lastStep, at: now), cluster.hasStarted,
+            pauses.isLate(for: nextDue(eventCount: step.journal.events.total) ?? .max, at: now)
+        {
+            resumeAfterPause(at: now)
+        }
+        pauses.noteStep(at: now)
+        if let error = cluster.takeClockError(at: step.wall) {
+            restampFutureVersions(by: error, in: &step)
+        }
+    }
+
+    @inline(__always)
+    private mutating func finish(_ step: inout Step) {
+        if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
+        if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
+        advanceCluster(in: &step)
+        watches.flush(&registry, leases.heartbeats, in: &step)
+        if store.isOn { save(in: &step) }
+    }
+
+    private mutating func apply(_ input: Input, _ batch: borrowing Batch, in step: inout Step) {
+        switch input {
+        case .requested(let id, let operation): perform(operation, id, batch, in: &step)
+        case .scheduled(let schedules):
+            for scheduled in schedules { watches.schedule(scheduled, &registry, at: step.now) }
+        case .reconfigured(let new): reconfigure(new, in: &step)
+        case .clientLeft(let id):
+            watches.clientLeft(id, in: &step)
+            backlogs.clientLeft(id)
+        case .ticked: break
+        case .peerReplied(let call, let reply): receive(reply, to: call, in: &step)
+        case .peerHungUp(let address): cluster.noteHangUp(by: address, at: step.now)
+        case .channelClosed(let channel, let byClient):
+            crashes.channelClosed(channel, byClient: byClient, leases.heartbeats, at: step.now)
+        case .probed(let id, let results): probed(id, results, in: &step)
+        case .probesAllowed(let rule):
+            crashes.allow(rule)
+            checks.allowProbes(rule)
+        case .checked(let id, let result):
+            checks.checked(id, result, leases.heartbeats, in: &step)
+            carryOutCheckActions(in: &step)
+        case .checksAllowed(let rule): checks.allowChecks(rule)
+        case .restored(let stored): restore(stored, in: &step)
+        case .saved(let isEmpty, let pause):
+            let stored = store.saved(isEmpty: isEmpty, pause: pause, at: step.now)
+            cluster.acknowledgeStored(stored, isEmpty: isEmpty, in: &step)
+        case .started: cluster.start(canServe: watches.readiness.hasRestoredAll, at: step.now)
+        case .announced(let address, let secure): announce(address, secure: secure, in: &step)
+        case .stopping:
+            leave(in: &step)
+            watches.stop(&registry, in: &step)
+        }
+    }
+
+    private mutating func reconfigure(_ new: NodeSettings, in step: inout Step) {
+        settings.pollHold = new.pollHold
+        settings.cluster.comparisonInterval = new.cluster.comparisonInterval
+        settings.cluster.outboxMax = new.cluster.outboxMax
+        // If the zone has changed, the new seeds wait for a restart, as the zone does.
+        if new.zone == settings.zone { settings.cluster.configured = new.cluster.configured }
+        watches.setPollHold(new.pollHold)
+        let departures = cluster.reconfigure(settings.cluster, registry, own: own.key, in: &step)
+        noteMembers(after: departures, at: step.now)
+    }
+
+    // MARK: Time
+
+    /// When to call `step` with `.ticked`, monotonic; nil: nothing is waiting. `Int64.min`: now.
+    package var nextDeadline: Int64? {
+        mutating get { nextDue(eventCount: journal.events.total)?.nanoseconds }
+    }
+
+    private mutating func nextDue(eventCount: Int) -> Instant? {
+        if !backlogs.isEmpty { return .min }
+        // Compared one by one: an array of them would be allocated twice per turn.
+        var due = earlier(watches.nextDue, leases.nextDue)
+        due = earlier(due, earlier(successors.nextDue, crashes.nextDue))
+        if hasHealthWork { due = earlier(due, checks.nextDue) }
+        due = earlier(due, earlier(checks.nextCount, removals.nextDue))
+        due = earlier(due, earlier(registry.drains.nextEnd, own.nextDue))
+        return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
+    }
+
+    /// Does the work that is due by now.
+    private mutating func advance(in step: inout Step) {
+        if leases.nextDue ?? .max <= step.now { evictLapsed(in: &step) }
+        successors.sweep(leases, at: step.moment)
+        crashes.advance(registry, leases, in: &step)
+        advanceChecks(in: &step)
+        removals.expire(at: step.now)
+        endDrains(in: &step)
+        renewSelf(in: &step)
+        watches.advance(&registry, in: &step)
+    }
+
+    private mutating func resumeAfterPause(at now: Instant) {
+        // A client renews three times per lease: a shorter pause makes none look dead.
+        let isLong = pauses.notePause(lastCall: cluster.lastCall, at: now) >= settings.lease / 3
+        leases.resume(afterLongPause: isLong, at: now)
+        if isLong { watches.readiness.noteLongPause(at: now) }
+        cluster.restartRounds(at: now)
+    }
+
+    /// What is held, for as long as nothing changes.
+    @inline(__always)
+    var records: RecordSource {
+        RecordSource(
+            registry: registry, leases: leases, verdicts: crashes.verdicts, checks: checks.entries,
+            removals: removals)
+    }
+}

@@ -1,0 +1,49 @@
+/// Reads the rows of a store as the records that a peer would send.
+extension Transaction {
+    /// Older instances are left out: peers may have forgotten by then that some of them were
+    /// evicted. Permanent instances have no such limit.
+    package static let awayMax = 10 * Duration.minute
+
+    /// Drains come first, so that a drained instance is never shown without its drain. Removed
+    /// instances come last: if there are too many to keep, the node takes no old instance.
+    var mergeOrder: [Int] {
+        var (drains, instances, removed): ([Int], [Int], [Int]) = ([], [], [])
+        for index in rows.indices {
+            if rows[index].key.isDrain {
+                drains.append(index)
+            } else if case .instance = rows[index].record?.kind {
+                instances.append(index)
+            } else {
+                removed.append(index)
+            }
+        }
+        // Tombstones end in the order in which they are added.
+        removed.sort { rows[$0].heard ?? .min < rows[$1].heard ?? .min }
+        return drains + instances + removed
+    }
+
+    /// The record of a row, with the ages that it has at `wall`.
+    func record(at index: Int, overdueAfter: Int64, wall: WallTime) -> Record? {
+        let (row, away) = (rows[index], wall - WallTime(time))
+        guard var record = row.record else { return nil }
+        // The row was written at some time before the node went away.
+        if var state = record.state, state.health != nil || state.silenceReport != nil {
+            state.healthAge = Duration.day
+            if let report = state.silenceReport {
+                let age = wall - WallTime(report.health.since)
+                state.silenceReport?.age = max(report.age, age)
+            }
+            record.kind = .instance(state)
+        }
+        if away < 0 {
+            // The clock was set back: how old the row is cannot be known. A drain begins again.
+            record.silence = row.key.isDrain ? 0 : Self.awayMax
+        } else if let heard = row.heard {
+            record.silence = max(0, wall - WallTime(heard))
+        } else {
+            // The client had renewed within this time when the store was last sent the time.
+            record.silence = away.addingSaturated(overdueAfter)
+        }
+        return record
+    }
+}

@@ -1,0 +1,105 @@
+/// What a node holds, in the terms of anti-entropy.
+extension RecordSource {
+    /// The evidence of checks has a bucket of its own, which version 1 lacks.
+    func digest(in version: ExchangeVersion) -> UInt64 {
+        registry.total ^ (version == .v1 ? 0 : checks.digest)
+    }
+
+    /// The response to a peer's digest. `isComplete`: whether this node knows all instances.
+    func compare(with other: UInt64, in version: ExchangeVersion, isComplete: Bool) -> ExchangeReply
+    {
+        if other == digest(in: version) { return .same(isComplete: isComplete) }
+        let health = version == .v1 ? [] : [checks.digest]
+        return .digests(registry.bucketDigests + health, isComplete: isComplete)
+    }
+
+    /// The keys and versions in the last of these buckets, as many as fit into `bytesMax`.
+    func entries(in buckets: [UInt16], bytesMax: Int, at now: Instant) -> Entries {
+        var entries = Entries()
+        var size = 0
+        for bucket in buckets.reversed() where size < bytesMax {
+            entries.buckets.append(bucket)
+            size += 2 + registry.keyBytes(in: bucket)
+            for drain in registry.drains(in: bucket, at: now) {
+                entries.instances.append(
+                    Entries.Entry(key: drain.key, version: drain.version, digest: drain.digest))
+            }
+            for slot in registry.digests.slots(in: bucket) {
+                let instance = registry[slot]
+                entries.instances.append(
+                    Entries.Entry(
+                        key: instance.key, version: instance.version, digest: instance.digest))
+            }
+        }
+        return entries
+    }
+
+    /// What the peer lacks, or holds in an older version, in the buckets that it names. Goes bucket
+    /// by bucket until the response is full. `withEvictions`: false if this node may be wrong about
+    /// which clients are dead.
+    func differences(from entries: Entries, bytesMax: Int, withEvictions: Bool, at now: Instant)
+        -> Differences
+    {
+        var theirs: [InstanceKey: Entries.Entry] = [:]
+        for entry in entries.instances { theirs[entry.key] = entry }
+        var (differences, size) = (Differences(), 0)
+        func compare(_ key: InstanceKey, version: Int64, digest: UInt64, _ record: () -> Record) {
+            let other = theirs[key]
+            if other?.digest == digest { return }
+            if let other, other.version > version { return differences.wanted.append(key) }
+            let record = record()
+            differences.records.append(record)
+            size += record.sizeEstimate
+        }
+        buckets: for bucket in entries.buckets {
+            if bucket == registry.healthBucket {
+                if size >= bytesMax { break }
+                differences.records += unwellRecords(bytesMax: bytesMax - size, at: now)
+                size = bytesMax
+            }
+            for drain in registry.drains(in: bucket, at: now) {
+                compare(drain.key, version: drain.version, digest: drain.digest) { drain }
+            }
+            for slot in registry.digests.slots(in: bucket) {
+                if size >= bytesMax { break buckets }
+                let instance = registry[slot]
+                compare(instance.key, version: instance.version, digest: instance.digest) {
+                    record(at: slot, now)
+                }
+            }
+            differences.bucketCount += 1
+        }
+        let compared = Set(entries.buckets.prefix(differences.bucketCount))
+        for entry in entries.instances
+        where compared.contains(registry.bucket(of: entry.key)) && !registry.holds(entry.key) {
+            let eviction = withEvictions ? removals.eviction(of: entry.key, at: now) : nil
+            let known = [record(of: entry.key, at: now), eviction].compactMap(\.self)
+            if let removal = known.first(where: { $0.version >= entry.version }) {
+                differences.records.append(removal)
+            } else {
+                differences.wanted.append(entry.key)
+            }
+        }
+        return differences
+    }
+
+    /// The records of instances that do not pass, and the verdicts. In case they do not all fit,
+    /// each response begins at another place.
+    private func unwellRecords(bytesMax: Int, at now: Instant) -> [Record] {
+        var (records, size) = ([Record](), 0)
+        let start = Int(ByteHash.join(UInt64(bitPattern: now.nanoseconds), 1) >> 33)
+        for position in checks.entries.indices where size < bytesMax {
+            guard let entry = checks.entries[(start + position) % checks.entries.count],
+                entry.latestState != .passing || entry.isOutBySilence
+            else { continue }
+            records.append(record(at: entry.slot, now))
+            size += records[records.count - 1].sizeEstimate
+        }
+        for key in verdictKeys where size < bytesMax {
+            guard let record = record(of: key, at: now) else { continue }
+            records.append(record)
+            size += record.sizeEstimate
+        }
+        return records
+    }
+}

@@ -1,0 +1,65 @@
+/// Makes records of what a node holds, for peers, the store and backups.
+///
+/// It shares the arrays of the node's parts. So it must be gone before one of them changes, or that
+/// part is copied.
+struct RecordSource {
+    let registry: Registry
+    let leases: Leases
+    let verdicts: Verdicts
+    let checks: CheckTable
+    let removals: Removals
+
+    /// Nil if the node knows nothing of the key, or only of an eviction.
+    func record(of key: InstanceKey, at now: Instant) -> Record? {
+        if key.isDrain { return registry.drains.record(of: key, at: now) }
+        if key.isHealth {
+            return registry.find(key.instance).flatMap {
+                verdicts.record(on: registry[$0], at: $0, now: now)
+            }
+        }
+        return registry.find(key).map { record(at: $0, now) } ?? removals.cancel(of: key, at: now)
+    }
+
+    func record(at slot: Slot, _ now: Instant) -> Record {
+        let instance = registry[slot]
+        return Record(
+            instance, origin: registry.origins[instance.origin],
+            heartbeatAge: leases.heartbeats.age(of: slot, at: now), checks.entry(of: slot),
+            registry.amendments.isEmpty ? nil : registry.amendments[slot],
+            hasOtherUp: instance.isDrained && registry.upCount(beside: slot) > 0, at: now)
+    }
+
+    /// What the store holds of the key when it has caught up.
+    func storedRecord(of key: InstanceKey, at now: Instant) -> Record? {
+        record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
+    }
+
+    /// The keys of the instances with evidence against them.
+    var failingKeys: [InstanceKey] {
+        checks.entries.compactMap { $0?.latestState ?? .passing == .passing ? nil : $0?.key }
+    }
+
+    var verdictKeys: [InstanceKey] { verdicts.slots.map { registry[$0].key.health } }
+
+    /// The instances whose TTL checks pass by their last heartbeat.
+    func slotsWithinTTL(at now: Instant) -> [Slot] {
+        checks.entries.compactMap {
+            $0?.isWithinTTL(leases.heartbeats, at: now) == true ? $0?.slot : nil
+        }
+    }
+}
+
+extension Record {
+    /// `hasOtherUp`: whether another instance of the app takes traffic; matters only in a drain.
+    init(
+        _ instance: Instance, origin: [UInt8], heartbeatAge: Int64, _ checked: CheckedInstance?,
+        _ amendment: Amendment?, hasOtherUp: Bool = false, at now: Instant
+    ) {
+        var state = State(projecting: instance, hasOtherUp: hasOtherUp)
+        checked?.complete(&state, at: now)
+        state.amendment = amendment
+        self.init(
+            key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
+            silence: heartbeatAge)
+    }
+}

@@ -1,0 +1,151 @@
+/// One application across its zones. It exists while it has instances, or polls that wait for it.
+struct App {
+    /// Roughly the memory that an app takes without its instances.
+    static let byteCount = 350
+
+    /// What a vacant slot holds.
+    static var vacant: App {
+        App(key: AppKey(packed: [0, 0]), timestamp: LatestTimestamp())
+    }
+
+    let key: AppKey
+    private(set) var timestamp: LatestTimestamp
+    /// Sorted by name. An empty zone stays until its waiters have been woken.
+    private(set) var zones: [ZoneGroup] = []
+    private(set) var instanceCount = 0
+    /// Hidden instances are in no zone, and count only here.
+    var hiddenCount = 0
+    /// The exclusive or of the `contentHash` of every instance.
+    private(set) var content: UInt64 = 0
+    private(set) var schedule: ZoneSchedule?
+    /// The views that readers asked for since the last write, one per kind of query.
+    var views: [AppView] = []
+    /// The same for deltas, one for each kind of query and cursor.
+    var deltas: [AppView] = []
+    /// See `Cursor.change`. Counts also the writes that wake nobody.
+    private(set) var lastChange: UInt64 = 0
+    var history: History?
+    /// The application is in `Watches.aging`: the node will drop its old views.
+    var isAging = false
+
+    init(key: AppKey, timestamp: LatestTimestamp) {
+        self.key = key
+        self.timestamp = timestamp
+    }
+
+    func zoneIndex(_ name: Span<UInt8>) -> Int? {
+        // A handful of zones, and at most `NodeSettings.zonesPerAppMax`: a walk beats a search.
+        for index in zones.indices where zones[index].name.holdsSame(as: name) { return index }
+        return nil
+    }
+
+    /// The `latest_timestamp` that a reader of `zone` (nil: all) gets.
+    func latest(in zone: [UInt8]? = nil) -> Int64 {
+        var content = content
+        if let zone { content = zones.first { $0.name == zone }?.content ?? 0 }
+        return timestamp.value(for: content ^ (schedule?.digest ?? 0))
+    }
+
+    /// How many instances a reader would see.
+    func count(in zone: [UInt8]?, _ statuses: UInt8) -> Int {
+        if let zone {
+            guard let index = zones.firstIndex(where: { $0.name == zone }) else { return 0 }
+            return zones[index].count(of: statuses)
+        }
+        var sum = 0
+        for index in zones.indices { sum += zones[index].count(of: statuses) }
+        return sum
+    }
+
+    /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.
+    func isPresent(in zone: [UInt8]?) -> Bool {
+        guard let zone else { return instanceCount > 0 }
+        guard let index = zones.firstIndex(where: { $0.name == zone }) else { return false }
+        return zones[index].count > 0
+    }
+
+    /// The instances at these positions, if they are counted through all zones.
+    func instances(at positions: Range<Int>) -> [Instance] {
+        var instances: [Instance] = []
+        var start = 0
+        for block in zones.lazy.flatMap(\.blocks) {
+            let wanted = positions.clamped(to: start..<start + block.count)
+            instances += wanted.map { block[$0 - start].instance }
+            start += block.count
+        }
+        return instances
+    }
+
+    mutating func add(
+        _ slot: Slot, _ instance: Instance, zone: Span<UInt8>, in census: inout Census
+    ) {
+        let index = zoneIndex(zone) ?? insertZone(zone)
+        instanceCount += 1
+        content ^= instance.contentHash
+        zones[index].insert(instance, slot: slot)
+        let isFirst = zones[index].count == 1
+        if isFirst { zones[index].isListed = census.hasRoom(for: instance.key) }
+        census.count(instance, of: zones[index], by: 1, apps: isFirst ? 1 : 0)
+    }
+
+    mutating func remove(_ instance: Instance, zone: Span<UInt8>, in census: inout Census) {
+        guard let index = zoneIndex(zone) else {
+            preconditionFailure("removed an instance from a zone its application is not in")
+        }
+        instanceCount -= 1
+        content ^= instance.contentHash
+        zones[index].remove(instance)
+        census.count(instance, of: zones[index], by: -1, apps: zones[index].count == 0 ? -1 : 0)
+    }
+
+    mutating func replace(
+        _ old: Instance, by new: Instance, zone: Span<UInt8>, in census: inout Census
+    ) {
+        guard let index = zoneIndex(zone) else { return }
+        content ^= old.contentHash ^ new.contentHash
+        zones[index].replace(old, by: new)
+        if old.status == new.status { return }
+        census.count(old, of: zones[index], by: -1)
+        census.count(new, of: zones[index], by: 1)
+    }
+
+    /// Gives the application a new timestamp, because consumers are to see a change. `version`:
+    /// that of the write that made the change; nil if no write did.
+    mutating func change(version: Int64?) {
+        timestamp.change(version: version)
+        dropViews()
+    }
+
+    /// Changes the schedule that consumers see beside the instances.
+    mutating func show(_ schedule: ZoneSchedule?) {
+        self.schedule = schedule
+        change(version: nil)
+    }
+
+    /// See `LatestTimestamp.clamp`.
+    mutating func clamp(to wall: Int64) {
+        timestamp.clamp(to: wall)
+        dropViews()
+    }
+
+    /// Drops the outdated views, but keeps the timestamp, because consumers see no change.
+    mutating func dropViews() {
+        views.removeAll()
+        if !deltas.isEmpty { deltas = [] }
+    }
+
+    /// `key`: nil for the schedule.
+    mutating func note(_ key: InstanceKey?, change: UInt64) {
+        lastChange = change
+        history?.append(key, change: change, countMax: instanceCount / 2 + 16)
+    }
+
+    mutating func dropEmptyZones() { zones.removeAll { $0.count == 0 } }
+
+    private mutating func insertZone(_ name: Span<UInt8>) -> Int {
+        let bytes = name.copied
+        let index = zones.firstIndex { bytes.precedes($0.name) } ?? zones.count
+        zones.insert(ZoneGroup(name: bytes), at: index)
+        return index
+    }
+}

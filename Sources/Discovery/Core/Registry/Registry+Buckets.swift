@@ -1,0 +1,53 @@
+/// The buckets in which two nodes compare what they hold. The drains are a bucket of their own, the
+/// last one. A peer that knows no drains leaves that bucket out.
+///
+/// Two nodes compare the buckets that both have. A further kind of record gets buckets behind
+/// these, and stays out of `total`: otherwise anti-entropy with an earlier release would never end.
+extension Registry {
+    /// The digest of everything.
+    var total: UInt64 { digests.total ^ drains.digest }
+    var bucketDigests: [UInt64] { digests.buckets + [drains.digest] }
+    var bucketCount: Int { drainBucket + 1 }
+    /// The bucket of the states of checks, in which the registry holds nothing.
+    var healthBucket: UInt16 { UInt16(bucketCount) }
+    private var drainBucket: Int { digests.buckets.count }
+
+    func canCompare(_ other: [UInt64]) -> Bool {
+        other.count >= drainBucket
+    }
+
+    /// The buckets that differ. The next one to settle is at the end: first the drains, so that a
+    /// drained instance is never shown without its drain.
+    func buckets(differingFrom other: [UInt64]) -> [UInt16] {
+        let own = bucketDigests
+        var buckets = other.indices.prefix(own.count).reversed().filter { other[$0] != own[$0] }
+        if buckets.first == drainBucket { buckets.append(buckets.removeFirst()) }
+        return buckets.map { UInt16($0) }
+    }
+
+    func digest(of bucket: UInt16) -> UInt64 {
+        Int(bucket) < drainBucket ? digests.buckets[Int(bucket)] : drains.digest
+    }
+
+    func bucket(of key: InstanceKey) -> UInt16 {
+        key.isDrain
+            ? UInt16(drainBucket) : DigestTree.bucket(of: key.packed.span, among: drainBucket)
+    }
+
+    /// The bytes that the keys of a bucket take in a message.
+    func keyBytes(in bucket: UInt16) -> Int {
+        if Int(bucket) < drainBucket { return digests.keyBytes(in: bucket) }
+        if bucket == healthBucket { return 0 }
+        return drains.keys.reduce(0) { $0 + $1.packed.count + 16 }
+    }
+
+    /// The drains, if the bucket is theirs.
+    func drains(in bucket: UInt16, at now: Instant) -> [Record] {
+        if Int(bucket) != drainBucket { return [] }
+        return drains.keys.compactMap { drains.record(of: $0, at: now) }
+    }
+
+    func holds(_ key: InstanceKey) -> Bool {
+        key.isDrain ? drains.holds(key) : find(key.packed.span) != nil
+    }
+}

@@ -1,0 +1,43 @@
+extension Registry {
+    func find(_ key: InstanceKey) -> Slot? { find(key.packed.span) }
+
+    func instance(_ key: InstanceKey) -> Instance? { find(key).map { self[$0] } }
+
+    func app(of slot: Slot) -> AppIndex { slots[Int(slot)].app }
+
+    /// How many other instances of the app take traffic.
+    func upCount(beside slot: Slot) -> Int {
+        apps[Int(app(of: slot))].count(in: nil, InstanceStatus.up.mask)
+            - (self[slot].status == .up ? 1 : 0)
+    }
+
+    /// Whether the app of a packed instance key has instances in the key's zone.
+    func hasSiblings(of key: Span<UInt8>) -> Bool {
+        guard let app = findApp(key.extracting(0..<PackedKey.end(of: 2, in: key))) else {
+            return false
+        }
+        let zone = apps[Int(app)].zoneIndex(key.extracting(PackedKey.field(2, of: key).range))
+        return zone.map { apps[Int(app)].zones[$0].count > 0 } ?? false
+    }
+
+    /// The occupied slots, in ascending order.
+    var allSlots: [Slot] {
+        slots.indices.filter { slots[$0].instance != nil }.map { Slot(UInt32($0)) }
+    }
+
+    func makeView(
+        _ app: AppIndex, zone: [UInt8]?, statuses: UInt8, env: [UInt8]?, at now: Instant
+    ) -> AppView {
+        let application = apps[Int(app)]
+        let groups = application.zones.filter { zone == nil || $0.name == zone }
+        let zones = groups.map {
+            AppView.Zone($0, statuses: statuses) { slots[Int($0)].renewed.nanoseconds }
+        }
+        return AppView(
+            app: application.key, latest: application.latest(in: zone), zones: zones, env: env,
+            schedule: application.schedule, filter: zone, statuses: statuses, made: now,
+            byteCount: groups.reduce(0) { $0 + $1.byteCount },
+            cursor: cursor(of: app, zone: zone, statuses: statuses),
+            attachment: makeAttachment?(groups.reduce(0) { $0 + $1.count }))
+    }
+}

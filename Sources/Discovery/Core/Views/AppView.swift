@@ -1,0 +1,87 @@
+/// Data that the owner of a node keeps with a view, such as the bytes that the view was encoded to.
+/// An attachment lives as long as its view.
+package protocol ViewAttachment: AnyObject, Sendable {}
+
+/// Makes the attachment of a new view that has so many rows.
+package typealias AttachmentMaker = @Sendable (_ rowCount: Int) -> any ViewAttachment
+
+/// One application as one kind of reader sees it: some zones, some statuses, at one moment.
+package final class AppView: Sendable {
+    package let app: AppKey
+    /// The `latest_timestamp` that goes with exactly these instances.
+    package let latest: Int64
+    /// Sorted by name. A zone may be empty.
+    package let zones: [Zone]
+    /// The env to show instead of the application's own. Only for `infra.discovery`, which is
+    /// answered in every env.
+    package let env: [UInt8]?
+    /// The schedule that is shown beside the instances.
+    package let schedule: ZoneSchedule?
+    /// The zone asked for; nil: all.
+    let filter: [UInt8]?
+    let statuses: UInt8
+    /// When the view was made, monotonic nanoseconds.
+    let made: Instant
+    package let instanceCount: Int
+    /// Roughly the memory of the instances in these zones, whatever their status.
+    package let byteCount: Int
+    /// Nil if no delta can start from this view.
+    package let cursor: Cursor?
+    /// If it is there, it stands for `zones`. Only for a wait with `AskedApp.cursor`.
+    package let delta: Delta?
+    package let attachment: (any ViewAttachment)?
+
+    /// The memory for each instance, once the registry has changed and shares no block any more.
+    package static let rowBytes = MemoryLayout<(ZoneGroup.Member, renewed: Int64)>.stride
+
+    package struct Zone: Sendable {
+        private let group: ZoneGroup
+        private let statuses: UInt8
+        /// When each member of the group was last renewed, in the order of the members.
+        private var renewals: [Int64] = []
+
+        init(_ group: ZoneGroup, statuses: UInt8, renewed: (_ slot: Slot) -> Int64) {
+            self.group = group
+            self.statuses = statuses
+            renewals.reserveCapacity(group.count)
+            for block in group.blocks { renewals += block.indices.map { renewed(block[$0].slot) } }
+        }
+
+        package var name: [UInt8] { group.name }
+        var count: Int { group.count(of: statuses) }
+
+        /// Sorted by hostname. Each use goes through the whole zone, so the node leaves that to
+        /// whoever writes the answer.
+        package var rows: [RegistryView.Row] {
+            zip(group.members, renewals).compactMap { member, renewed in
+                if member.instance.status.mask & statuses == 0 { return nil }
+                return RegistryView.Row(instance: member.instance, renewed: renewed)
+            }
+        }
+    }
+
+    init(
+        app: AppKey, latest: Int64, zones: [Zone], env: [UInt8]?, schedule: ZoneSchedule?,
+        filter: [UInt8]?, statuses: UInt8, made: Instant, byteCount: Int = 0, cursor: Cursor? = nil,
+        delta: Delta? = nil,
+        attachment: (any ViewAttachment)? = nil
+    ) {
+        self.app = app
+        self.latest = latest
+        self.zones = zones
+        self.env = env
+        self.schedule = schedule
+        self.filter = filter
+        self.statuses = statuses
+        self.made = made
+        self.byteCount = byteCount
+        self.attachment = attachment
+        (self.cursor, self.delta) = (cursor, delta)
+        instanceCount = zones.reduce(delta?.changed.count ?? 0) { $0 + $1.count }
+    }
+}
+
+extension AppView {
+    /// Views that are older than this are dropped.
+    static let ageMax = 60 * Duration.second
+}

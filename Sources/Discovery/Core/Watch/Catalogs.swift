@@ -1,0 +1,176 @@
+/// Which apps each env has, and the queries that wait until any of them changes.
+///
+/// A catalog exists while it has apps or waiters. Its timestamp follows the rules of an app's.
+struct Catalogs {
+    private struct Catalog {
+        var env: [UInt8] = []
+        /// The apps that have instances, in no particular order.
+        var apps: [AppIndex] = []
+        /// The exclusive or of the contents of `apps`.
+        var content: UInt64 = 0
+        var timestamp = LatestTimestamp()
+        /// Kept until the next change, or `viewsEnd`.
+        var view: CatalogView?
+        var viewWithChanges: CatalogView?
+
+        mutating func dropViews() { (view, viewWithChanges) = (nil, nil) }
+    }
+
+    /// Where an app is listed, and with which content.
+    private struct Listing {
+        let catalog: CatalogIndex
+        var position: UInt32
+        var content: UInt64 = 0
+    }
+
+    var watchers: Watchers<CatalogIndex>
+    /// When all views are dropped; nil if there are none.
+    private(set) var viewsEnd: Instant?
+    private var catalogs: [Catalog] = []
+    private var vacant: [CatalogIndex] = []
+    /// Never walked: the order differs from run to run.
+    private var indices: [[UInt8]: CatalogIndex] = [:]
+    /// By the index of the app.
+    private var listings: [Listing?] = []
+    /// The greatest timestamp of all catalogs that are gone.
+    private var lastTimestamp = LatestTimestamp()
+
+    init(wakeInterval: Int64, now: Instant) {
+        watchers = Watchers(wakeInterval: wakeInterval, now: now)
+    }
+
+    var count: Int { indices.count }
+
+    /// Whether any query waits, or a wake-up is still queued.
+    var isWatched: Bool { watchers.count > 0 || watchers.hasWakeUps }
+
+    /// Takes over the app as it is after a change. `version`: as for `LatestTimestamp.change`.
+    mutating func update(_ app: AppIndex, _ application: App, version: Int64?, at now: Instant) {
+        while listings.count <= Int(app) { listings.append(nil) }
+        var listing = listings[Int(app)] ?? list(app, application.key)
+        let index = Int(listing.catalog)
+        catalogs[index].content ^= exchange(&listing.content, with: application.content)
+        catalogs[index].content ^= application.content
+        catalogs[index].timestamp.change(version: version)
+        catalogs[index].dropViews()
+        listings[Int(app)] = listing
+        watchers.changed(listing.catalog, at: now)
+        if application.instanceCount == 0 { unlist(app, listing) }
+    }
+
+    private mutating func list(_ app: AppIndex, _ key: AppKey) -> Listing {
+        let index = ensure(Array(key.packed[key.env.range]))
+        defer { catalogs[Int(index)].apps.append(app) }
+        return Listing(catalog: index, position: UInt32(catalogs[Int(index)].apps.count))
+    }
+
+    /// The last app of the catalog takes the place.
+    private mutating func unlist(_ app: AppIndex, _ listing: Listing) {
+        let last = catalogs[Int(listing.catalog)].apps.removeLast()
+        if last != app {
+            catalogs[Int(listing.catalog)].apps[Int(listing.position)] = last
+            listings[Int(last)]?.position = listing.position
+        }
+        listings[Int(app)] = nil
+        tidy(listing.catalog)
+    }
+
+    mutating func ensure(_ env: [UInt8]) -> CatalogIndex {
+        if let index = indices[env] { return index }
+        let index = vacant.popLast() ?? CatalogIndex(UInt32(catalogs.count))
+        if Int(index) == catalogs.count { catalogs.append(Catalog()) }
+        catalogs[Int(index)] = Catalog(env: env, timestamp: lastTimestamp)
+        indices[env] = index
+        return index
+    }
+
+    /// Removes the catalog if it has neither apps nor waiters.
+    mutating func tidy(_ index: CatalogIndex) {
+        guard isEmpty(index), !watchers.isWatched(index) else { return }
+        let catalog = exchange(&catalogs[Int(index)], with: Catalog())
+        lastTimestamp = .later(lastTimestamp, catalog.timestamp)
+        indices[catalog.env] = nil
+        vacant.append(index)
+    }
+
+    // MARK: Reading
+
+    func isEmpty(_ index: CatalogIndex) -> Bool { catalogs[Int(index)].apps.isEmpty }
+
+    func hasApp(_ index: CatalogIndex, besides other: AppIndex?) -> Bool {
+        catalogs[Int(index)].apps.contains { $0 != other }
+    }
+
+    func latest(_ index: CatalogIndex) -> Int64 {
+        catalogs[Int(index)].timestamp.value(for: catalogs[Int(index)].content)
+    }
+
+    func latest(of env: [UInt8]) -> Int64 {
+        indices[env].map(latest) ?? lastTimestamp.value(for: 0)
+    }
+
+    /// Takes a reference to each app, and copies no instance.
+    mutating func view(
+        _ index: CatalogIndex, of apps: [App], _ attach: AttachmentMaker?, at now: Instant
+    )
+        -> CatalogView
+    {
+        if let view = catalogs[Int(index)].view { return view }
+        let apps = catalogs[Int(index)].apps.map {
+            CatalogView.App(key: apps[Int($0)].key, zones: apps[Int($0)].zones)
+        }
+        let view = CatalogView(apps, latest: latest(index), attachment: attach?(apps.count))
+        catalogs[Int(index)].view = view
+        viewsEnd = viewsEnd ?? now.addingSaturated(AppView.ageMax)
+        return view
+    }
+
+    mutating func viewWithChanges(
+        _ index: CatalogIndex, of registry: borrowing Registry, at now: Instant
+    )
+        -> CatalogView
+    {
+        if let view = catalogs[Int(index)].viewWithChanges { return view }
+        let changes = registry.changeLog.changes(in: catalogs[Int(index)].env)
+        let view = view(index, of: registry.apps, registry.makeAttachment, at: now)
+            .adding(changes, attachment: registry.makeAttachment?(changes.all.count))
+        catalogs[Int(index)].viewWithChanges = view
+        return view
+    }
+
+    mutating func dropViews() {
+        if viewsEnd.take() == nil { return }
+        for index in catalogs.indices { catalogs[index].dropViews() }
+    }
+
+    /// See `LatestTimestamp.clamp`.
+    mutating func clamp(to wall: Int64) {
+        lastTimestamp.clamp(to: wall)
+        for index in catalogs.indices { catalogs[index].timestamp.clamp(to: wall) }
+        dropViews()
+    }
+
+    func checkInvariants(_ apps: [App]) {
+        watchers.checkInvariants()
+        var listedCount = 0
+        for (index, catalog) in catalogs.enumerated()
+        where indices[catalog.env] == CatalogIndex(UInt32(index)) {
+            precondition(
+                !catalog.apps.isEmpty || watchers.isWatched(CatalogIndex(UInt32(index))),
+                "a leaked catalog")
+            var content: UInt64 = 0
+            for (position, app) in catalog.apps.enumerated() {
+                let (application, listing) = (apps[Int(app)], listings[Int(app)])
+                precondition(
+                    listing?.catalog == CatalogIndex(UInt32(index))
+                        && listing?.position == UInt32(position),
+                    "an app is listed in another place")
+                content ^= application.content
+            }
+            precondition(content == catalog.content, "a catalog has missed a change")
+            listedCount += catalog.apps.count
+        }
+        precondition(
+            listedCount == apps.count { $0.instanceCount > 0 }, "an app is in no catalog")
+    }
+}

@@ -1,0 +1,117 @@
+/// Whether a node knows enough to respond, and above all to say "nothing".
+///
+/// A node that has started empty cannot tell a new cluster from one that has lost its records. Its
+/// clients can: they renew instances that it does not know, or hold lists that it never gave. From
+/// the first such sign to the end of its first minute, the node refuses every read whose response
+/// would be "nothing". Clients of all protocols keep their lists after a refusal.
+struct Readiness {
+    /// Providers renew every 30 s, so each has had two chances to register again.
+    private static let emptyStartLength = Duration.minute
+
+    /// Until when all reads are refused after the start; nil once that is over.
+    private(set) var protectedUntil: Instant?
+    /// Whether the store had nearly everything that the node held before its start.
+    private(set) var hasRestoredAll = false
+    /// From when on the node knows all instances: every client has had a lease to renew here, or a
+    /// peer has sent everything.
+    private var completeFrom: Instant
+    private let lease: Int64
+    /// When the node was made, wall nanoseconds.
+    private let began: Int64
+    private var emptyStartEnd: Instant
+    /// Whether a client has shown that it knows more than the node.
+    private var isBehindClients = false
+    /// Whether a client was given a catalog with an app, and so has a reason to ask for deltas.
+    private var hasGivenCatalog = false
+
+    init(settings: NodeSettings, at now: Moment) {
+        (lease, began) = (settings.lease, now.wall)
+        completeFrom = now.instant.addingSaturated(lease)
+        emptyStartEnd = now.instant.addingSaturated(Self.emptyStartLength)
+        let protection = settings.startupProtection
+        protectedUntil = protection > 0 ? now.instant.addingSaturated(protection) : nil
+    }
+
+    // MARK: What the node may say
+
+    @inline(__always)
+    var isProtected: Bool { protectedUntil != nil }
+
+    func isComplete(at now: Instant) -> Bool { completeFrom <= now }
+
+    /// Whether the node holds enough for its next start to respond from.
+    func holdsAll(at now: Instant) -> Bool { hasRestoredAll || isComplete(at: now) }
+
+    @inline(__always)
+    var withholdsEmptyUntil: Instant { isBehindClients && !hasRestoredAll ? emptyStartEnd : .min }
+
+    @inline(__always)
+    func withholdsEmpty(at now: Instant) -> Bool { now < withholdsEmptyUntil }
+
+    /// Whether a client may hear that its list has become empty.
+    @inline(__always)
+    func mayTakeListAway(at now: Instant) -> Bool {
+        isComplete(at: now) && !withholdsEmpty(at: now)
+    }
+
+    /// `latest`: the client's timestamp; 0 if it shows no list.
+    @inline(__always)
+    func mayReportEmpty(to latest: Int64, at now: Instant) -> Bool {
+        latest <= 0 || mayTakeListAway(at: now)
+    }
+
+    /// Whether a held wait may hear that its last instance has gone. A client with this node's own
+    /// list always may: all that it could keep has been removed here.
+    @inline(__always)
+    func mayReportEmptying(to latest: Int64, parkedAt latestHere: Int64, at now: Instant) -> Bool {
+        !withholdsEmpty(at: now) || !LatestTimestamp.differ(latest, latestHere)
+    }
+
+    /// Whether `known` names a list from before the start, and another one than `present` does.
+    func isFromBefore(_ known: Int64, present: Int64) -> Bool {
+        known > 0 && LatestTimestamp.isEarlier(known, than: began)
+            && LatestTimestamp.differ(known, present)
+    }
+
+    // MARK: The node's own life
+
+    /// The first minute counts from here, because no provider could register before.
+    mutating func notePortOpen(at now: Instant) {
+        if emptyStartEnd != .min { emptyStartEnd = now.addingSaturated(Self.emptyStartLength) }
+    }
+
+    mutating func noteRestored(all: Bool) {
+        hasRestoredAll = all
+        if all { protectedUntil = nil }
+    }
+
+    /// Called when a peer has sent everything.
+    mutating func noteCaughtUp(in step: inout Step) {
+        (completeFrom, emptyStartEnd) = (min(completeFrom, step.now), .min)
+        if protectedUntil.take() != nil { step.log(.startupProtectionEnded) }
+    }
+
+    mutating func noteLongPause(at now: Instant) { completeFrom = now.addingSaturated(lease) }
+
+    mutating func advance(in step: inout Step) {
+        guard let until = protectedUntil, until <= step.now else { return }
+        protectedUntil = nil
+        step.log(.startupProtectionEnded)
+    }
+
+    // MARK: Signs that a client knows more
+
+    @inline(__always)
+    func looksForSigns(at now: Instant) -> Bool { now < emptyStartEnd && !isBehindClients }
+
+    mutating func noteBetterInformedClient() { isBehindClients = true }
+
+    mutating func noteClientList(_ known: Int64, present: Int64) {
+        if isFromBefore(known, present: present) { isBehindClients = true }
+    }
+
+    mutating func noteCatalogGiven(hasApp: Bool) { hasGivenCatalog = hasGivenCatalog || hasApp }
+
+    /// A client that asks for changes holds a catalog.
+    mutating func noteChangesWanted() { if !hasGivenCatalog { isBehindClients = true } }
+}

@@ -1,0 +1,145 @@
+/// Reads of the catalog of an env, and the waits for its changes.
+extension Watches {
+    private typealias CatalogWait = Watchers<CatalogIndex>.Subscription
+
+    /// Gives the catalog, or parks the query and returns nil.
+    mutating func readCatalog(
+        _ id: RequestID, of env: [UInt8], since known: Int64, _ wait: Query.Wait?,
+        _ registry: Registry, in step: inout Step
+    ) -> Outcome? {
+        if wait != nil, isStopping { return .stopping }
+        if readiness.isProtected { return .notReady }
+        let (index, now) = (catalogs.ensure(env), step.now)
+        defer { catalogs.tidy(index) }
+        guard let wait else {
+            if isWithheld(index, from: 0, registry, at: now) { return .notReady }
+            readiness.noteCatalogGiven(hasApp: catalogs.hasApp(index, besides: nodesApp(registry)))
+            return catalog(index, registry, at: now)
+        }
+        let latest = catalogs.latest(index)
+        let endsWithList = wait.options.contains(.endsWithList)
+        if endsWithList {
+            readiness.noteClientList(known, present: latest)
+            if known <= 0, isWithheld(index, from: known, registry, at: now) { return .notReady }
+        }
+        if LatestTimestamp.isNews(latest, to: known),
+            mayReport(index, to: known, countsNodes: !endsWithList, registry, at: now)
+        {
+            step.journal.statistics.answeredAtOnce += 1
+            return catalog(index, registry, at: now)
+        }
+        if let rejection = rejectWait(newApps: 0, registry, in: &step) { return rejection }
+        let deadline = now.addingSaturated(max(0, min(wait.hold, settings.pollHold)))
+        let subscription = CatalogWait(
+            topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
+            isNodesApp: false)
+        let waiter = Waiter(request: id, endsWithList: endsWithList, deadline: deadline)
+        catalogs.watchers.park(waiter, hostname: [], [subscription], at: now)
+        return nil
+    }
+
+    /// If the changes do not lead to the node's catalog, the client takes that instead. After an
+    /// empty start it would lose each app that has not registered again.
+    mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {
+        readiness.noteChangesWanted()
+        if readiness.isProtected || readiness.withholdsEmpty(at: now) { return .notReady }
+        let index = catalogs.ensure(env)
+        defer { catalogs.tidy(index) }
+        return .catalog(catalogs.viewWithChanges(index, of: registry, at: now))
+    }
+
+    /// Ends the waits whose catalog has changed or whose time is over, up to `wakesPerStepMax`.
+    mutating func wakeCatalogWaiters(_ registry: Registry, in step: inout Step) {
+        let now = step.now
+        var budget = settings.wakesPerStepMax
+        while budget > 0, let index = catalogs.watchers.dueTopic(at: now) {
+            guard let wait = catalogs.watchers.nextToWake(index, at: now) else {
+                catalogs.watchers.finishWake(index, at: now)
+                catalogs.tidy(index)
+                continue
+            }
+            budget -= 1
+            let latest = catalogs.latest(index)
+            let isHeld =
+                catalogs.watchers.waiter(at: wait.waiter).endsWithList
+                && !readiness.mayReportEmptying(to: wait.latest, parkedAt: wait.latestHere, at: now)
+                && isWithheld(index, from: wait.latest, registry, at: now)
+            if LatestTimestamp.differ(latest, wait.latest), latest != wait.latestHere, !isHeld {
+                step.journal.statistics.wokenByChange += 1
+                endWait(wait.waiter, with: catalog(index, registry, at: now), in: &step)
+            }
+        }
+        while budget > 0, let waiter = catalogs.watchers.popExpired(at: now) {
+            budget -= 1
+            step.journal.statistics.wokenByTimeout += 1
+            endWait(waiter, with: outcome(atDeadlineOf: waiter, registry, at: now), in: &step)
+        }
+    }
+
+    private mutating func outcome(
+        atDeadlineOf waiter: WaiterIndex, _ registry: Registry, at now: Instant
+    ) -> Outcome {
+        let wait = catalogs.watchers.subscriptions(of: waiter)[0]
+        let endsWithList = catalogs.watchers.waiter(at: waiter).endsWithList
+        let latest = catalogs.latest(wait.topic)
+        // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
+        if latest != wait.latest,
+            mayReport(wait.topic, to: wait.latest, countsNodes: !endsWithList, registry, at: now)
+        {
+            return catalog(wait.topic, registry, at: now)
+        }
+        guard endsWithList else { return .unchanged }
+        return LatestTimestamp.differ(latest, wait.latest)
+            ? .notReady : catalog(wait.topic, registry, at: now)
+    }
+
+    mutating func forgetCatalogWaiter(_ id: RequestID, in step: inout Step) {
+        guard catalogs.isWatched, let waiter = catalogs.watchers.waiter(of: id) else { return }
+        step.journal.statistics.wokenByHangUp += 1
+        endWait(waiter, with: nil, in: &step)
+    }
+
+    mutating func stopCatalogWaiters(in step: inout Step) {
+        while let waiter = catalogs.watchers.popEarliest() {
+            step.journal.statistics.wokenByStop += 1
+            endWait(waiter, with: .stopping, in: &step)
+        }
+    }
+
+    /// `countsNodes`: false for clients of other protocols, to whom a catalog with nothing but
+    /// `infra.discovery` is empty.
+    private func mayReport(
+        _ index: CatalogIndex, to known: Int64, countsNodes: Bool, _ registry: Registry,
+        at now: Instant
+    ) -> Bool {
+        if !countsNodes, isWithheld(index, from: known, registry, at: now) { return false }
+        return catalogs.hasApp(index, besides: countsNodes ? nil : nodesApp(registry))
+            || readiness.mayReportEmpty(to: known, at: now)
+    }
+
+    /// Whether the catalog would say "nothing" after an empty start: of all apps, or of those in
+    /// the client's catalog from before the start.
+    @inline(__always)
+    private func isWithheld(
+        _ index: CatalogIndex, from known: Int64, _ registry: Registry, at now: Instant
+    ) -> Bool {
+        readiness.withholdsEmpty(at: now)
+            && (!catalogs.hasApp(index, besides: nodesApp(registry))
+                || readiness.isFromBefore(known, present: catalogs.latest(index)))
+    }
+
+    private mutating func catalog(_ index: CatalogIndex, _ registry: Registry, at now: Instant)
+        -> Outcome
+    {
+        .catalog(catalogs.view(index, of: registry.apps, registry.makeAttachment, at: now))
+    }
+
+    private mutating func endWait(
+        _ waiter: WaiterIndex, with outcome: Outcome?, in step: inout Step
+    ) {
+        let index = catalogs.watchers.subscriptions(of: waiter)[0].topic
+        if let outcome { step.respond(to: catalogs.watchers.waiter(at: waiter).request, outcome) }
+        catalogs.watchers.remove(waiter)
+        catalogs.tidy(index)
+    }
+}

@@ -1,0 +1,99 @@
+/// The views of one response. Their size is limited, because the node's queue puts them together.
+/// A single view may have any size: its bytes are shared.
+struct ViewList {
+    let instancesMax: Int
+    private(set) var views: [AppView] = []
+    private var instanceCount = 0
+
+    init(_ settings: borrowing NodeSettings) { instancesMax = settings.answerInstancesMax }
+
+    /// Returns false, and leaves the view out, if it does not fit.
+    mutating func add(_ view: AppView) -> Bool {
+        let sum = instanceCount + view.instanceCount
+        if sum > instancesMax, instanceCount > 0, view.instanceCount > 0 { return false }
+        instanceCount = sum
+        views.append(view)
+        return true
+    }
+
+    var overflow: Outcome {
+        .refused(
+            .invalid,
+            "these applications have more than \(instancesMax) instances together: ask for fewer "
+                + "applications at once")
+    }
+}
+
+extension Watches {
+    /// The app that a key in a request leads to. For `infra.discovery`, in whatever env, that is
+    /// the one in this node's env, and all its zones: a client has to find the nodes.
+    struct Target {
+        /// Nil: the app has neither instances nor waiters, or the caller may not read it.
+        var app: AppIndex?
+        var isNodesApp = false
+        /// The env to show instead of the node's own.
+        var env: [UInt8]?
+    }
+
+    @inline(__always)
+    func nodesApp(_ registry: borrowing Registry) -> AppIndex? {
+        registry.findApp(nodesAppKey.packed.span)
+    }
+
+    @inline(__always)
+    func target(of asked: AskedApp, _ batch: borrowing Batch, _ registry: borrowing Registry)
+        -> Target
+    {
+        if asked.isHidden { return Target() }
+        let key = batch.bytes.span.extracting(asked.app.range)
+        if !AppKey.namesNodes(key) { return Target(app: registry.findApp(key)) }
+        let env = key.extracting(PackedKey.field(0, of: key).range)
+        let isOwn = nodesAppKey.packed.holdsSame(as: key)
+        return Target(app: nodesApp(registry), isNodesApp: true, env: isOwn ? nil : env.copied)
+    }
+
+    mutating func fetch(
+        _ apps: Range<Int>, _ filter: Query.Filter, _ batch: borrowing Batch,
+        _ registry: inout Registry, at now: Instant
+    ) -> Outcome {
+        var list = ViewList(settings)
+        var missing: [MissingApp] = []
+        let ageMax = filter.needsRenewalTimes ? settings.fetchAge : .max
+        for index in apps {
+            let asked = batch.askedApps[index]
+            let target = target(of: asked, batch, registry)
+            if readiness.isProtected, !target.isNodesApp { return .notReady }
+            let zone = target.isNodesApp ? nil : batch.zone(of: filter)
+            guard let app = target.app, registry.apps[Int(app)].isPresent(in: zone) else {
+                if readiness.withholdsEmpty(at: now) { return .notReady }
+                let elsewhere = target.app.map { registry.apps[Int($0)] }
+                let latest = elsewhere.flatMap { $0.instanceCount > 0 ? $0.latest() : nil }
+                missing.append(MissingApp(batch.appKey(asked.app), latestElsewhere: latest))
+                continue
+            }
+            let view = view(
+                app, zone, filter.statuses, target.env, ageMax: ageMax, &registry, at: now)
+            if !list.add(view) { return list.overflow }
+        }
+        return .apps(list.views, missing: missing)
+    }
+
+    /// A rejection if there is no room to hold a wait. Apps that are only waited for are counted
+    /// apart from those with instances, so that polls cannot keep providers out.
+    @inline(__always)
+    func rejectWait(newApps: Int, _ registry: borrowing Registry, in step: inout Step) -> Outcome? {
+        if waiterCount >= settings.waitersMax {
+            return step.reject(forLimit: "polls.waiters_max", settings.waitersMax)
+        }
+        let waitedFor = registry.appCount - registry.populatedCount
+        if newApps == 0 || waitedFor + newApps <= settings.appsMax { return nil }
+        return step.reject(forLimit: "registry.apps_max", settings.appsMax)
+    }
+}
+
+extension Batch {
+    /// Nil for all zones.
+    func zone(of filter: Query.Filter) -> [UInt8]? {
+        filter.zone.isEmpty ? nil : bytes.copy(filter.zone)
+    }
+}

@@ -1,0 +1,193 @@
+/// Long polls as they arrive.
+extension Watches {
+    typealias Subscription = Watchers<AppIndex>.Subscription
+
+    /// One app that a poll asks for.
+    private struct PolledApp {
+        var key: ByteRange
+        /// As in `Target`.
+        var app: AppIndex?
+        var isNodesApp: Bool
+        var isHidden: Bool
+        var latest: Int64
+        /// As in `Subscription`.
+        var base: UInt64 = 0
+        var takesDeltas = false
+        /// Whether its whole list has to wait for the `WatchThrottle`.
+        var isHeldBack = false
+
+        func zone(of waiter: Waiter) -> [UInt8]? { isNodesApp ? nil : waiter.zone }
+    }
+
+    /// Responds at once, or parks the poll and returns nil. Both happen in one step, so no change
+    /// can be missed in between.
+    mutating func poll(
+        _ id: RequestID, _ apps: Range<Int>, _ filter: Query.Filter, _ wait: Query.Wait,
+        _ batch: borrowing Batch, _ registry: inout Registry, in step: inout Step
+    ) -> Outcome? {
+        if isStopping { return .stopping }
+        let now = step.now
+        var polledApps: [PolledApp] = []
+        polledApps.reserveCapacity(apps.count)
+        let hold = max(0, min(wait.hold, settings.pollHold))
+        var waiter = Waiter(
+            request: id, zone: batch.zone(of: filter), statuses: filter.statuses,
+            includesUnchanged: wait.options.contains(.includesUnchanged),
+            isCompressed: wait.options.contains(.isCompressed),
+            endsWithList: wait.options.contains(.endsWithList), deadline: now.addingSaturated(hold))
+        for index in apps {
+            let asked = batch.askedApps[index]
+            let target = target(of: asked, batch, registry)
+            if readiness.isProtected, !target.isNodesApp { return .notReady }
+            if let env = target.env { waiter.env = env }
+            var polled = PolledApp(
+                key: asked.app, app: target.app, isNodesApp: target.isNodesApp,
+                isHidden: asked.isHidden, latest: asked.latest)
+            if let cursor = asked.cursor { take(cursor, of: &polled, waiter, &registry, at: now) }
+            if !throttle.isEmpty, let app = target.app, asked.latest > 0 {
+                polled.isHeldBack =
+                    !registry.hasHistory(of: app, since: polled.base)
+                    && isHeldBack(app, registry, at: now) && throttle.hasServed(app, asked.latest)
+            }
+            polledApps.append(polled)
+        }
+        // The list of nodes says nothing of the instances.
+        for polled in polledApps where readiness.looksForSigns(at: now) && !polled.isNodesApp {
+            let present = polled.app.map { registry.apps[Int($0)].latest(in: waiter.zone) }
+            readiness.noteClientList(polled.latest, present: present ?? registry.emptyLatest)
+        }
+        if let outcome = respondNow(polledApps, waiter, wait.options, batch, &registry, at: now) {
+            step.journal.statistics.answeredAtOnce += 1
+            return outcome
+        }
+        let newApps = polledApps.count { $0.app == nil && !$0.isHidden }
+        if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
+        park(waiter, polledApps, consumer: wait.consumer, batch, &registry, at: now)
+        return nil
+    }
+
+    /// `infra.discovery` has no deltas, because it is shown differently in each env.
+    private mutating func take(
+        _ cursor: Cursor, of polled: inout PolledApp, _ waiter: Waiter, _ registry: inout Registry,
+        at now: Instant
+    ) {
+        polled.takesDeltas = !polled.isNodesApp
+        guard polled.takesDeltas, let app = polled.app else { return }
+        keepHistory(of: app, &registry, at: now)
+        let own = registry.cursor(of: app, zone: waiter.zone, statuses: waiter.statuses)
+        if polled.latest > 0, cursor.list == own.list, cursor.change <= own.change {
+            polled.base = cursor.change
+        }
+    }
+
+    /// Aging drops the history a minute or two after the last poll with a cursor.
+    private mutating func keepHistory(of app: AppIndex, _ registry: inout Registry, at now: Instant)
+    {
+        registry.keepHistory(of: app)
+        startAging(app, &registry, at: now)
+    }
+
+    private mutating func respondNow(
+        _ polledApps: [PolledApp], _ waiter: Waiter, _ options: Query.Wait.Options,
+        _ batch: borrowing Batch, _ registry: inout Registry, at now: Instant
+    ) -> Outcome? {
+        var (hasChange, hasInstance) = (false, false)
+        let emptyIsChange = options.contains(.emptyIsChange)
+        for polled in polledApps {
+            if !polled.isHeldBack, isChanged(polled, waiter, emptyIsChange, registry, at: now) {
+                hasChange = true
+            }
+            if let app = polled.app, registry.apps[Int(app)].instanceCount > 0 {
+                hasInstance = true
+            }
+        }
+        var missing: [MissingApp] = []
+        let withholds = readiness.withholdsEmpty(at: now)
+        if !hasInstance, options.contains(.needsInstance) {
+            if withholds { return .notReady }
+            for polled in polledApps { missing.append(MissingApp(batch.appKey(polled.key))) }
+            return .apps([], missing: missing)
+        }
+        guard hasChange else { return nil }
+        var list = ViewList(settings)
+        for polled in polledApps {
+            let isChanged = isChanged(polled, waiter, emptyIsChange, registry, at: now)
+            guard let app = polled.app else {
+                let key = batch.appKey(polled.key)
+                if withholds, isChanged { return .notReady }
+                let wasListed = polled.latest > 0 && readiness.mayTakeListAway(at: now)
+                if isChanged || (wasListed && !polled.isHidden) {
+                    _ = list.add(registry.emptyView(of: key, at: now))
+                } else {
+                    missing.append(MissingApp(key))
+                }
+                continue
+            }
+            let zone = polled.zone(of: waiter)
+            let isPresent = registry.apps[Int(app)].isPresent(in: zone)
+            if withholds, isChanged, !isPresent { return .notReady }
+            if isChanged || waiter.includesUnchanged && isPresent
+                || hasEmptied(app, since: polled.latest, zone, waiter.statuses, registry, at: now)
+            {
+                let view = view(
+                    of: app, for: waiter, latest: polled.latest, base: polled.base,
+                    isNodesApp: polled.isNodesApp, &registry, at: now)
+                // A client that forgets what a response leaves out would lose apps. Other clients
+                // get the rest when they ask again, because it is still new to them then.
+                if !list.add(view), waiter.includesUnchanged { return list.overflow }
+            } else if !isPresent {
+                missing.append(MissingApp(batch.appKey(polled.key)))
+            }
+        }
+        return outcome(list, missing: missing, for: waiter, at: now)
+    }
+
+    /// Whether the app is a reason to respond to an arriving poll at once.
+    @inline(__always)
+    private func isChanged(
+        _ polled: PolledApp, _ waiter: Waiter, _ emptyIsChange: Bool,
+        _ registry: borrowing Registry,
+        at now: Instant
+    ) -> Bool {
+        let countsEmpty = emptyIsChange && readiness.mayReportEmpty(to: polled.latest, at: now)
+        guard let app = polled.app else {
+            guard countsEmpty, !polled.isHidden else { return false }
+            return LatestTimestamp.isNews(registry.emptyLatest, to: polled.latest)
+        }
+        let (held, zone) = (registry.apps[Int(app)], polled.zone(of: waiter))
+        return LatestTimestamp.isNews(held.latest(in: zone), to: polled.latest)
+            && (countsEmpty || held.count(in: zone, waiter.statuses) > 0)
+    }
+
+    private mutating func park(
+        _ waiter: Waiter, _ polledApps: [PolledApp], consumer: ByteRange, _ batch: borrowing Batch,
+        _ registry: inout Registry, at now: Instant
+    ) {
+        var waiter = waiter
+        var subscriptions: [Subscription] = []
+        subscriptions.reserveCapacity(polledApps.count)
+        for polled in polledApps {
+            if polled.isHidden {
+                waiter.hidden.append((subscriptions.count, batch.appKey(polled.key)))
+                continue
+            }
+            let key = polled.isNodesApp ? nodesAppKey.packed : batch.bytes.copy(polled.key)
+            let app = registry.ensureApp(key.span)
+            if subscriptions.contains(where: { $0.topic == app }) { continue }
+            let zone = polled.zone(of: waiter)
+            let latest = registry.apps[Int(app)].latest(in: zone)
+            let count = registry.apps[Int(app)].count(in: zone, waiter.statuses)
+            // The change that is held back counts as one that comes later.
+            let isPending =
+                polled.isHeldBack && count > 0 && LatestTimestamp.isNews(latest, to: polled.latest)
+            if isPending { throttle.startTimer(of: app) }
+            subscriptions.append(
+                Subscription(
+                    topic: app, latest: polled.latest,
+                    latestHere: isPending ? polled.latest : latest,
+                    base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp))
+            if polled.takesDeltas { keepHistory(of: app, &registry, at: now) }
+        }
+        polls.park(waiter, hostname: batch.bytes.copy(consumer), subscriptions, at: now)
+    }
+}

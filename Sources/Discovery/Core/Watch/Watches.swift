@@ -1,0 +1,191 @@
+/// Serves all reads of the registry: fetches, long polls, catalogs and copies of everything.
+///
+/// The registry is passed `inout` because reading fills its caches of views, and because an app
+/// exists there while a poll waits for it. No instance is changed here.
+struct Watches {
+    private struct AgingViews {
+        let app: AppIndex
+        let due: Instant
+    }
+
+    private(set) var settings: NodeSettings
+    /// The key of `infra.discovery` in this node's env.
+    let nodesAppKey: AppKey
+    private(set) var isStopping = false
+    /// Apps with views that may be too old, and when to look at them.
+    private var aging = Queue<AgingViews>()
+    private var fullCopy = FullCopy()
+
+    var readiness: Readiness
+    var polls: Watchers<AppIndex>
+    var throttle = WatchThrottle()
+    var catalogs: Catalogs
+    /// Requests whose clients have gone, and which may still be among the polls.
+    var hungUp = Queue<RequestID>()
+
+    init(settings: NodeSettings, nodesAppKey: AppKey, at now: Moment) {
+        (self.settings, self.nodesAppKey) = (settings, nodesAppKey)
+        readiness = Readiness(settings: settings, at: now)
+        polls = Watchers(wakeInterval: settings.wakeInterval, now: now.instant)
+        catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.instant)
+    }
+
+    mutating func setPollHold(_ hold: Int64) { settings.pollHold = hold }
+
+    var waiterCount: Int { polls.count + catalogs.watchers.count }
+
+    static let subscriptionBytes = 68
+
+    var byteCount: Int {
+        (polls.subscriptionCount + catalogs.watchers.count) * Self.subscriptionBytes
+            + (polls.hiddenCount + catalogs.count) * App.byteCount
+    }
+
+    func checkInvariants(_ registry: Registry) {
+        polls.checkInvariants()
+        catalogs.checkInvariants(registry.apps)
+    }
+
+    // MARK: Time
+
+    @inline(__always)
+    var nextDue: Instant? {
+        if !hungUp.isEmpty { return .min }
+        var due = earlier(polls.nextDue, throttle.nextDue)
+        if catalogs.isWatched { due = earlier(due, catalogs.watchers.nextDue) }
+        due = earlier(due, earlier(catalogs.viewsEnd, fullCopy.nextDue))
+        return earlier(due, earlier(readiness.protectedUntil, aging.first?.due))
+    }
+
+    /// Ends the polls whose time is over, and drops old views.
+    mutating func advance(_ registry: inout Registry, in step: inout Step) {
+        let now = step.now
+        readiness.advance(in: &step)
+        while let app = throttle.popDue(at: now) { polls.release(app, at: now) }
+        expirePolls(&registry, in: &step)
+        if let end = catalogs.viewsEnd, end <= now { catalogs.dropViews() }
+        while let views = aging.first, views.due <= now {
+            _ = aging.popFirst()
+            // Each view is as large as its app. The next reader gets a new one.
+            registry.dropViews(views.app, madeBefore: now - AppView.ageMax)
+            let app = registry.apps[Int(views.app)]
+            if !app.views.isEmpty || app.history != nil {
+                startAging(views.app, &registry, at: now)
+            }
+        }
+    }
+
+    /// The end of a step: responds to the waiters whose topics have changed.
+    @inline(__always)
+    mutating func flush(_ registry: inout Registry, _ heartbeats: Heartbeats, in step: inout Step) {
+        if polls.hasWakeUps { wakePolls(&registry, in: &step) }
+        if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
+        if !fullCopy.isIdle { fullCopy.advance(&registry, heartbeats, in: &step) }
+    }
+
+    mutating func clientLeft(_ id: RequestID, in step: inout Step) {
+        hungUp.append(id)
+        forgetCatalogWaiter(id, in: &step)
+    }
+
+    /// Responds to all waiters, and holds none from now on.
+    mutating func stop(_ registry: inout Registry, in step: inout Step) {
+        isStopping = true
+        stopPolls(&registry, in: &step)
+        stopCatalogWaiters(in: &step)
+    }
+
+    // MARK: Changes of the registry
+
+    /// Gives the app a new timestamp, and plans the wake-up of its waiters. `version`: that of the
+    /// write that changed it; nil if no write did.
+    mutating func publish(
+        _ app: AppIndex, version: Int64?, _ registry: inout Registry, at now: Instant
+    ) {
+        registry.change(app, version: version)
+        polls.changed(app, at: now)
+        catalogs.update(app, registry.apps[Int(app)], version: version, at: now)
+    }
+
+    mutating func schedule(_ scheduled: Scheduled, _ registry: inout Registry, at now: Instant) {
+        let app = registry.schedule(scheduled.app, scheduled.schedule)
+        if let app { polls.changed(app, at: now) }
+    }
+
+    /// Removes empty zones, and the app if it has neither instances nor waiters.
+    func prune(_ app: AppIndex, _ registry: inout Registry) {
+        // The zone may be empty now, but waiters that are still to be woken have to see it.
+        if polls.isWaking(app) { return }
+        registry.tidy(app, isWanted: polls.isWatched(app))
+    }
+
+    /// See `LatestTimestamp.clamp`.
+    mutating func clamp(_ registry: inout Registry, to wall: Int64) {
+        registry.clamp(to: wall)
+        catalogs.clamp(to: wall)
+    }
+
+    // MARK: Views
+
+    mutating func dropViews(_ registry: inout Registry) {
+        for views in aging.all { registry.dropViews(views.app) }
+        catalogs.dropViews()
+    }
+
+    mutating func view(
+        _ app: AppIndex, _ zone: [UInt8]?, _ statuses: UInt8, _ env: [UInt8]?, ageMax: Int64 = .max,
+        _ registry: inout Registry, at now: Instant
+    ) -> AppView {
+        let view = registry.view(
+            app, zone: zone, statuses: statuses, env: env, at: now, ageMax: ageMax)
+        startAging(app, &registry, at: now)
+        return view
+    }
+
+    @inline(__always)
+    mutating func startAging(_ app: AppIndex, _ registry: inout Registry, at now: Instant) {
+        guard registry.startAging(app) else { return }
+        aging.append(AgingViews(app: app, due: now.addingSaturated(AppView.ageMax)))
+    }
+
+    // MARK: Queries
+
+    /// Nil: the outcome comes later.
+    mutating func run(
+        _ query: Query, _ id: RequestID, _ batch: borrowing Batch, _ registry: inout Registry,
+        in step: inout Step
+    ) -> Outcome? {
+        let withholds = readiness.withholdsEmpty(at: step.now)
+        if query.isFilteredLater, withholds { return .notReady }
+        switch query.scope {
+        case .apps(let apps, let filter):
+            guard let wait = query.wait else {
+                return fetch(apps, filter, batch, &registry, at: step.now)
+            }
+            return poll(id, apps, filter, wait, batch, &registry, in: &step)
+        case .catalog(let env, let latest):
+            return readCatalog(id, of: env, since: latest, query.wait, registry, in: &step)
+        case .changes(let env): return readChanges(of: env, registry, at: step.now)
+        case .everything:
+            let nodes = nodesApp(registry).map { registry.apps[Int($0)].instanceCount }
+            let holdsOnlyNodes = registry.instanceCount == nodes ?? 0
+            if readiness.isProtected || (withholds && holdsOnlyNodes) { return .notReady }
+            fullCopy.request(.init(id: id))
+            return nil
+        }
+    }
+
+    /// The response comes with the next copy of everything.
+    mutating func respond(to id: RequestID, with inspection: Inspection, permit: (any Sendable)?) {
+        fullCopy.request(.init(id: id, inspection: inspection, permit: permit))
+    }
+
+    func catalogLatest(of env: [UInt8]) -> Int64 { catalogs.latest(of: env) }
+
+    /// The instances of the app that take traffic, and the hostnames of the clients that wait.
+    mutating func inspect(_ app: AppIndex, _ registry: inout Registry, at now: Instant)
+        -> (view: AppView, consumers: [[UInt8]])
+    {
+        (view(app, nil, InstanceStatus.up.mask, nil, &registry, at: now), polls.consumers(of: app))
+    }
+}

@@ -1,0 +1,276 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// What one node makes of the results of checks.
+@Suite struct CheckRunTests {
+    private let rig = CheckRig()
+    private let silent = CheckRun.Result.silent("does not answer")
+
+    @Test func `a service leaves after so many failures in a row, and comes back after successes`()
+    {
+        rig.register("a", "/health?token=1 interval=1s failures=3 successes=2")
+        rig.run(seconds: 1.5)
+        var script = [503, 503, 200, 503, 503, 503, 200, 503, 200, 200]
+        var seen: [Bool] = []
+        rig.answer = { [rig] _, _ in
+            seen.append(rig["d1"].listed == ["a"])
+            if seen.count == 7 {
+                #expect(rig.mark("a") == "critical: http://a/health answers 503, seen by d1")
+            }
+            return script.isEmpty ? nil : .status(script.removeFirst())
+        }
+        rig.run(seconds: 13)
+        #expect(seen == [true, true, true, true, true, true, false, false, false, false, true])
+        #expect(rig.mark("a") == nil)
+    }
+
+    @Test func `a new instance that has never passed leaves at its first failure`() {
+        rig.results = ["a": .failed("refuses connections"), "b": silent]
+        for host in ["a", "b"] { rig.register(host, "tcp failures=5") }
+        rig.run(seconds: 0.3)
+        #expect(rig["d1"].listed == ["b"])
+    }
+
+    @Test(arguments: [CheckRun.Result.status(429), .status(302), .skipped("no file is left")])
+    func `a warning is shown, and takes nobody out`(result: CheckRun.Result) {
+        rig.results["a"] = result
+        rig.register("a", "/ interval=1s")
+        let before = rig["d1"].latest()
+        rig.run(seconds: 3)
+        #expect(
+            rig["d1"].listed == ["a"] && rig.mark("a")?.hasPrefix("warning: http://a/ ") == true)
+        #expect(rig["d1"].latest() > before && rig["d1"].node.healthReport.warning == 1)
+    }
+
+    @Test func `a check that cannot be made lets no failing instance in`() {
+        rig.results["a"] = .status(503)
+        rig.register("a", "/ interval=1s")
+        rig.run(seconds: 0.5)
+        rig.results["a"] = .skipped("no file is left")
+        rig.run(seconds: 20) { #expect(rig.states("a") == [.critical]) }
+        rig.results = [:]
+        rig.run(seconds: 2)
+        #expect(rig.states("a") == [.passing])
+    }
+
+    @Test func `localhost is another host for each source`() {
+        rig.results["localhost"] = silent
+        for index in 2...21 {
+            rig.register("h\(index)", "http://localhost/ interval=1s", from: UInt64(index))
+        }
+        rig.run(seconds: 0.2)
+        #expect(rig.runs.count == 20)
+        rig.run(seconds: 4)
+        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthReport.isInDoubt)
+    }
+
+    @Test func `the worst check decides`() {
+        rig.register("a", "tcp://x:1 interval=1s", "tcp://y:1 interval=1s")
+        for (failing, state) in [
+            (["x", "y"], Health.State.critical), (["y"], .critical), ([], .passing),
+        ] {
+            rig.results = Dictionary(uniqueKeysWithValues: failing.map { ($0, .failed("fails")) })
+            rig.run(seconds: 3)
+            #expect(rig.states("a") == [state])
+        }
+    }
+
+    @Test func `a TTL runs out without renewals, and the next one ends that`() {
+        rig.register("a", "ttl=3s")
+        rig.run(seconds: 10) { _ = rig["d1"].renew("a") }
+        rig.run(seconds: 1.9)
+        #expect(rig.states("a") == [.passing])
+        rig.run(seconds: 0.3)
+        #expect(rig.mark("a") == "critical: ttl of 3s has run out, seen by d1")
+        _ = rig["d1"].renew("a")
+        rig.run(seconds: 0.6)
+        #expect(rig.states("a") == [.passing])
+    }
+
+    @Test func `a register keeps the state of the same checks, and other checks begin anew`() {
+        rig.results["a"] = .status(500)
+        rig.register("a", "/ interval=1h")
+        rig.run(seconds: 1)
+        rig.register("a", "/ interval=1h", more: [("weight", "5")])
+        #expect(rig.states("a") == [.critical])
+        rig.results = [:]
+        rig.run(seconds: 0.3)
+        #expect(rig.states("a") == [.passing], "a register is followed by a run")
+        rig.results["a"] = .status(500)
+        rig.register("a", "/other")
+        rig.run(seconds: 1)
+        #expect(rig.states("a") == [.critical])
+        rig.register("a")
+        #expect(rig.states("a") == [.passing] && rig["d1"].node.healthReport.ownedChecks == 0)
+    }
+
+    @Test func `a result for an instance that has gone does not hit the one in its place`() throws {
+        rig.register("a", "/")
+        rig.cluster.wait(100 * Duration.millisecond)
+        let late = try #require(rig["d1"].checks.last)
+        _ = rig["d1"].cancel("a")
+        rig.register("b", "/")
+        rig["d1"].send { _, _ in .checked(late.id, .status(500)) }
+        #expect(rig.states("b") == [.passing])
+    }
+
+    @Test func `a malformed or forbidden check is refused, and changes nothing`() {
+        rig.register("a", "/")
+        let version = rig["d1"].held("a")?.version
+        for text in ["/ interval=0", "http://forbidden/"] {
+            #expect(rig.register("a", text)?.code == -400)
+            let entry = InstanceContent.Entry(
+                key: Array("discovery.check".utf8), value: Array(text.utf8))
+            #expect(rig["d1"].set([.init(key: key("a"), metadata: .merged([entry]))])?.code == -400)
+        }
+        #expect(rig["d1"].held("a")?.version == version)
+    }
+
+    @Test func `a permanent instance is cancelled once it has been critical for too long`() {
+        rig.results["a"] = .status(500)
+        rig.register("a", "/ interval=1s", more: [("discovery.remove_after", "20s")])
+        rig.register("b", "http://a/ interval=1s")
+        rig.run(seconds: 19)
+        #expect(rig["d1"].hosts() == ["a", "b"])
+        rig.run(seconds: 3)
+        #expect(rig["d1"].hosts() == ["b"])
+    }
+
+    // MARK: Doubt
+
+    private func silence(_ count: Int, of total: Int, _ check: String = "/ interval=2s failures=1")
+    {
+        for index in 0..<total {
+            rig.register("h\(index)", check)
+            rig.run(seconds: 0.2)
+        }
+        for index in 0..<count { rig.results["h\(index)"] = silent }
+        rig.run(seconds: 8)
+    }
+
+    @Test(arguments: [(2, 2, 0), (5, 10, 5), (6, 10, 10), (10, 10, 10)])
+    func `silence takes instances out unless most hosts are silent`(count: Int, of: Int, left: Int)
+    {
+        silence(count, of: of)
+        #expect(rig["d1"].listed.count == left)
+        #expect(rig["d1"].node.healthReport.isInDoubt == (left == of))
+    }
+
+    @Test func `in doubt a refusal still counts, and so does silence once most hosts answer`() {
+        silence(9, of: 10)
+        rig.results["h9"] = .failed("refuses connections")
+        rig.run(seconds: 3)
+        #expect(rig.states("h9") == [.critical] && rig.states("h0") == [.warning])
+        rig.results = ["h0": silent]
+        rig.run(seconds: 6)
+        #expect(rig["d1"].listed.count == 9 && rig.states("h0") == [.critical])
+    }
+
+    @Test func `one silent host with most of the instances is no reason for doubt`() {
+        rig.results["big"] = silent
+        for index in 1...9 { rig.register("h\(index)", "tcp://big:\(index) interval=1s") }
+        rig.register("other", "/ interval=1s")
+        rig.run(seconds: 4)
+        #expect(rig["d1"].listed == ["other"])
+    }
+
+    @Test func `TTLs that run out everywhere take nobody out`() {
+        silence(0, of: 5, "ttl=3s")
+        #expect(rig["d1"].listed.count == 5 && rig["d1"].node.healthReport.warning == 5)
+    }
+
+    @Test func `the TTLs of one dead machine are one silent machine`() {
+        for index in 0..<4 { rig.register("dead\(index)", "ttl=3s", address: "http://m:8\(index)") }
+        for index in 0..<3 { rig.register("h\(index)", "ttl=3s") }
+        rig.run(seconds: 6) { for index in 0..<3 { _ = rig["d1"].renew("h\(index)") } }
+        #expect(rig["d1"].listed == ["h0", "h1", "h2"])
+    }
+
+    @Test func `one caller with many dead addresses keeps no dead instance of others in`() {
+        for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
+        for index in 0..<3 { rig.register("h\(index)", "ttl=3s", from: 2 + UInt64(index)) }
+        rig.run(seconds: 16) { for index in 0..<2 { _ = rig["d1"].renew("h\(index)") } }
+        #expect(rig["d1"].listed.filter { $0.hasPrefix("h") } == ["h0", "h1"])
+    }
+
+    @Test func `the clients of a silent proxy stay in, although another caller answers`() {
+        for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
+        rig.register("probed", "/ interval=1s", from: 2)
+        rig.run(seconds: 20) { #expect(rig["d1"].listed.count == 21) }
+    }
+
+    @Test func `a dead instance goes out as soon as the grace after a doubt is over`() {
+        for index in 0..<5 { rig.register("h\(index)", "/ interval=1s failures=1") }
+        rig.register("dead", "ttl=3s")
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 40)
+        rig.answer = nil
+        rig.run(seconds: 7)
+        #expect(rig.states("dead") == [.critical])
+    }
+
+    @Test func `doubt lets in neither what has never passed, nor what has failed or died before`() {
+        rig.results = ["new": silent, "sick": .status(503), "dead": silent]
+        for host in ["sick", "dead"] { rig.register(host, "/ interval=2s failures=1") }
+        rig.register("new", "/ interval=2s initial=critical")
+        rig.run(seconds: 10)
+        rig.results["sick"] = silent
+        silence(4, of: 4)
+        #expect(rig["d1"].node.healthReport.isInDoubt)
+        #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
+    }
+
+    @Test(arguments: ["/ interval=10s timeout=1s failures=1", "ttl=9s"])
+    func `machines that fall silent one by one are all kept in, without a gap`(check: String) {
+        let hosts = (0..<10).map { "h\($0)" }
+        for host in hosts {
+            rig.register(host, check)
+            rig.run(seconds: 0.3)
+        }
+        rig.answer = { [silent] _, _ in silent }
+        for _ in 0..<300 {
+            rig.run(seconds: 0.1)
+            #expect(rig["d1"].listed == hosts)
+        }
+        #expect(rig["d1"].node.healthReport.isInDoubt)
+    }
+
+    @Test func `what went out a moment before the doubt stays out`() {
+        silence(1, of: 6, "/ interval=6s failures=1")
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 20) { #expect(!rig["d1"].listed.contains("h0")) }
+        #expect(rig["d1"].listed.count == 5)
+    }
+
+    @Test func `the end of doubt takes nobody out whose next run is still to come`() {
+        for index in 0..<5 {
+            rig.register("h\(index)", "/ interval=\(index < 3 ? 2 : 30)s failures=1")
+        }
+        rig.answer = { [silent] _, _ in silent }
+        rig.run(seconds: 40)
+        rig.answer = nil
+        rig.run(seconds: 10) { #expect(rig["d1"].listed.count == 5) }
+        #expect(rig["d1"].node.healthReport.warning == 0)
+    }
+
+    // MARK: Bounds
+
+    @Test func `runs under way are bounded, and hanging checks leave sockets to the others`() {
+        let rig = CheckRig { $0.checkSocketsMax = 8 }
+        for index in 0..<40 { rig.register("h\(index)", "tcp://slow:\(index + 1) interval=1s") }
+        rig.results["slow"] = silent
+        rig.run(seconds: 3)
+        rig.register("quick", "/ interval=1s")
+        (rig.answer, rig.runs) = ({ $1.check.host == "slow" ? nil : .connected }, [])
+        rig.run(seconds: 10)
+        #expect(rig.runs.count { $0.host == "slow" } == 4)
+        #expect(rig.runs.count { $0.host == "quick" } >= 10)
+    }
+
+    @Test func `a target gets 40 runs a second, however many instances name it`() {
+        for index in 0..<200 { rig.register("h\(index)", "http://one/\(index) interval=1s") }
+        rig.run(seconds: 5)
+        #expect((100...200).contains(rig.runs.count))
+    }
+}

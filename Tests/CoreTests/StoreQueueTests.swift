@@ -1,0 +1,286 @@
+import DiscoveryCore
+import Testing
+
+/// What a node writes to its store, and what the next start makes of it.
+@Suite struct StoreQueueTests {
+    /// A node with a store that writes everything at once.
+    private final class StoredNode {
+        let node: TestNode
+        private(set) var rows: [InstanceKey: Transaction.Row] = [:]
+        private(set) var time: Int64 = 0
+        private(set) var missing = 0
+        private var written = 0
+
+        /// `before`: what the store held; nil for a new one. `missing`: how many records it
+        /// lacked, if that is not what the node has written.
+        init(
+            after before: StoredNode? = nil, away: Int64 = 0, clockStep: Int64 = 0,
+            missing: Int? = nil, startupProtection: Int64? = nil
+        ) {
+            var now = TestNode.start
+            if let before {
+                now.wall = before.node.now.wall + away + clockStep
+                // The machine was restarted too.
+                now.monotonic = Duration.hour
+                rows = before.rows
+                time = before.time
+            }
+            node = TestNode(at: now) {
+                $0.hasStore = true
+                if let startupProtection { $0.startupProtection = startupProtection }
+            }
+            var stored = before.map { _ in Transaction(time: time, rows: Array(rows.values)) }
+            stored?.missing = missing ?? before?.missing ?? 0
+            var batch = Batch()
+            batch.inputs += [.restored(stored), .started]
+            node.step(batch)
+            write()
+        }
+
+        /// Lets the store write until nothing is left.
+        func write() {
+            while written < node.saves.count {
+                let transaction = node.saves[written]
+                written += 1
+                time = transaction.time
+                missing = transaction.missing
+                if transaction.startsOver { rows = [:] }
+                for row in transaction.rows { rows[row.key] = row.record == nil ? nil : row }
+                var batch = Batch()
+                batch.inputs.append(.saved(isEmpty: false))
+                node.step(batch)
+            }
+        }
+
+        func wait(_ duration: Int64) {
+            let end = node.now.monotonic + duration
+            while node.now.monotonic < end {
+                node.wait(min(Duration.second, end - node.now.monotonic))
+                write()
+            }
+        }
+    }
+
+    @Test func `restored cancels end by their age, not in the order of the store`() {
+        let first = StoredNode()
+        for host in 0..<10 {
+            _ = first.node.register("h\(host)")
+            _ = first.node.cancel("h\(host)")
+            first.wait(2 * Duration.second)
+        }
+        let second = StoredNode(after: first, away: 2 * Duration.hour - 30 * Duration.second)
+        second.wait(19 * Duration.second)
+        #expect(second.node.node.tombstoneCount == 5)
+    }
+
+    @Test func `a restarted node has its instances at once, and its cancels`() {
+        let first = StoredNode()
+        _ = first.node.register("h1", metadata: [("weight", "3")])
+        _ = first.node.register("h2")
+        _ = first.node.cancel("h2")
+        first.write()
+
+        let second = StoredNode(after: first, away: 5 * Duration.second)
+        #expect(second.node.hosts() == ["h1"])
+        #expect(second.node.held("h1")?.content == first.node.held("h1")?.content)
+        // Another node that was away still holds the other one.
+        let version = first.node.now.wall - Duration.second
+        second.node.hear([record("h2", version: version)])
+        #expect(second.node.hosts() == ["h1"])
+    }
+
+    @Test func `a renewal is not written, but the silence of a late instance is`() throws {
+        let stored = StoredNode()
+        _ = stored.node.register("h1")
+        _ = stored.node.register("h2")
+        stored.write()
+        let count = stored.node.saves.flatMap(\.rows).count
+        stored.wait(30 * Duration.second)
+        _ = stored.node.renew("h1")
+        stored.write()
+        #expect(stored.node.saves.flatMap(\.rows).count == count)
+
+        let renewed = stored.node.now.wall - 30 * Duration.second
+        stored.wait(35 * Duration.second)
+        #expect(stored.rows[key("h2")]?.heard == renewed)
+        #expect(stored.rows[key("h1")]?.heard == nil)
+        _ = stored.node.renew("h2")
+        stored.write()
+        #expect(try #require(stored.rows[key("h2")]).heard == nil)
+    }
+
+    @Test func `what was restored has one lease to renew, and no longer`() {
+        let first = StoredNode()
+        for host in 1...10 { _ = first.node.register("h\(host)") }
+        first.write()
+        let second = StoredNode(after: first, away: 8 * Duration.minute)
+        #expect(second.node.hosts().count == 10)
+        for _ in 0..<2 {
+            second.wait(30 * Duration.second)
+            for host in 2...10 { _ = second.node.renew("h\(host)") }
+        }
+        second.wait(25 * Duration.second)
+        #expect(second.node.hosts().count == 10)
+        second.wait(10 * Duration.second)
+        #expect(second.node.hosts().count == 9)
+        #expect(second.rows[key("h1")]?.record?.kind == .evicted)
+    }
+
+    @Test func `a restart warns of no silence that it has caused itself`() {
+        let first = StoredNode()
+        for host in 1...10 { _ = first.node.register("h\(host)") }
+        first.write()
+        let second = StoredNode(after: first, away: 5 * Duration.minute)
+        second.wait(20 * Duration.second)
+        for host in 1...10 { _ = second.node.renew("h\(host)") }
+        second.wait(Duration.minute)
+        #expect(
+            !second.node.notes.contains { if case .protectionEntered = $0 { true } else { false } })
+    }
+
+    @Test func `instances of last week are left out, and leave the store`() {
+        let first = StoredNode()
+        _ = first.node.register("h1")
+        _ = first.node.register("h2")
+        _ = first.node.cancel("h2")
+        first.write()
+        let second = StoredNode(after: first, away: 11 * Duration.minute)
+        #expect(second.node.hosts() == [])
+        #expect(second.rows.keys.map(\.host) == ["h2"])
+    }
+
+    @Test func `instances are served though the clock was set back`() {
+        let first = StoredNode()
+        _ = first.node.register("h1")
+        first.write()
+        let second = StoredNode(after: first, clockStep: -Duration.hour)
+        #expect(second.node.hosts() == ["h1"])
+        // How long the client has been silent is unknown, so a node that asks is not told that it
+        // has just renewed.
+        var question = Changes(isSameZone: true)
+        question.renew(
+            key("h1"), version: second.node.held("h1")?.version ?? 0, silence: 80 * Duration.second)
+        #expect(second.node.hear(question).heard.isEmpty)
+    }
+
+    @Test func `an instance that another node has evicted does not come back with a restart`() {
+        let first = StoredNode()
+        _ = first.node.register("h1")
+        first.write()
+        let second = StoredNode(after: first, away: Duration.minute)
+        let eviction = Record(
+            key: key("h1"), version: second.node.held("h1")?.version ?? 0, kind: .evicted)
+        second.node.hear([eviction])
+        #expect(second.node.hosts() == [])
+    }
+
+    @Test func `a store that begins with a new file gets everything again`() {
+        let stored = StoredNode()
+        for host in 1...2_500 { _ = stored.node.register("h\(host)") }
+        _ = stored.node.cancel("h1")
+        stored.write()
+        let before = stored.node.saves.count
+        _ = stored.node.register("last")
+        var batch = Batch()
+        batch.inputs.append(.saved(isEmpty: true))
+        stored.node.step(batch)
+        stored.write()
+        #expect(stored.rows.count == 2_501)
+        #expect(stored.node.saves.count > before + 2)
+        #expect(stored.node.node.unsavedCount == 0)
+    }
+
+    /// Defect: a client that registered and cancelled ever new instances filled the memory with
+    /// what a slow store had not written yet.
+    @Test func `no more waits for a slow store than the node itself remembers`() {
+        let test = TestNode {
+            $0.hasStore = true
+            $0.tombstonesMax = 10
+        }
+        var batch = Batch()
+        batch.inputs += [.restored(nil), .started]
+        test.step(batch)
+        for number in 0..<200 {
+            _ = test.register("h\(number)")
+            _ = test.cancel("h\(number)")
+        }
+        #expect(test.saves.count == 1 && test.node.unsavedCount < 40)
+    }
+
+    /// Defect: living instances were taken for forgotten ones, because the node had forgotten
+    /// cancels when it came to them.
+    @Test func `a node with more cancels than it may remember restores every instance`() {
+        var rows: [Transaction.Row] = []
+        let now = TestNode.start
+        for number in 10..<30 {
+            let old = now.wall - Duration.minute
+            let cancelled = Record(
+                key: key("h\(number)a"), version: old, kind: .cancelled, silence: 0)
+            rows.append(Transaction.Row(key: cancelled.key, record: cancelled, heard: old))
+            let living = record("h\(number)b", version: old - Duration.hour)
+            rows.append(Transaction.Row(key: living.key, record: living, heard: nil))
+        }
+        let test = TestNode {
+            $0.hasStore = true
+            $0.tombstonesMax = 5
+        }
+        var batch = Batch()
+        batch.inputs += [.restored(Transaction(time: now.wall, rows: rows)), .started]
+        test.step(batch)
+        #expect(test.hosts().count == 20)
+    }
+
+    @Test func `nothing is written before the store has been read`() {
+        let node = TestNode { $0.hasStore = true }
+        node.step(Batch())
+        #expect(node.saves.isEmpty)
+        var batch = Batch()
+        batch.inputs += [.restored(nil), .started]
+        node.step(batch)
+        #expect(node.saves.count == 1)
+    }
+
+    @Test(arguments: [(2, false), (50, true)])
+    func `a node does not answer from a store that was never filled`(
+        _ missing: Int, _ isProtected: Bool
+    ) {
+        let first = StoredNode()
+        for host in 1...100 { _ = first.node.register("h\(host)") }
+        first.write()
+        let second = StoredNode(
+            after: first, missing: missing, startupProtection: Duration.minute)
+        #expect(second.node.isProtectedAtStart == isProtected)
+    }
+
+    @Test func `a node that is restarted twice waits for its clients both times`() {
+        let first = StoredNode(startupProtection: Duration.minute)
+        for host in 1...100 { _ = first.node.register("h\(host)") }
+        first.write()
+        // Not all clients have renewed yet.
+        let second = StoredNode(after: first, startupProtection: Duration.minute)
+        second.wait(30 * Duration.second)
+        #expect(second.node.isProtectedAtStart)
+        let third = StoredNode(after: second, startupProtection: Duration.minute)
+        #expect(third.node.isProtectedAtStart)
+        third.wait(90 * Duration.second)
+        let fourth = StoredNode(after: third, startupProtection: Duration.minute)
+        #expect(!fourth.node.isProtectedAtStart)
+    }
+
+    @Test func `nodes are not kept: they say themselves that they are there`() {
+        let stored = StoredNode()
+        stored.node.announce("10.0.0.1:7171")
+        stored.write()
+        #expect(stored.rows.isEmpty)
+    }
+
+    @Test func `a forgotten cancel leaves the store too`() {
+        let stored = StoredNode()
+        _ = stored.node.register("h1")
+        _ = stored.node.cancel("h1")
+        stored.write()
+        #expect(stored.rows.count == 1)
+        stored.wait(2 * Duration.hour + Duration.minute)
+        #expect(stored.rows.isEmpty)
+    }
+}

@@ -1,0 +1,206 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Silent instances that newer ones have replaced, and those that only look alike.
+@Suite struct SuccessorTests {
+    /// A node whose clients renew every 30 s while they are in `alive`.
+    private final class Fleet {
+        let test = TestNode()
+        var alive: [(host: String, app: String, zone: String)] = []
+
+        /// The instances have run for five minutes.
+        init(_ hosts: [String]) {
+            for host in hosts { start(host) }
+            run(seconds: 300)
+        }
+
+        func start(
+            _ host: String, app: String = "a.b", zone: String = "sh001", at address: String? = nil,
+            status: InstanceStatus = .up, behind gateway: [String] = []
+        ) {
+            test.wait(Duration.millisecond)
+            let addrs = ["http://\(address ?? host):80"] + gateway
+            #expect(
+                test.register(host, app: app, zone: zone, status: status, addrs: addrs)?.code == 0)
+            alive.append((host, app, zone))
+        }
+
+        func silence(_ hosts: String...) { alive.removeAll { hosts.contains($0.host) } }
+
+        func run(seconds: Int) {
+            for _ in 0..<seconds / 30 {
+                test.wait(30 * Duration.second)
+                for one in alive { _ = test.renew(one.host, app: one.app, zone: one.zone) }
+            }
+        }
+
+        /// The hosts of the app a moment after the leases of the silenced ones have ended.
+        func hostsAfterLease() -> [String] {
+            run(seconds: 90)
+            test.wait(2 * Duration.second)
+            return test.hosts()
+        }
+    }
+
+    @Test func `two instances that two others replace go when their leases end`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.silence("old1", "old2")
+        for host in ["new1", "new2"] { fleet.start(host) }
+        #expect(fleet.hostsAfterLease() == ["new1", "new2"])
+        #expect(!fleet.test.isSelfPreserving)
+    }
+
+    @Test func `three replaced of twelve need no budget`() {
+        let fleet = Fleet((10..<22).map { "h\($0)" })
+        fleet.silence("h10", "h11", "h12")
+        for host in ["h22", "h23", "h24"] { fleet.start(host) }
+        #expect(fleet.hostsAfterLease() == (13..<25).map { "h\($0)" })
+    }
+
+    @Test func `a successor may start shortly before the last renewal`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.test.wait(20 * Duration.second)
+        for host in ["new1", "new2"] { fleet.start(host) }
+        fleet.test.wait(10 * Duration.second)
+        for host in ["old1", "old2"] { _ = fleet.test.renew(host) }
+        fleet.silence("old1", "old2")
+        #expect(fleet.hostsAfterLease() == ["new1", "new2"])
+    }
+
+    @Test func `a successor that comes much later still counts`() {
+        let fleet = Fleet(["old1", "old2"])
+        fleet.silence("old1", "old2")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts() == ["old1", "old2"])
+        for host in ["new1", "new2"] { fleet.start(host) }
+        fleet.run(seconds: 210)
+        #expect(fleet.test.hosts() == ["new1", "new2"])
+    }
+
+    @Test func `one new instance replaces one`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        fleet.start("new")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts().count == 3)
+        #expect(fleet.test.isSelfPreserving)
+    }
+
+    @Test func `an instance of another app replaces those whose address it has`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        fleet.start("new", app: "c.d", at: "old2")
+        #expect(fleet.hostsAfterLease() == ["old1", "old3"])
+    }
+
+    @Test(arguments: ["another zone", "another app", "waiting", "never renews"])
+    func `these new instances replace nothing`(kind: String) {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2", "old3")
+        switch kind {
+        case "another zone": fleet.start("new", zone: "sh002", at: "old1")
+        case "another app": fleet.start("new", app: "c.d")
+        case "waiting": fleet.start("new", status: .waiting)
+        default:
+            fleet.start("new")
+            fleet.silence("new")
+        }
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts().filter { $0 != "new" } == ["old1", "old2", "old3"])
+    }
+
+    @Test func `a renewal that another node reports late replaces nobody`() throws {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.start("new")
+        fleet.test.wait(61 * Duration.second)
+        var changes = Changes(isSameZone: true)
+        let version = try #require(fleet.test.held("new")?.version)
+        changes.renew(key("new"), version: version, silence: 50 * Duration.second)
+        fleet.test.hear(changes)
+        #expect(!fleet.test.notes.contains { if case .superseded = $0 { true } else { false } })
+    }
+
+    @Test func `a partition right after a common start is protected`() {
+        let fleet = Fleet([])
+        for host in ["a", "b", "c", "d", "e", "f"] { fleet.start(host) }
+        fleet.run(seconds: 30)
+        fleet.silence("a", "b", "c")
+        fleet.run(seconds: 600)
+        #expect(fleet.test.hosts().count == 6)
+    }
+
+    /// far1 to far3 have been cut off for five minutes.
+    private func partitioned() -> Fleet {
+        let fleet = Fleet(["far1", "far2", "far3", "near1", "near2"])
+        fleet.silence("far1", "far2", "far3")
+        fleet.run(seconds: 300)
+        return fleet
+    }
+
+    @Test(arguments: [0, 30, 150])
+    func `a deploy on this side of a partition replaces nobody on the other`(overlap: Int) {
+        let fleet = partitioned()
+        for (old, new) in [("near1", "new1"), ("near2", "new2")] {
+            fleet.start(new)
+            fleet.run(seconds: overlap)
+            fleet.silence(old)
+            #expect(fleet.test.cancel(old)?.code == 0)
+            fleet.run(seconds: 300)
+        }
+        #expect(fleet.test.hosts() == ["far1", "far2", "far3", "new1", "new2"])
+    }
+
+    @Test(arguments: [nil, "near1"])
+    func `during a partition, successors replace those that have just died`(address: String?) {
+        let fleet = partitioned()
+        fleet.silence("near1", "near2")
+        fleet.start("new1", at: address)
+        fleet.start("new2")
+        #expect(fleet.hostsAfterLease() == ["far1", "far2", "far3", "new1", "new2"])
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts().count == 5)
+    }
+
+    @Test func `the address of a gateway replaces nobody`() {
+        let fleet = Fleet([])
+        for host in ["a", "b", "c"] { fleet.start(host, behind: ["http://gateway"]) }
+        fleet.run(seconds: 300)
+        fleet.silence("a", "b", "c")
+        fleet.run(seconds: 120)
+        fleet.start("new", app: "c.d", behind: ["http://gateway"])
+        #expect(fleet.hostsAfterLease() == ["a", "b", "c"])
+    }
+
+    @Test func `a crash loop with new names on one address leaves the last`() {
+        let fleet = Fleet(["other"])
+        for host in ["a", "b", "c"] {
+            fleet.start(host, at: "same")
+            fleet.run(seconds: 30)
+            fleet.silence(host)
+        }
+        fleet.start("d", at: "same")
+        #expect(fleet.hostsAfterLease() == ["d", "other"])
+    }
+
+    @Test func `a replaced instance that renews again is protected again`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1")
+        fleet.start("new")
+        fleet.run(seconds: 60)
+        fleet.test.wait(Duration.second)
+        _ = fleet.test.renew("new")
+        #expect(fleet.test.node.expectedCount == 3)
+        _ = fleet.test.renew("old1")
+        #expect(fleet.test.node.expectedCount == 4)
+    }
+
+    @Test func `nothing is kept of vacancies and departures that are over`() {
+        let fleet = Fleet(["old1", "old2", "old3"])
+        fleet.silence("old1", "old2")
+        _ = fleet.test.cancel("old2")
+        fleet.run(seconds: 300)
+        #expect(fleet.test.hosts() == ["old3"])
+        #expect(fleet.test.node.successors.byteCount == 0)
+    }
+}
