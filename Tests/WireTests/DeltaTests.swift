@@ -48,7 +48,7 @@ private final class WiredNode {
             return nil
         }
         var bytes: [UInt8] = []
-        AnswerWriter.append(outcome, as: format, to: &bytes)
+        ResponseWriter.append(outcome, as: format, to: &bytes)
         return try JSONTree.read(bytes.span, "the response")
     }
 

@@ -122,7 +122,7 @@ import Testing
             #expect(Self.written(reply) == expected)
             #expect(try ExchangeReader.reply(expected.span) == reply)
             var out: [UInt8] = []
-            AnswerWriter.append(.exchanged(reply), to: &out)
+            ResponseWriter.append(.exchanged(reply), to: &out)
             #expect(out == expected)
         }
     }

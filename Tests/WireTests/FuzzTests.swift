@@ -95,7 +95,7 @@ import Testing
 
     private func checkAnswer(_ rejection: Rejection) {
         var out: [UInt8] = []
-        AnswerWriter.append(rejection.outcome, to: &out)
+        ResponseWriter.append(rejection.outcome, to: &out)
         #expect(String(validating: out, as: UTF8.self) != nil)
         #expect(!out.contains { $0 < 0x20 })
         #expect(!rejection.message.isEmpty && out.count < 1024)

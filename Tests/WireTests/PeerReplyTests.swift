@@ -262,7 +262,7 @@ import Testing
             return try sample.row()
         }
         var body: [UInt8] = []
-        AnswerWriter.append(.everything(RegistryView(rows: rows)), to: &body)
+        ResponseWriter.append(.everything(RegistryView(rows: rows)), to: &body)
         guard case .all(let holdings) = reading(.fetchAll, body) else {
             Issue.record("not read")
             return

@@ -88,7 +88,7 @@ import Testing
 
     private func body(_ answer: Outcome, as format: ResponseFormat = .plain) -> Data {
         var out: [UInt8] = []
-        AnswerWriter.append(answer, as: format, to: &out)
+        ResponseWriter.append(answer, as: format, to: &out)
         return Data(out)
     }
 

@@ -157,6 +157,6 @@ func view(
 
 func answerText(_ outcome: Outcome, as format: ResponseFormat = .plain) -> String {
     var out: [UInt8] = []
-    AnswerWriter.append(outcome, as: format, to: &out)
+    ResponseWriter.append(outcome, as: format, to: &out)
     return text(out)
 }

@@ -132,7 +132,7 @@ actor InMemoryNode: Transport {
 
     private static func bytes(_ outcome: Outcome, as format: ResponseFormat) -> [UInt8] {
         var bytes: [UInt8] = []
-        AnswerWriter.append(outcome, as: format, to: &bytes)
+        ResponseWriter.append(outcome, as: format, to: &bytes)
         return bytes
     }
 

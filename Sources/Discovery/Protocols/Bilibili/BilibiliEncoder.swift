@@ -16,7 +16,7 @@ struct BilibiliEncoder: ResponseEncoder {
     {
         switch outcome {
         case .apps(let views, let missing):
-            for part in AnswerWriter.parts(views, missing: missing, as: format) {
+            for part in ResponseWriter.parts(views, missing: missing, as: format) {
                 switch part {
                 case .bytes(let bytes): body.bytes += bytes
                 case .fragment(let view): try body.append(appFragment(of: view), of: view)
@@ -26,7 +26,7 @@ struct BilibiliEncoder: ResponseEncoder {
             try body.stream { out, spill throws(MemoryShortage) in
                 try RegistryWriter.append(view, to: &out, spill)
             }
-        default: AnswerWriter.append(outcome, as: format, to: &body.bytes)
+        default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
         return BilibiliHeads.head(code: format.code(of: outcome))
     }
@@ -109,7 +109,7 @@ struct PeerEncoder: ResponseEncoder {
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        AnswerWriter.append(outcome, to: &body.bytes)
+        ResponseWriter.append(outcome, to: &body.bytes)
         return switch outcome {
         case .nodes: nodes
         case .exchanged: exchanged

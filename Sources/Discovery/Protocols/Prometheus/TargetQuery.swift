@@ -39,7 +39,7 @@ struct TargetQuery: ResponseEncoder {
             registry = RegistryView(rows: views.flatMap(\.zones).flatMap(\.rows))
         default:
             // Prometheus reads only the status. The body and the metric have the API's usual code.
-            AnswerWriter.append(outcome, to: &body.bytes)
+            ResponseWriter.append(outcome, to: &body.bytes)
             return ResponseHead(
                 status: outcome.httpStatus, contentType: ResponseHead.json,
                 code: .outcome(ResponseFormat.plain.code(of: outcome)))

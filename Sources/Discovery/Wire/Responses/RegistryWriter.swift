@@ -13,7 +13,7 @@ package enum RegistryWriter {
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: ViewWriter.Spill<Failure>
     ) throws(Failure) {
         var last: InstanceKey?
-        out.append(AnswerWriter.dataHead + "{")
+        out.append(ResponseWriter.dataHead + "{")
         for row in view.listed({ _ in true }) {
             let key = row.instance.key
             if let last, last.packed[last.appid.range] == key.packed[key.appid.range] {

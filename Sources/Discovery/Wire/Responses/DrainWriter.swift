@@ -3,7 +3,7 @@ import DiscoveryCore
 /// Writes the answers to drain, undrain and drains, which Go nodes do not have.
 enum DrainWriter {
     static func append(_ report: DrainReport, to out: inout [UInt8]) {
-        out.append(AnswerWriter.dataHead)
+        out.append(ResponseWriter.dataHead)
         appendKey(report.key, to: &out)
         out.append(#","end_timestamp":"#)
         out.append(number: report.end)
@@ -16,7 +16,7 @@ enum DrainWriter {
     }
 
     static func append(_ drains: [DrainEntry], to out: inout [UInt8]) {
-        out.append(AnswerWriter.dataHead + "[")
+        out.append(ResponseWriter.dataHead + "[")
         for (index, entry) in drains.enumerated() {
             if index > 0 { out.append(",") }
             appendKey(entry.key, to: &out)

@@ -4,7 +4,7 @@ import Testing
 @testable import DiscoveryWire
 
 /// The bodies recorded from a Go node.
-@Suite struct GoldenAnswerTests {
+@Suite struct GoldenResponseTests {
     static let stamp = "1700000000123456789"
     static let instance = """
         {"region":"sh","zone":"sh001","env":"dev","appid":"a.b","hostname":"h1",\

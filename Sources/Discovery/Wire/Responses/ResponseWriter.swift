@@ -5,7 +5,7 @@ package import DiscoveryCore
 /// poll for an unknown application, have no `ttl`, and their fields are in alphabetical order: Go
 /// nodes write them from a map. The answer to an exchange is not JSON, unless the exchange is
 /// refused.
-package enum AnswerWriter {
+package enum ResponseWriter {
     static let dataHead = #"{"code":0,"message":"0","ttl":1,"data":"#
     static let missingHead = #"{"code":-404,"message":"-404","ttl":1,"data":"#
 
@@ -53,7 +53,7 @@ package enum AnswerWriter {
     /// The parts of the body for `Outcome.apps`.
     package static func parts(
         _ views: [AppView], missing: [MissingApp], as format: ResponseFormat
-    ) -> [AnswerPart] {
+    ) -> [ResponsePart] {
         if format == .polls || format == .deltas {
             return ViewWriter.parts(views, missing: missing.map(\.key))
         }

@@ -75,21 +75,21 @@ package enum ViewWriter {
     // MARK: Answers
 
     /// The answer to fetch and poll: one application.
-    static func parts(_ view: AppView) -> [AnswerPart] {
-        var parts = PartList(AnswerWriter.dataHead)
+    static func parts(_ view: AppView) -> [ResponsePart] {
+        var parts = PartList(ResponseWriter.dataHead)
         parts.append(view)
         return parts.end(with: "}")
     }
 
     /// The answer to fetchs: the applications that exist, by name.
-    static func parts(_ views: [AppView]) -> [AnswerPart] {
-        var parts = PartList(AnswerWriter.dataHead)
+    static func parts(_ views: [AppView]) -> [ResponsePart] {
+        var parts = PartList(ResponseWriter.dataHead)
         appendMap(views, to: &parts)
         return parts.end(with: "}")
     }
 
     /// The answer to polls: the applications with news, and the names of those that do not exist.
-    static func parts(_ views: [AppView], missing: [AppKey]) -> [AnswerPart] {
+    static func parts(_ views: [AppView], missing: [AppKey]) -> [ResponsePart] {
         var parts = PartList(#"{"code":0,"data":"#)
         appendMap(views, to: &parts)
         parts.bytes.append(#","error":{"-404":"#)
@@ -124,7 +124,7 @@ package enum ViewWriter {
 }
 
 /// A part of an answer about applications.
-package enum AnswerPart {
+package enum ResponsePart {
     case bytes([UInt8])
     /// What `ViewWriter.appendFragment` writes, or for a balance `BalanceWriter`. It is the same in
     /// many answers, so the caller may keep it.
@@ -132,7 +132,7 @@ package enum AnswerPart {
 }
 
 private struct PartList {
-    private var parts: [AnswerPart] = []
+    private var parts: [ResponsePart] = []
     /// The bytes after the last fragment.
     var bytes: [UInt8]
 
@@ -143,5 +143,5 @@ private struct PartList {
         bytes = []
     }
 
-    func end(with text: String) -> [AnswerPart] { parts + [.bytes(bytes + Array(text.utf8))] }
+    func end(with text: String) -> [ResponsePart] { parts + [.bytes(bytes + Array(text.utf8))] }
 }

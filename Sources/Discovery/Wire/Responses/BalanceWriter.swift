@@ -8,7 +8,7 @@ package enum BalanceWriter {
         _ view: AppView, zone: [UInt8], to out: inout [UInt8], _ spill: ViewWriter.Spill<Failure>
     ) throws(Failure) {
         let balanced = view.balanced(for: zone)
-        out.append(AnswerWriter.dataHead)
+        out.append(ResponseWriter.dataHead)
         out.append(#"{"basis":""#)
         out.append(name(of: balanced.basis))
         out.append(#"","instances":["#)

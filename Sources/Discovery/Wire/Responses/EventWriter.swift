@@ -3,7 +3,7 @@ package import DiscoveryCore
 /// Writes the answer to why, which Go nodes do not have.
 package enum EventWriter {
     static func append(_ report: EventReport, to out: inout [UInt8]) {
-        out.append(AnswerWriter.dataHead)
+        out.append(ResponseWriter.dataHead)
         out.append(#"{"events":["#)
         for (index, event) in report.events.enumerated() {
             if index > 0 { out.append(",") }
