@@ -9,6 +9,8 @@ from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 # Seconds that a store may take to sync a write, and to try again after a full disk.
 SYNC = 2 + 1
 STORE_RETRY = 10 + SYNC
+# Seconds that a node may take to reach a peer after a healing: a lease can run out meanwhile.
+RECONNECT = 3
 
 
 def during(faults: list[Fault]) -> Spans:
@@ -118,9 +120,9 @@ class Life:
         return late
 
     def heard(self, nodes: tuple[str, ...], *replies: Reply) -> Spans:
-        """One of the nodes has had a heartbeat that has a second or more to run."""
-        lifetime = TTL if self.instance.kind.check == "ttl" else LEASE
-        return union(between(each.end + 0.1, each.begin + lifetime - 1)
+        """One of the nodes has had a heartbeat that is not about to run out."""
+        lifetime = TTL - 1 if self.instance.kind.check == "ttl" else LEASE - RECONNECT
+        return union(between(each.end + 0.1, each.begin + lifetime)
                      for each in self.beats if each.node in nodes and each.reply in replies)
 
     def contact(self, node: str) -> Spans:

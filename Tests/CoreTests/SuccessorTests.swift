@@ -195,6 +195,30 @@ import Testing
         #expect(fleet.test.node.expectedCount == 4)
     }
 
+    @Test func `instances added during a partition replace none that a missed peer heard`() {
+        let cluster = TestCluster()
+        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
+        var alive = ["far1": 1, "far2": 1, "near": 0]
+        func start(_ host: String, at node: Int) {
+            alive[host] = node
+            _ = nodes[node].register(host, addrs: ["http://\(host):80"])
+        }
+        func run(seconds: Int) {
+            for _ in 0..<seconds / 30 {
+                cluster.wait(30 * Duration.second)
+                for host in alive.keys.sorted() { _ = nodes[alive[host] ?? 0].renew(host) }
+            }
+        }
+        cluster.wait(Duration.second)
+        for host in alive.keys.sorted() { start(host, at: alive[host] ?? 0) }
+        run(seconds: 300)
+        cluster.cut("d1", "d2")
+        cluster.wait(Duration.second)
+        for host in ["new1", "new2"] { start(host, at: 0) }
+        run(seconds: 300)
+        #expect(nodes[0].hosts() == ["far1", "far2", "near", "new1", "new2"])
+    }
+
     @Test func `nothing is kept of vacancies and departures that are over`() {
         let fleet = Fleet(["old1", "old2", "old3"])
         fleet.silence("old1", "old2")

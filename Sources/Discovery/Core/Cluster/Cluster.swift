@@ -90,6 +90,9 @@ struct Cluster {
     /// One index for each other node.
     var others: [Int] { peers.indices.filter { peers[$0].state != .thisNode && !isAlias($0) } }
 
+    /// Whether this node calls a peer in vain.
+    var missesPeer: Bool { peers.indices.contains { peers[$0].isMissed && !isAlias($0) } }
+
     /// Whether a peer may lack the last write of the key.
     func mayHaveMissed(_ key: InstanceKey) -> Bool {
         peers.contains { $0.isMissed || $0.isPending(key) }

@@ -47,7 +47,8 @@ struct SuccessorDetector {
 
     /// Called when the instance has renewed, unless `isIdle`. Exempts its predecessors.
     mutating func noteRenewal(
-        of slot: Slot, _ registry: borrowing Registry, _ leases: inout Leases, in step: inout Step
+        of slot: Slot, _ registry: borrowing Registry, _ leases: inout Leases, missesPeer: Bool,
+        in step: inout Step
     ) {
         // A renewal that has waited at another node, or for the end of a pause, shows no life.
         guard leases[slot].claim != .nothing, !leases.isOverdue(slot),
@@ -57,7 +58,7 @@ struct SuccessorDetector {
         if age > 3 * lease { return leases.setClaim(.nothing, of: slot) }
         takeAddresses(for: slot, registry, &leases, in: &step)
         if leases[slot].claim == .addressOrPlace {
-            takePlace(for: slot, age: age, registry, &leases, in: &step)
+            takePlace(for: slot, age: age, missesPeer: missesPeer, registry, &leases, in: &step)
         }
     }
 
@@ -85,8 +86,8 @@ struct SuccessorDetector {
     /// The likely predecessor fell silent around the newcomer's start. One that was overdue by then
     /// may be behind a partition, so it waits until no other has ended for two leases.
     private mutating func takePlace(
-        for slot: Slot, age: Int64, _ registry: borrowing Registry, _ leases: inout Leases,
-        in step: inout Step
+        for slot: Slot, age: Int64, missesPeer: Bool, _ registry: borrowing Registry,
+        _ leases: inout Leases, in step: inout Step
     ) {
         let new = registry[slot]
         let home = group(of: new.key)
@@ -94,6 +95,8 @@ struct SuccessorDetector {
         var old = vacancies.first(at: home, after: recently, in: leases)
         if old == nil, age >= 2 * lease { old = vacancies.first(at: home, in: leases) }
         guard let old, new.ownStatus == .up else { return }
+        // The missed peer may still hear it. If not, that peer finds the successor.
+        if missesPeer, !leases.heartbeats[old].isHere { return }
         let (predecessor, renewed) = (registry[old], registry.slots[Int(old)].renewed)
         // Instances that started within a lease of each other are one generation: an overlap
         // between them is no deploy.

@@ -14,9 +14,14 @@ extension Node {
             return conflict
         }
         noteHeartbeat(of: slot, age: 0, from: renewal.sender, in: &step)
-        if !successors.isIdle { successors.noteRenewal(of: slot, registry, &leases, in: &step) }
+        if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         if let channel = renewal.channel { watchPorts(of: slot, on: channel, at: step.now) }
         return .renewed(registry[slot], renewed: step.wall.nanoseconds)
+    }
+
+    mutating func findPredecessors(of slot: Slot, in step: inout Step) {
+        successors.noteRenewal(
+            of: slot, registry, &leases, missesPeer: cluster.missesPeer, in: &step)
     }
 
     /// The client has renewed `age` nanoseconds ago, here or at a peer.

@@ -168,7 +168,7 @@ extension Node {
             return age < overdueAfter ? age : nil
         }
         noteHeartbeat(of: slot, age: renewal.silence, from: sender, in: &step)
-        if !successors.isIdle { successors.noteRenewal(of: slot, registry, &leases, in: &step) }
+        if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         return nil
     }
 
