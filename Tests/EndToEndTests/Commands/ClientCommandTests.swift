@@ -170,11 +170,13 @@ extension SideBySideTests {
             #expect(rows[1].last == "serves")
             let peer = try #require(rows.first { $0.count > 1 && $0[1] == group.seats[1].address })
             #expect(
-                peer
+                peer.dropLast()
                     == [
                         addresses[0], group.seats[1].address, "sh002", "own", "yes", "0", "0", "ms",
-                        "0",
-                    ])
+                    ]
+            )
+            // A comparison that overlapped a register has counted it as divergent.
+            #expect(peer.last.flatMap { Int($0) }.map { $0 <= 2 } == true)
             #expect(ended.lines.last == "\(addresses[2]): cannot connect: Connection refused")
             #expect(
                 try Self.run(["top", "--once", "--admin", addresses[2]]).code == 3)
