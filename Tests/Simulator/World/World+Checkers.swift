@@ -1,7 +1,10 @@
 extension World {
     /// The checkers that understand the faults of the world.
     static func checkers(for options: Options) -> [any Checker] {
-        [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults) + guarantees(options)
+        let all =
+            [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
+            + guarantees(options)
+        return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
     }
 
     /// Most of these take the write with the highest version for the last one, and the status of
