@@ -221,7 +221,7 @@ let package = Package(
             dependencies: [
                 "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
                 "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryStore",
-                "DiscoveryCommands", "DiscoveryShared",
+                "DiscoveryCommands", "DiscoveryShared", "DiscoveryProtocolKit",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -15,6 +15,10 @@ class Client(Protocol):
 
     def beat(self, port: int) -> None: ...
 
+    def deregister(self) -> None: ...
+
+    def hold(self, is_on: bool) -> None: ...
+
 
 def declared_check(instance: Instance) -> str:
     kind = instance.kind
@@ -46,6 +50,12 @@ class Native:
         except Refused:
             self.register(port)
 
+    def deregister(self) -> None:
+        self.connection.native("POST", "cancel", **self.key)
+
+    def hold(self, is_on: bool) -> None:
+        self.connection.native("POST", "set", **self.key, status=2 if is_on else 1)
+
 
 class Consul:
     """Like most of Consul's clients, it does not register again when a heartbeat is refused."""
@@ -69,6 +79,13 @@ class Consul:
 
     def beat(self, port: int) -> None:
         self.connection.json("PUT", f"/v1/agent/check/pass/service:{self.instance.name}")
+
+    def deregister(self) -> None:
+        self.connection.json("PUT", f"/v1/agent/service/deregister/{self.instance.name}")
+
+    def hold(self, is_on: bool) -> None:
+        self.connection.json(
+            "PUT", f"/v1/agent/service/maintenance/{self.instance.name}?enable={is_on}")
 
 
 class Eureka:
@@ -98,3 +115,10 @@ class Eureka:
             self.renew(port)
         except Refused:
             self.register(port)
+
+    def deregister(self) -> None:
+        self.connection.json("DELETE", f"/eureka/apps/{APP.upper()}/{self.instance.name}")
+
+    def hold(self, is_on: bool) -> None:
+        path = f"/eureka/apps/{APP.upper()}/{self.instance.name}/status"
+        self.connection.json("PUT" if is_on else "DELETE", f"{path}?value=OUT_OF_SERVICE")

@@ -23,6 +23,9 @@ class Effect(enum.Enum):
     RESTART = enum.auto()
     # The provider registers as it is, after a failure that may have removed it.
     REGISTER = enum.auto()
+    # While it lasts, the service is deregistered, or in maintenance or out of service.
+    DEREGISTER = enum.auto()
+    HOLD = enum.auto()
 
 
 @dataclass(frozen=True)
@@ -45,6 +48,17 @@ class Write:
     instance: str
     node: str
     port: int
+    ordered: float
+    acknowledged: float
+
+
+@dataclass(frozen=True)
+class Order:
+    """The beginning or the end of a DEREGISTER or a HOLD, which `node` has acknowledged."""
+
+    instance: str
+    node: str
+    keeps_out: bool
     ordered: float
     acknowledged: float
 
@@ -89,6 +103,7 @@ class History:
     readings: list[Reading] = field(default_factory=list)
     # From when to when the machine was too busy to run the harness or a node.
     stalls: list[tuple[float, float]] = field(default_factory=list)
+    orders: list[Order] = field(default_factory=list)
 
     def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
         return [each for each in self.faults if each.subject == subject and each.effect in effects]

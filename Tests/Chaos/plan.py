@@ -44,8 +44,11 @@ class Plan:
         self.shape = self.draw.choice(["mixed", "mixed", "single", "long", "providers"])
         # Instances in each zone that only dilute the others, so that self-preservation stays off.
         self.crowd = self.draw.choice([0, 80])
+        ordered = [self.take(kind) for kind in ("consul-http", "consul-ttl", "eureka")]
+        self.episodes: list[tuple[float, float]] = []
         self.add_failures()
         self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
+        self.add_orders([each for each in ordered if each])
         self.faults.sort(key=lambda fault: fault.begin)
 
     def add_episodes(self, begin: float, end: float) -> None:
@@ -77,6 +80,7 @@ class Plan:
     def add_episode(self, begin: float, end: float, families: list[str]) -> None:
         """The first family lasts throughout. The others may begin later and end sooner."""
         draw, spare = self.draw, (end - begin) / 4
+        self.episodes.append((begin, end))
         self.add_family(families[0], begin, end)
         for family in families[1:]:
             self.add_family(family, begin + draw.uniform(0, spare), end - draw.choice([0, spare]))
@@ -87,6 +91,20 @@ class Plan:
                 for time in [first, first + spare][:draw.randint(1, 2)]:
                     self.faults.append(Fault(time, time, effect, mover.name))
         self.fail(self.take(), draw.uniform(begin - 5, begin + spare), end + draw.uniform(-2, 12))
+
+    def add_orders(self, instances: list[Instance]) -> None:
+        """Each write goes to the next node, so in an episode some miss the one before."""
+        leaver = self.draw.choice(instances[:2])
+        for instance in instances:
+            begin, end = self.draw.choice(self.episodes)
+            first, second = begin + (end - begin) / 3, begin + (end - begin) * 2 / 3
+            last, name = self.seconds - 10, instance.name
+            if instance is leaver:
+                self.faults += [Fault(begin - 4, first, Effect.DEREGISTER, name),
+                                Fault(second, last, Effect.DEREGISTER, name)]
+            else:
+                self.faults += [Fault(first, last, Effect.HOLD, name),
+                                Fault(second, second, Effect.MOVE, name)]
 
     def add_family(self, family: str, begin: float, end: float) -> None:
         draw = self.draw

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, State
-from history import Reply
+from history import EDGE, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 from truth import Life, during
 
@@ -28,6 +28,7 @@ class Guarantee(enum.Enum):
     BAD_LINK = "one bad link"
     UNEARNED = "no unearned traffic"
     NEWEST = "newest write wins"
+    ORDERS = "orders hold"
 
 
 @dataclass(frozen=True)
@@ -81,6 +82,7 @@ class Promises:
         yield demand(Guarantee.UNEARNED, self.overdue & ~learnt, False,
                      "fails, and is listed beyond the deadline")
         yield from self.newest()
+        yield demand(Guarantee.ORDERS, self.ordered_out(), False, "is listed against an order")
 
     def kept(self, node: str) -> Spans:
         """From a healing on, if the node listed the instance and had no reason to drop it."""
@@ -146,6 +148,18 @@ class Promises:
         running = ~cluster.killed[node].extended(MOMENT) & ~cluster.stalled
         out = ~life.shown[node] & ALWAYS.since(life.shown[node])
         return (life.failing & running & self.undisturbed).since(sure & out.lasted(0.2))
+
+    def ordered_out(self) -> Spans:
+        """From when an order has had time to spread, until its end is asked for."""
+        cluster, history = self.cluster, self.cluster.history
+        faults = history.faults_of(self.life.instance.name, Effect.DEREGISTER, Effect.HOLD)
+        return union(
+            between(order.acknowledged, fault.end - EDGE).since(
+                (cluster.whole & ~cluster.stalled & onward(order.acknowledged)).lasted(
+                    BACK_AFTER_HEALING))
+            for fault in faults for order in self.life.orders
+            if order.keeps_out and fault.begin <= order.ordered < fault.end
+            and order.acknowledged < fault.end - EDGE and not cluster.may_lose(order))
 
     def newest(self) -> Iterator[Demand]:
         life = self.life

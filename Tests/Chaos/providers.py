@@ -3,13 +3,14 @@ import contextlib
 import socket
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 
 import clients
 import libraries
 from cast import APP, ENV, INTERVAL, NODES, Instance, State, within
 from clock import Clock
-from history import Beat, History, Reply, Write
+from history import Beat, Effect, History, Order, Reply, Write
 from network import Network
 from processes import Launcher, addresses
 from web import Refused
@@ -20,13 +21,31 @@ OWN_CLIENTS: Clients = {
 LIBRARY_CLIENTS: Clients = {**OWN_CLIENTS, "consul": libraries.Consul, "eureka": libraries.Eureka}
 
 
+@dataclass(frozen=True)
+class Request:
+    """A write that is still to be acknowledged."""
+
+    ordered: float
+    port: int
+    effect: Effect = Effect.REGISTER
+    # False for the end of the effect.
+    begins: bool = True
+
+    def send(self, client: clients.Client) -> None:
+        if self.effect is Effect.HOLD:
+            client.hold(self.begins)
+        elif self.effect is Effect.DEREGISTER and self.begins:
+            client.deregister()
+        else:
+            client.register(self.port)
+
+
 class Provider:
     def __init__(self, instance: Instance, network: Network, clock: Clock) -> None:
         self.instance, self.network, self.clock = instance, network, clock
         self.state, self.port, self.is_dead = instance.born, instance.port, False
         self.listeners: list[socket.socket] = []
-        # The registers that are still to be acknowledged: when each was ordered, and its port.
-        self.orders = deque([(clock.now(), self.port)])
+        self.orders = deque([Request(clock.now(), self.port)])
         self.refusal = ""
         if self.state is not State.REFUSING:
             self.listen()
@@ -46,7 +65,10 @@ class Provider:
         self.register()
 
     def register(self) -> None:
-        self.orders.append((self.clock.now(), self.port))
+        self.order(Effect.REGISTER)
+
+    def order(self, effect: Effect, begins: bool = True) -> None:
+        self.orders.append(Request(self.clock.now(), self.port, effect, begins))
 
     def listen(self) -> None:
         with self.network.on(self.instance.machine):
@@ -98,15 +120,11 @@ class Provider:
                 if self.is_dead:
                     continue
                 if self.orders:
-                    ordered, port = self.orders[0]
-                    if self.attempt(client.register, port) is Reply.ACCEPTED:
-                        self.orders.popleft()
-                        if ordered >= 0:
-                            history.writes.append(Write(name, node, port, ordered, clock.now()))
+                    self.write(node, client, history)
                     # Also after a success, so that both sides of a partition hear of the instance.
                     nodes.rotate()
                 elif self.instance.kind.beats and self.state is State.HEALTHY:
-                    reply = self.attempt(client.beat, self.port)
+                    reply = self.attempt(partial(client.beat, self.port))
                     if begin >= 0:
                         history.beats.append(Beat(name, node, begin, clock.now(), reply))
                     if reply is Reply.ACCEPTED:
@@ -114,9 +132,23 @@ class Provider:
                     else:
                         nodes.rotate()
 
-    def attempt(self, request: Callable[[int], None], port: int) -> Reply:
+    def write(self, node: str, client: clients.Client, history: History) -> None:
+        request, name = self.orders[0], self.instance.name
+        reply = self.attempt(partial(request.send, client))
+        if reply is Reply.REFUSED and not self.instance.kind.permanent:
+            # The node may have evicted the instance.
+            self.attempt(partial(client.beat, self.port))
+        if reply is not Reply.ACCEPTED or self.orders.popleft().ordered < 0:
+            return
+        times = request.ordered, self.clock.now()
+        if request.effect is Effect.REGISTER:
+            history.writes.append(Write(name, node, request.port, *times))
+        else:
+            history.orders.append(Order(name, node, request.begins, *times))
+
+    def attempt(self, request: Callable[[], None]) -> Reply:
         try:
-            request(port)
+            request()
         except Refused as error:
             self.refusal = str(error)
             return Reply.REFUSED

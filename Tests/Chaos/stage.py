@@ -114,6 +114,9 @@ class Stage:
                 self.order(fault)
         ended = {fault: self.active.pop(fault) for fault in list(self.active)
                  if fault.end == moment}
+        for fault in ended:
+            if fault.effect in (Effect.DEREGISTER, Effect.HOLD):
+                self.providers[fault.subject].order(fault.effect, begins=False)
         failures = {each.subject: each.state for each in self.active
                     if each.effect is Effect.FAILURE}
         for name, provider in self.providers.items():
@@ -145,8 +148,8 @@ class Stage:
     def order(self, fault: Fault) -> None:
         if fault.effect in (Effect.MOVE, Effect.RESTART):
             self.providers[fault.subject].move(closing=fault.effect is Effect.RESTART)
-        elif fault.effect is Effect.REGISTER:
-            self.providers[fault.subject].register()
+        elif fault.effect in (Effect.REGISTER, Effect.DEREGISTER, Effect.HOLD):
+            self.providers[fault.subject].order(fault.effect)
         elif fault.effect is Effect.DRAIN:
             awake = [name for name in NODES
                      if not self.has(Effect.KILL, name) and not self.has(Effect.PAUSE, name)]
@@ -181,7 +184,8 @@ class Stage:
                        for each in history.faults_of(reader.node, Effect.PAUSE, Effect.KILL))]
         return History(
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
-            list(history.writes), list(history.beats), list(history.readings), sorted(stalls))
+            list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
+            list(history.orders))
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

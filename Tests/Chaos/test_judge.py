@@ -3,7 +3,7 @@ import unittest
 from collections.abc import Callable
 
 from cast import KINDS, NODES, ZONES, Instance, State
-from history import Beat, Effect, Fault, History, Reading, Reply, Write
+from history import Beat, Effect, Fault, History, Order, Reading, Reply, Write
 from judge import judge
 from plan import Plan, both_ways, calls
 from promises import Guarantee
@@ -98,6 +98,13 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history, missing(0, 0)), {Guarantee.NEWEST})
         history.faults.append(Fault(26, 30, Effect.KILL, "a1"))
         self.assertEqual(broken(history, missing(0, 0)), set())
+
+    def test_an_order_holds_until_its_end(self) -> None:
+        history = history_of(ALONE, Fault(25, 50, Effect.HOLD, "web"))
+        history.orders = [Order("web", "a1", True, 25, 25.1), Order("web", "a2", False, 50, 50.1)]
+        self.assertEqual(broken(history, missing(40, 52)), set())
+        self.assertEqual(broken(history, missing(25, 45)), {Guarantee.ORDERS})
+        self.assertEqual(broken(history, missing(25, 60)), {Guarantee.NO_LOSS})
 
     def test_a_stall_is_not_the_fault_of_a_node(self) -> None:
         history = history_of()

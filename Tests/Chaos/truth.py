@@ -3,7 +3,7 @@ import itertools
 from collections import defaultdict
 
 from cast import LEASE, MACHINES, NODES, TIMEOUT, TTL, Instance, State, within
-from history import EDGE, Effect, Fault, History, Link, Reply, Write
+from history import EDGE, Effect, Fault, History, Link, Order, Reply, Write
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 
 # Seconds that a store may take to sync a write, and to try again after a full disk.
@@ -62,7 +62,7 @@ class Cluster:
         # A machine counts as silent until its next pass or heartbeat has arrived.
         return union(intersection(each.extended(3) for each in group) for group in groups)
 
-    def may_lose(self, write: Write) -> bool:
+    def may_lose(self, write: Write | Order) -> bool:
         """The node was killed before its store or a peer surely had the write."""
         full = during(self.history.faults_of(write.node, Effect.FULL_DISK)).extended(STORE_RETRY)
         kept = (onward(write.acknowledged) & self.up[write.node] & ~self.stalled
@@ -97,7 +97,10 @@ class Life:
         orders = history.faults_of(instance.name, Effect.MOVE, Effect.RESTART, Effect.REGISTER)
         self.rewritten = union(self.until_written(order.begin) for order in orders) | union(
             onward(write.ordered) for write in self.writes if cluster.may_lose(write))
-        self.drained = during(history.faults_of(instance.name, Effect.DRAIN))
+        self.orders = [each for each in history.orders if each.instance == instance.name]
+        self.drained = during(history.faults_of(instance.name, Effect.DRAIN)) | union(
+            self.until_ended(each)
+            for each in history.faults_of(instance.name, Effect.DEREGISTER, Effect.HOLD))
         self.removed = union(
             self.until_written(each.begin + instance.remove_after - 1, each.end)
             for each in self.failures
@@ -108,6 +111,13 @@ class Life:
     def until_written(self, begin: float, ordered: float | None = None) -> Spans:
         ends = [each.acknowledged for each in self.writes if each.ordered >= (ordered or begin)]
         return between(begin, min(ends)) if ends else onward(begin)
+
+    def until_ended(self, fault: Fault) -> Spans:
+        end = next((each for each in self.orders
+                    if not each.keeps_out and each.ordered >= fault.begin), None)
+        if end is None or self.cluster.may_lose(end):
+            return onward(fault.begin)
+        return between(fault.begin, end.acknowledged)
 
     def heard_late(self) -> Spans:
         """A heartbeat without a reply may still arrive, at a paused node when it resumes."""

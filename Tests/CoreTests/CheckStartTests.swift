@@ -70,7 +70,7 @@ import Testing
                 content: content(metadata: [("discovery.check", "http://localhost/")]), status: .up)
             registration.channel = Channel(id: 1, source: (0, source))
             (registration.checkHeaders, registration.keptChecks) = (
-                headers, headers.isEmpty ? [0] : []
+                headers, headers.isEmpty ? [(0, 0)] : []
             )
             rig["d1"].send { id, _ in .requested(id, .register(registration)) }
             return rig["d1"].node.checks.table[0].headers
@@ -90,7 +90,7 @@ import Testing
         rig.run(seconds: 6)
         for renews in [false, true] {
             var setting = SetRequest(changes: [.init(key: key("a"), status: .up)])
-            setting.renews = renews
+            setting.check = renews ? 0 : nil
             rig["d2"].send { id, _ in .requested(id, .set(setting)) }
             rig.run(seconds: 1.5)
             #expect(Set(rig.states("a")) == [renews ? .passing : .critical])

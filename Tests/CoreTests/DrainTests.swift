@@ -365,7 +365,7 @@ extension TestNode {
         return view.hosts
     }
 
-    fileprivate func draining(
+    func draining(
         _ host: String, zone: String = "", for length: Int64 = Duration.hour,
         isForced: Bool = false
     ) -> RequestID {
@@ -376,7 +376,7 @@ extension TestNode {
         return send { id, _ in .requested(id, .drain(request)) }
     }
 
-    fileprivate func undraining(_ host: String) -> RequestID {
+    func undraining(_ host: String) -> RequestID {
         let request = DrainRequest(
             env: Array("dev".utf8), appid: Array("a.b".utf8), zone: [], hostname: Array(host.utf8),
             length: nil)

@@ -36,7 +36,9 @@ import Testing
     }
 
     private var byHost: Lookup { .host(appKey("a.b"), hostname: Array("h1".utf8)) }
-    private var byID: Lookup { .id(env: env, id: Array("ttl".utf8), host: [], isHeartbeat: true) }
+    private var byID: Lookup {
+        .id(IDQuery(env: env, id: Array("ttl".utf8), machine: [], purpose: .heartbeat))
+    }
 
     /// The codes of all reads that do not wait.
     private func reads() -> [Int?] {

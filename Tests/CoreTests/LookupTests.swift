@@ -13,15 +13,25 @@ import Testing
         #expect(node.register(host, app: app, zone: zone, metadata: metadata)?.code == 0)
     }
 
+    private func lookUp(
+        _ id: String = "web", from host: String, _ purpose: IDQuery.Purpose = .other,
+        reach: IDQuery.Reach = .guarded, addresses: IDQuery.Addresses = .unknown,
+        hidden: String = ""
+    ) -> LookupResult {
+        var query = IDQuery(
+            env: Array("dev".utf8), id: Array(id.utf8), machine: Array(host.utf8), purpose: purpose)
+        (query.reach, query.addresses) = (reach, addresses)
+        return node.node.lookUp(.id(query)) { $0 != appKey(hidden) }
+    }
+
     /// `ZONE/HOST`, "several" or "none".
     private func find(
-        _ id: String = "web", from host: String, isExact: Bool = false, hidden: String = "",
-        isHeartbeat: Bool = false
+        _ id: String = "web", from host: String, _ purpose: IDQuery.Purpose = .other,
+        reach: IDQuery.Reach = .guarded, addresses: IDQuery.Addresses = .unknown,
+        hidden: String = ""
     ) -> String {
-        let lookup = Lookup.id(
-            env: Array("dev".utf8), id: Array(id.utf8), host: Array(host.utf8),
-            reach: isExact ? .firstHost : .anyHost, isHeartbeat: isHeartbeat)
-        let found = node.node.lookUp(lookup) { $0 != appKey(hidden) }
+        let found = lookUp(
+            id, from: host, purpose, reach: reach, addresses: addresses, hidden: hidden)
         guard let key = found.instance?.key else { return found.isAmbiguous ? "several" : "none" }
         return String(decoding: key.packed[key.zone.range], as: UTF8.self) + "/" + key.host
     }
@@ -29,13 +39,55 @@ import Testing
     @Test func `an ID means the instance for the caller, then from it, then the only one`() {
         register("a", hosts: "10.0.0.1\n10.0.0.9")
         #expect(find(from: "10.0.0.7") == "sh001/a" && find("other", from: "10.0.0.1") == "none")
-        #expect(find(from: "10.0.0.9", isExact: true) == "none")
+        #expect(find(from: "10.0.0.7", reach: .machine) == "none")
         register("b", hosts: "10.0.0.2")
         #expect(find("ttl", from: "10.0.0.2") == "sh001/b" && find(from: "10.0.0.9") == "sh001/a")
-        #expect(find(from: "10.0.0.7") == "several")
+        #expect(
+            find(from: "10.0.0.7") == "none" && find(from: "10.0.0.7", reach: .any) == "several")
         register("c", hosts: "10.0.0.9")
         register("d", hosts: "10.0.0.4\n10.0.0.2")
         #expect(find(from: "10.0.0.9") == "sh001/c" && find(from: "10.0.0.2") == "sh001/b")
+    }
+
+    @Test func `another machine reaches a direct service only when that is dead`() {
+        node.announce("d1")
+        let metadata = [
+            (ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "10.0.0.1"),
+            (Declarations.checkKey, "ttl=5s"),
+        ]
+        _ = node.register("a", metadata: metadata)
+        #expect(
+            find(from: "10.0.0.7") == "none" && find(from: "10.0.0.7", reach: .any) == "sh001/a")
+        node.wait(10 * Duration.second)
+        #expect(find(from: "10.0.0.7") == "sh001/a" && find(from: "10.0.0.7", .heartbeat) == "none")
+        // It waits for its first heartbeat.
+        _ = node.register("a", status: .waiting, metadata: metadata)
+        #expect(find(from: "10.0.0.7") == "none")
+    }
+
+    @Test func `each zone has its own service, and a machine that has moved finds its old one`() {
+        let registering = IDQuery.Purpose.register(address: Array("10.0.0.1".utf8))
+        register("a", zone: "sh002", hosts: "10.0.0.1")
+        #expect(
+            find(from: "10.0.0.1") == "sh002/a" && find(from: "10.0.0.1", registering) == "none")
+        #expect(find(from: "10.0.0.1", registering, addresses: .unique) == "sh002/a")
+        #expect(find(from: "10.0.0.1", reach: .any, addresses: .overlapping) == "none")
+        register("a", hosts: "10.0.0.1")
+        register("a", zone: "sh002", hosts: "10.0.0.1")
+        #expect(find(from: "10.0.0.1") == "sh001/a")
+    }
+
+    @Test func `a register replaces what its machine has at other addresses, unless probed`() {
+        register("own", hosts: "10.0.0.1")
+        register("moved", hosts: "10.0.0.2\n10.0.0.1")
+        register("foreign", hosts: "10.0.0.1\n10.0.0.9")
+        let probed = [
+            (ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "10.0.0.3\n10.0.0.1"),
+            (Declarations.checkKey, "tcp initial=critical"),
+        ]
+        _ = node.register("replica", metadata: probed)
+        let found = lookUp(from: "10.0.0.1", .register(address: Array("10.0.0.4".utf8)))
+        #expect(found.instance == nil && found.replaced.map(\.host).sorted() == ["moved", "own"])
     }
 
     @Test func `a dead predecessor at the caller's address does not hide its successor`() {
@@ -48,7 +100,7 @@ import Testing
             node.wait(10 * Duration.second)
             _ = node.register(host, metadata: metadata)
         }
-        #expect(find(from: "10.0.0.1", isHeartbeat: true) == "sh001/new")
+        #expect(find(from: "10.0.0.1", .heartbeat) == "sh001/new")
         #expect(find(from: "10.0.0.1") == "several")
     }
 
@@ -70,14 +122,16 @@ import Testing
         register("b", hosts: "10.0.0.2")
         node.wait(Duration.millisecond)
         #expect(node.cancel("a")?.code == 0)
-        #expect(find(from: "10.0.0.1") == "none" && find(from: "10.0.0.7") == "sh001/b")
+        #expect(
+            find(from: "10.0.0.1", reach: .any) == "none"
+                && find(from: "10.0.0.7", reach: .any) == "sh001/b")
     }
 
     @Test func `of two registers for one host the later counts, among the apps admitted`() {
         register("a", hosts: "10.0.0.1")
         register("a", zone: "sh002", hosts: "10.0.0.1")
         register("thief", app: "c.d", hosts: "10.0.0.1")
-        #expect(find(from: "10.0.0.1", hidden: "c.d") == "sh002/a")
+        #expect(find(from: "10.0.0.1", addresses: .unique, hidden: "c.d") == "sh002/a")
         let byHost = node.node.lookUp(.host(appKey("a.b"), hostname: Array("a".utf8))) { _ in true }
         #expect(byHost.instance?.key == key("a", zone: "sh002"))
     }
@@ -85,8 +139,8 @@ import Testing
     @Test func `the index follows the metadata, and is empty at the end`() {
         register("a", hosts: "10.0.0.1")
         register("a", hosts: "10.0.0.2")
-        #expect(find(from: "10.0.0.1", isExact: true) == "none")
-        #expect(find(from: "10.0.0.2", isExact: true) == "sh001/a")
+        #expect(find(from: "10.0.0.1") == "none")
+        #expect(find(from: "10.0.0.2") == "sh001/a")
         _ = node.register("a")
         #expect(find(from: "10.0.0.2") == "none" && node.node.registry.externalIDs.byteCount == 0)
     }
@@ -109,7 +163,7 @@ import Testing
         func register(_ metadata: [(String, String)]) -> Int? {
             var registration = Registration(
                 key: key("a", app: "c.d"), content: content(metadata: metadata), status: .up)
-            registration.replaces = key("a")
+            registration.replaces = [key("a")]
             return node.take(node.send { id, _ in .requested(id, .register(registration)) })?.code
         }
         _ = node.register("a")

@@ -6,11 +6,12 @@ import Testing
 @Suite struct SuccessorTests {
     /// A node whose clients renew every 30 s while they are in `alive`.
     private final class Fleet {
-        let test = TestNode()
+        let test: TestNode
         var alive: [(host: String, app: String, zone: String)] = []
 
         /// The instances have run for five minutes.
-        init(_ hosts: [String]) {
+        init(_ hosts: [String], isolatesApps: Bool = false) {
+            test = TestNode { $0.isolatesApps = isolatesApps }
             for host in hosts { start(host) }
             run(seconds: 300)
         }
@@ -160,6 +161,15 @@ import Testing
         #expect(fleet.hostsAfterLease() == ["far1", "far2", "far3", "new1", "new2"])
         fleet.run(seconds: 300)
         #expect(fleet.test.hosts().count == 5)
+    }
+
+    @Test(arguments: [false, true])
+    func `under ACLs another app's address replaces nobody`(isolatesApps: Bool) {
+        let fleet = Fleet(["a", "b", "c"], isolatesApps: isolatesApps)
+        fleet.silence("a", "b", "c")
+        fleet.run(seconds: 120)
+        fleet.start("new", app: "c.d", at: "a")
+        #expect(fleet.hostsAfterLease().contains("a") == isolatesApps)
     }
 
     @Test func `the address of a gateway replaces nobody`() {

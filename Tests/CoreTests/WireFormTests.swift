@@ -27,8 +27,6 @@ import Testing
         let received = Reason(text: Array(sentence.utf8))
         #expect(reason == received)
         #expect(received.isOverload == sentence.hasSuffix("429"))
-        #expect(received.isAbout(Self.http) == sentence.hasPrefix("http"))
-        #expect(received.isAbout(Self.ttl) == sentence.hasPrefix("ttl"))
     }
 
     @Test func `a reason fits into a record`() {

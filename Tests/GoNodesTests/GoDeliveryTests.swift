@@ -97,6 +97,20 @@ struct GoDeliveryTests {
         #expect(line.writes.map(\.key) == ["early", "cancelled", "early renewal"].map { key($0) })
     }
 
+    @Test func `a drain is told although a start has kept the client from being heard`() throws {
+        let line = TestLine.toGoNode()
+        var changes = Changes(isSameZone: true)
+        for (host, listening) in [("started", Duration.second), ("running", Duration.hour)] {
+            var drained = record(host, silence: Duration.minute)
+            var state = try #require(drained.state)
+            state.listeningFor = listening
+            drained.kind = .instance(state)
+            changes.records.append(drained)
+        }
+        _ = line.call(.changes(changes))
+        #expect(line.writes.map(\.key) == [key("started")])
+    }
+
     @Test func `an instance is told once: a register renews it too`() {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)

@@ -69,6 +69,26 @@ import Testing
         }
     }
 
+    @Test func `a record has its orders, and the heartbeat and state of each check`() throws {
+        let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
+        var state = Record.State(
+            content: try #require(content), status: .waiting, registered: 1, upSince: 2)
+        var health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
+        health.setResults([.passing, CheckResult(.critical, health.reason)])
+        (state.health, state.heartbeatAges) = (health, [0, 7])
+        for version: Int64 in [0, 5] {
+            state.orderVersions = OrderVersions(all: version)
+            state.orderVersions?.isClientWaiting = version > 0
+            let record = Record(key: key, version: 3, kind: .instance(state), silence: 9)
+            let stored = StoredRecord.bytes(of: record, in: .v2)
+            #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
+        }
+        // Earlier releases know one heartbeat, and are told the latest.
+        let record = Record(key: key, version: 3, kind: .instance(state), silence: 9)
+        let earlier = StoredRecord.bytes(of: record, in: .v1)
+        #expect(try StoredRecord.record(earlier, in: .v1, WireLimits()).silence == 0)
+    }
+
     @Test(
         arguments: [(nil, []), ("later", []), ("later, witness", .witness)]
             as [(String?, Capabilities)])

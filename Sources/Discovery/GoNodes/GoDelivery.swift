@@ -46,8 +46,9 @@ struct GoDelivery {
             if record.kind == .cancelled { return true }
             // A Go node knows no records beside an instance. A drain reaches it as a status.
             guard let state = record.state else { return false }
+            let age = min(record.leastSilence, state.listeningFor ?? .max)
             // A crash may be found late. What comes back with its mark renews no lease here.
-            silence = state.content.markedState == .critical ? record.silence / 3 : record.silence
+            silence = state.content.markedState == .critical ? age / 3 : age
         }
         return silence.addingSaturated(now - start) < settings.silenceMax
     }

@@ -54,6 +54,8 @@ package enum Decoded {
     /// The gateway looks the name up among the apps that the caller may mean, and decoding goes on
     /// with the result. What is found reaches the caller only through an operation.
     case lookup(Lookup, then: (LookupResult, inout Batch) throws(Rejection) -> Decoded)
+    /// The same as the other, after these heartbeats, which need no right and get no response.
+    indirect case renewing([Renewal], Decoded)
     /// A response that shows nothing of the registry, such as a file.
     case response(Response)
     /// The protocol's refusal of what this registry does not do. Clients may swallow it, so the
@@ -75,6 +77,16 @@ extension Decoded {
     package static func renew(_ instance: Instance, in batch: inout Batch) -> Decoded {
         .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
     }
+
+    /// Gives an order, or ends it if `value` is nil. `status`: a new one of the client itself.
+    package static func order(
+        _ kind: Orders.Kind, _ value: String?, for instance: Instance, status: InstanceStatus? = nil
+    ) -> Decoded {
+        let entry = kind.entry(value.map { Array($0.utf8) })
+        let change = SetRequest.Change(
+            key: instance.key, status: status, metadata: .merged([entry]))
+        return .operation(.set(SetRequest(changes: [change])))
+    }
 }
 
 extension LookupResult {
@@ -84,6 +96,14 @@ extension LookupResult {
         throw Rejection(
             "this node started a moment ago and does not know all instances yet", refusal: .notReady
         )
+    }
+
+    /// Throws if nothing was found although a missed peer may have it. The client is to try again.
+    package func checkNotElsewhere() throws(Rejection) {
+        guard missesPeer, app == nil,
+            case .refused(let refusal, let message) = .mayBeElsewhere as Outcome
+        else { return }
+        throw Rejection(message, refusal: refusal)
     }
 }
 

@@ -11,6 +11,10 @@ package protocol RegistryProtocol: Equatable, Sendable {
     /// Headers of the gateway's own responses on that listener, 404 and 405. By default none.
     static var routingErrorHeaders: [HTTPHeader] { get }
 
+    /// The names besides its own under which this metadata lists an instance of `app`. ACLs treat
+    /// them as apps, whichever protocol writes the metadata. By default none.
+    static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String]
+
     /// A port that serves this protocol alone, from `SettingsReader.listener`. By default none.
     var listen: Endpoint? { get }
 
@@ -26,6 +30,9 @@ extension RegistryProtocol {
     package static var listener: ListenerRole { .clients }
     package static var routingErrorHeaders: [HTTPHeader] { [] }
     package var listen: Endpoint? { nil }
+    package static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String] {
+        []
+    }
 }
 
 package enum ListenerRole: Sendable {

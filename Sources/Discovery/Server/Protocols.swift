@@ -1,5 +1,6 @@
 internal import DiscoveryBilibili
 internal import DiscoveryConsul
+internal import DiscoveryCore
 internal import DiscoveryDNS
 internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
@@ -25,6 +26,11 @@ package struct Protocols: Equatable, Sendable {
         SettingEntry(
             origin: SettingReader.builtIn, spelling: "\($0).enabled", table: $0, key: "enabled",
             value: .boolean(true))
+    }
+
+    /// Also of the protocols that are off here, because they may be on at another node.
+    static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String] {
+        builtIn.flatMap { $0.aliases(in: metadata, of: app) }
     }
 
     private(set) var all: [any RegistryProtocol] = []

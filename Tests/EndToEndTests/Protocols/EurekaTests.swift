@@ -87,7 +87,7 @@ extension SideBySideTests {
             try node.send("PUT", "\(Self.instance)/status?value=UP")
             #expect(try state() == "UP UP 1")
             try node.eureka("h:1", #","status":"STARTING""#)
-            #expect(try state() == "STARTING UP 0")
+            #expect(try state() == "STARTING UNKNOWN 0")
             try node.eureka("h:1", #","status":"OUT_OF_SERVICE""#)
             #expect(try state() == "UP UP 1")
             #expect(try node.send("DELETE", "\(Self.instance)/status").status == 200)

@@ -25,7 +25,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         isFromFirstRelease = program.output.text.hasPrefix("discovery 1.0.")
     }
 
-    private func startGroup(_ zones: [String]) throws -> NodeGroup {
+    private func startGroup(_ zones: [String], more: String = "") throws -> NodeGroup {
         let seats = try zones.indices.map { index in
             let port = try ReservedPort()
             return NodeGroup.Seat(
@@ -35,7 +35,9 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
             // The run outlasts several leases, so renewals that a peer misses end in an eviction.
             NodeGroup.settings(
                 of: seat, among: seats, NodeGroup.allowed + "\ncompare_seconds = 1",
-                "[registry]\nlease_seconds = 9\n[store]\nfolder = \"\(folder.path(of: seat.name))\""
+                "[registry]\nlease_seconds = 9\n"
+                    + "[store]\nfolder = \"\(folder.path(of: seat.name))\"\n"
+                    + more
             )
         }
         for index in seats.indices { try group.start(index, program: released) }
@@ -113,6 +115,44 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         let database = try ForwarderProcess(to: [group.seats[0].address], listen: port.address)
         #expect(try eventually { try old.upHosts == ["db"] && old.mark() == "" })
         withExtendedLifetime(database) {}
+    }
+
+    @Test func `an order that either release takes holds at both`() throws {
+        if isFromFirstRelease { return }
+        let group = try startGroup(["sh001", "sh001"], more: NodeProcess.foreignProtocols)
+        let service = #"{"Name":"web","Port":1,"Checks":[{"TTL":"1h"},{"TTL":"1h","CheckID":"b"}]}"#
+        func isUp(_ node: NodeProcess) throws -> Bool {
+            try node.get("/discovery/fetch?env=dev&appid=web&status=1").text.contains("web@")
+        }
+        func beat(at node: NodeProcess) throws {
+            for check in ["service:web:1", "b"] { try node.agent("check/pass/\(check)") }
+        }
+        try group[0].agent("service/register", service)
+        try beat(at: group[0])
+        try group[0].agent("service/maintenance/web?enable=true")
+        #expect(try group[0].stop() == .exited(0))
+        let (new, old) = (try group.start(0), try group[1])
+        try group.waitUntilMet()
+        let override = "/eureka/apps/WEB/web@127.0.0.1/status?value=DOWN"
+        for (giver, other) in [(new, old), (old, new)] {
+            #expect(
+                try !isUp(giver) && giver.agent("service/maintenance/web?enable=0").status == 200)
+            try expect(group, isUp)
+            #expect(try giver.send("PUT", override).status == 200)
+            try expect(group) { try !isUp($0) }
+            #expect(try other.send("DELETE", override).status == 200)
+            try expect(group, isUp)
+            try giver.agent("service/maintenance/web?enable=true")
+            try expect(group) { try !isUp($0) }
+            try other.agent("service/register", service)
+            try other.agent("check/warn/b")
+            try beat(at: other)
+            try expect(group) {
+                try $0.get("/v1/health/checks/web").text.contains("_service_maint")
+            }
+        }
+        try new.agent("service/deregister/web")
+        try expect(group) { try $0.hostnames("web") == [] }
     }
 
     /// Without peers, only the store can bring anything back.

@@ -101,7 +101,7 @@ import Testing
             "Header":{"A":["b"]},"DeregisterCriticalServiceAfter":"9h"},{"TCP":":1",
             "Interval":"1s"}]}
             """
-        let agent = ConsulAgent(caller: "10.0.0.1", query: Parameters(), context)
+        let agent = ConsulAgent(caller: "10.0.0.1", query: Parameters(), ConsulIDRule(), context)
         try fuzz([bytes(sample)]) { input in
             try accepts { try agent.register(ConsulObject(body: input.span)) }
         }

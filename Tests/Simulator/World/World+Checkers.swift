@@ -36,6 +36,7 @@ extension World {
         if options.hasPlainLinks { checkers += [HealingChecker(facts), OneLinkChecker(facts)] }
         if options.faults.isDisjoint(with: NewestWriteChecker.reordering) {
             checkers.append(NewestWriteChecker())
+            if options.faults.contains(.orders) { checkers.append(OrderChecker()) }
         }
         return checkers
     }

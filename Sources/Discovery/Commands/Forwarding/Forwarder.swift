@@ -95,6 +95,10 @@ final class Forwarder: LoopDelegate {
             let value = request.withHeader(name) { Self.text($0) }
             if !value.isEmpty { call.headers.append((name: "\(name)", value: value)) }
         }
+        // A client on loopback is this machine, whose address the node sees anyway.
+        if IPAddress(request.remoteAddress)?.isLoopback == false {
+            call.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
+        }
         // The client is on this machine, so it gets the plain list.
         call.headers.append((name: "Accept-Encoding", value: "gzip"))
         if !upstream.token.isEmpty {

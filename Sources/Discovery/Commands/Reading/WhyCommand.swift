@@ -40,8 +40,12 @@ struct WhyCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
         let env = try env.value(at: registry)
-        let hostname = host.hostname
         var fields = [("env", env), ("appid", app.appID)]
+        var names: InstanceNames?
+        if let given = host.hostname {
+            names = try InstanceNames(given, of: app.appID, env: env, at: registry)
+        }
+        let hostname = try names?.hostname
         if let hostname { fields.append(("hostname", hostname)) }
         var told: Set<String> = []
         while true {
@@ -54,19 +58,19 @@ struct WhyCommand: ClientCommand {
                     try CommandOutput.write(line: Message.shown(story.line(event)))
                 }
             }
-            if !follow { return try end(story, hostname, env) }
+            if !follow { return try end(story, hostname, env, hint: names?.hint ?? "") }
             sleep(WhyCommand.pauseSeconds)
         }
     }
 
     private func end(
-        _ story: InstanceStory, _ hostname: String?, _ env: String
+        _ story: InstanceStory, _ hostname: String?, _ env: String, hint: String
     ) throws(CommandFailure) {
         guard let sentence = story.sentence else {
             let name = hostname.map { "\($0) of \(app.appID)" } ?? "an app \(app.appID)"
             throw .nothing(
                 "no node remembers \(name) in env \(env): it has never registered, or "
-                    + "that was long ago")
+                    + "that was long ago\(hint)")
         }
         if format.json { return }
         for line in sentence.split(separator: "\n") {
@@ -182,6 +186,12 @@ struct InstanceStory {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text
             return "\(hostname) is registered, but an operator keeps it out of traffic"
                 + (reason.map { ": \($0)." } ?? ".") + " discovery drains shows until when."
+        }
+        if let reason = instance["maintenance"].textIfAny {
+            return "\(hostname) is in maintenance, and takes no traffic: \(reason)."
+        }
+        if let status = instance["override"].textIfAny, status != "UP" {
+            return "\(hostname) takes no traffic: an operator has set its status to \(status)."
         }
         if instance["overdue"] == .boolean(true) {
             return "\(hostname) has not renewed for \(silent) s, "

@@ -94,7 +94,10 @@ struct AppOptions: ParsableArguments {
 
 /// The instance that a command is about, behind its app: `discovery why demo.hello host-3`.
 struct HostOptions: ParsableArguments {
-    @Argument(help: ArgumentHelp("Name of the instance in the app.", valueName: "hostname"))
+    @Argument(
+        help: ArgumentHelp(
+            "Name of the instance in the app, or the ID of a Consul service.", valueName: "hostname"
+        ))
     var argument: String?
 
     @Option(name: .customLong("hostname"), help: .hidden)
@@ -202,6 +205,22 @@ struct InstanceOptions: ParsableArguments {
             ("env", try env.value(at: registry, seconds: seconds)),
             ("appid", app.appID), ("hostname", hostname),
         ]
+    }
+}
+
+extension InstanceOptions {
+    /// The same for an instance that is there, which an ID may name.
+    func existing(at registry: RegistryConnection) throws(CommandFailure)
+        -> (fields: [(String, String)], hint: String)
+    {
+        let fields = try fields(at: registry)
+        let value = Dictionary(fields) { $1 }
+        let names = try InstanceNames(
+            value["hostname"] ?? "", of: app.appID, env: value["env"] ?? "", zone: value["zone"],
+            at: registry)
+        return (
+            fields.filter { $0.0 != "hostname" } + [("hostname", try names.hostname)], names.hint
+        )
     }
 }
 

@@ -26,11 +26,16 @@ struct DrainOptions: ParsableArguments {
 
     var hostname: String { host.hostname ?? "" }
 
-    func fields(at registry: RegistryConnection) throws(CommandFailure) -> [(String, String)] {
-        [
-            ("env", try env.value(at: registry)), ("appid", app.appID), ("hostname", hostname),
+    func fields(at registry: RegistryConnection) throws(CommandFailure)
+        -> (fields: [(String, String)], hint: String)
+    {
+        let env = try env.value(at: registry)
+        let names = try InstanceNames(hostname, of: app.appID, env: env, zone: zone, at: registry)
+        let fields = [
+            ("env", env), ("appid", app.appID), ("hostname", try names.hostname),
             ("zone", zone ?? ""),
         ]
+        return (fields, names.hint)
     }
 }
 
@@ -85,8 +90,9 @@ struct DrainCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
+        let (named, hint) = try instance.fields(at: registry)
         let fields =
-            try instance.fields(at: registry) + [
+            named + [
                 ("seconds", "\(length.milliseconds / 1_000)"), ("reason", reason),
                 ("force", "\(force)"),
             ]
@@ -98,7 +104,7 @@ struct DrainCommand: ClientCommand {
                 message: answer.message.replacing("force=true", with: "--force"))
         }
         if answer.code == -400, answer.message.contains("is not registered") {
-            throw .nothing(answer.message)
+            throw .nothing(answer.message + hint)
         }
         _ = try answer.checked("")
         if format.json { return try format.show(answer.data) }
@@ -148,7 +154,7 @@ struct UndrainCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let answer = try registry.post(.undrain, try instance.fields(at: registry))
+        let answer = try registry.post(.undrain, try instance.fields(at: registry).fields)
             .checked("\(instance.hostname) is not drained; see discovery drains")
         if format.json { return try format.show(answer.data) }
         try CommandOutput.write(line: Message.shown("\(instance.hostname) is no longer drained"))

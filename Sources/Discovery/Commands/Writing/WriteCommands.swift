@@ -179,15 +179,16 @@ struct SetCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        var fields = try instance.fields(at: registry)
+        var (fields, hint) = try instance.existing(at: registry)
+        let missing = "no such instance; check its name, --zone and --env\(hint)"
         if let status { fields.append(("status", status.value)) }
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
         let answer = try registry.post(.set, fields)
         // Nodes refuse a `set` as a whole if they do not know one of its instances.
         if answer.code == -400, answer.message.hasSuffix("is not registered in this zone") {
-            throw .nothing("no such instance; check its name, --zone and --env")
+            throw .nothing(missing)
         }
-        _ = try answer.checked("no such instance; check its name, --zone and --env")
+        _ = try answer.checked(missing)
         if format.json { try format.show(answer.tree) }
     }
 }
@@ -215,8 +216,9 @@ struct CancelCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let answer = try registry.post(.cancel, try instance.fields(at: registry))
-            .checked("no such instance; check its name, --zone and --env")
+        let (fields, hint) = try instance.existing(at: registry)
+        let answer = try registry.post(.cancel, fields)
+            .checked("no such instance; check its name, --zone and --env\(hint)")
         if format.json { try format.show(answer.tree) }
     }
 }

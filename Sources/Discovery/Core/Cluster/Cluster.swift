@@ -90,6 +90,10 @@ struct Cluster {
     /// One index for each other node.
     var others: [Int] { peers.indices.filter { peers[$0].state != .thisNode && !isAlias($0) } }
 
+    func wall(at instant: Instant) -> WallTime { clock.wall(at: instant) }
+
+    var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
+
     /// Whether this node calls a peer in vain.
     var missesPeer: Bool { peers.indices.contains { peers[$0].isMissed && !isAlias($0) } }
 

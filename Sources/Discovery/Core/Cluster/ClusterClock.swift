@@ -35,6 +35,11 @@ struct ClusterClock {
             wall: moment.wall.addingSaturated(correction), monotonic: moment.monotonic)
     }
 
+    /// The time in use at a moment of the monotonic clock.
+    func wall(at instant: Instant) -> WallTime {
+        WallTime(instant.nanoseconds.addingSaturated(offset ?? 0).addingSaturated(correction))
+    }
+
     /// By how much the time in use was ahead, if it has now gone back by more than `errorMax`.
     @inline(__always)
     mutating func takeError(at wall: WallTime) -> Int64? {

@@ -19,7 +19,11 @@ struct LegacyPeers {
     private var marksDrains = false
     /// By drained instance: whether Go nodes were last sent it as waiting. Never walked.
     private var drainsShown: [InstanceKey: Bool] = [:]
+    /// Overruled instances that are sent once more; see `noteOverruled`.
+    private var repeats = Queue<(key: InstanceKey, due: Instant)>()
 
+    @inline(__always)
+    var nextDue: Instant? { repeats.isEmpty ? nil : repeats.first?.due }
     var hasEmptyApps: Bool { !emptyApps.isEmpty }
 
     // MARK: Projecting
@@ -112,6 +116,16 @@ struct LegacyPeers {
     /// Whether a record from a Go node has to be overruled: that node knows of no drain.
     static func needsOverruling(_ instance: Instance) -> Bool {
         instance.isDrained && instance.ownStatus == .up
+    }
+
+    /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
+    /// So it may undo this node's answer at one that got the answer first.
+    mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
+        if repeats.count < Drains.countMax { repeats.append((key, now + Duration.second)) }
+    }
+
+    mutating func nextRepeat(at now: Instant) -> InstanceKey? {
+        nextDue ?? .max <= now ? repeats.popFirst()?.key : nil
     }
 
     mutating func forgetDrain(of key: InstanceKey) { drainsShown[key] = nil }

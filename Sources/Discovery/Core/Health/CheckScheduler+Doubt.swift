@@ -147,7 +147,8 @@ extension CheckScheduler {
         var isTroubled: Bool?
         for (position, check) in entry.checks.enumerated() {
             if check.kind == .ttl {
-                if heartbeats.age(of: entry.slot, at: now) > check.interval / 2 { return true }
+                let age = heartbeats.age(of: entry.slot, check: position, at: now)
+                if age > check.interval / 2 { return true }
                 isTroubled = false
             } else if !entry.progress.isEmpty {
                 let progress = entry.progress[position]

@@ -10,6 +10,9 @@ extension CheckScheduler {
     /// Older evidence was delayed by a partition, and may be outdated.
     private static let timelyAgeMax = 2 * Duration.second
 
+    /// The least time between two reports that differ only in their reasons.
+    private static let refreshInterval = 5 * Duration.second
+
     /// The instance has the worst state of its checks. It gets better only when all have answered.
     mutating func reportEvidence(of index: Int, _ heartbeats: Heartbeats, in step: inout Step) {
         guard isReporter(of: index) else { return }
@@ -23,12 +26,20 @@ extension CheckScheduler {
         // A check that cannot be made lets nothing in.
         let isKept = held == .critical && answers.contains { $0.outcome == .skipped }
         let isComplete = answers.count == entry.progress.count && !isKept
+        let results = zip(entry.progress, entry.results).map { progress, held in
+            guard let outcome = progress.outcome, outcome != .silent else { return held }
+            let isKept = outcome == .skipped && held.state == .critical
+            return CheckResult(isKept ? .critical : outcome.severity, progress.reason)
+        }
         // The first result replaces the reason of a start, although the state stays.
         if entry.latest?.health.reason == .awaitingFirstPass, state == .critical || isKept {
-            return report(.critical, worst.reason, of: index, in: &step)
+            return report(.critical, worst.reason, results, of: index, in: &step)
         }
         if state > held || (state < held && isComplete) {
-            return report(state, worst.reason, of: index, in: &step)
+            return report(state, worst.reason, results, of: index, in: &step)
+        }
+        if isNews(results, to: entry, at: step.now), let shown = results.worst {
+            return report(held, shown.reason, results, of: index, in: &step)
         }
         guard worst.finding == .failing, entry.acceptedState == .critical,
             let limit = entry.removeAfter,
@@ -36,6 +47,21 @@ extension CheckScheduler {
         else { return }
         let length = DurationText.text(milliseconds: Int(limit / Duration.millisecond))
         removeForGood(index, because: "it was critical for \(length)", in: &step)
+    }
+
+    /// Whether to report results that leave the state of the instance as it is.
+    private func isNews(_ results: [CheckResult], to entry: CheckedInstance, at now: Instant)
+        -> Bool
+    {
+        guard let latest = entry.latest, latest.health.state != .passing,
+            results.worst?.state == latest.health.state, !entry.hasUnconfirmedEvidence
+        else { return false }
+        if results.map(\.state) != entry.results.map(\.state) { return true }
+        return results != entry.results && now - latest.reported >= Self.refreshInterval
+    }
+
+    mutating func removeForGood(_ slot: Slot, because reason: String, in step: inout Step) {
+        if let index = table.index(of: slot) { removeForGood(index, because: reason, in: &step) }
     }
 
     mutating func removeForGood(_ index: Int, because reason: String, in step: inout Step) {
@@ -46,11 +72,13 @@ extension CheckScheduler {
     }
 
     mutating func report(
-        _ state: Health.State, _ reason: Reason, of index: Int, in step: inout Step
+        _ state: Health.State, _ reason: Reason, _ results: [CheckResult] = [], of index: Int,
+        in step: inout Step
     ) {
         let known = table[index].latest?.health.since
         let version = step.nextVersion(after: known.flatMap { step.isTooFarAhead($0) ? nil : $0 })
-        let health = Health(state, reason: reason, observer: origin, since: version)
+        var health = Health(state, reason: reason, observer: origin, since: version)
+        health.setResults(results)
         hold(.init(health: health, reported: step.now), for: index)
         acceptLatest(of: index, in: &step)
         request(.replicate(table[index].slot))
@@ -58,19 +86,28 @@ extension CheckScheduler {
 
     /// The checks that need not pass anew after a register.
     func passedChecks(of slot: Slot) -> [Check] {
-        table.entry(of: slot).flatMap { $0.state == .critical ? nil : $0.checks } ?? []
+        guard let entry = table.entry(of: slot), !entry.isImplicit else { return [] }
+        let health = entry.health
+        return entry.checks.indices.filter { health?.result(of: $0).state != .critical }.map {
+            entry.checks[$0]
+        }
     }
 
     /// Called with a client's register. The state travels in the same record as the instance, so no
     /// node lists the instance as up before; see `Check.startsCritical`.
     mutating func holdUntilFirstPass(of slot: Slot, except passed: [Check], in step: inout Step) {
-        guard let index = table.index(of: slot), table[index].latest == nil,
-            table[index].checks.contains(where: { $0.startsCritical && !passed.contains($0) })
-        else { return }
-        report(.critical, .awaitingFirstPass, of: index, in: &step)
+        guard let index = table.index(of: slot) else { return }
+        let entry = table[index]
+        guard entry.latest == nil || entry.created == step.now else { return }
+        let results = zip(entry.checks, entry.results).map { check, held in
+            let isNew = !passed.contains(where: check.hasSameTarget) && held.state != .critical
+            return check.startsCritical && isNew ? CheckResult(.critical, .awaitingFirstPass) : held
+        }
+        guard results != entry.results, let worst = results.worst else { return }
+        report(.critical, worst.reason, results, of: index, in: &step)
     }
 
-    private mutating func hold(_ evidence: CheckedInstance.Evidence, for index: Int) {
+    mutating func hold(_ evidence: CheckedInstance.Evidence, for index: Int) {
         let (key, health) = (table[index].key, evidence.health)
         let stamp = ByteHash.join(UInt64(bitPattern: health.since), UInt64(health.state.rawValue))
         let digest = ByteHash.join(ByteHash.common.wide(key.packed.span), stamp)
@@ -83,7 +120,11 @@ extension CheckScheduler {
     private mutating func acceptLatest(of index: Int, in step: inout Step) {
         let (old, now) = (table[index], step.now)
         guard let health = old.latest?.health else { return }
-        changeHealth(of: index, in: &step) { ($0.accepted, $0.failingSince) = ($0.latest, now) }
+        let isSameFailure =
+            health.state == old.acceptedState && old.accepted?.health.reason != .awaitingFirstPass
+        changeHealth(of: index, in: &step) {
+            ($0.accepted, $0.failingSince) = ($0.latest, isSameFailure ? $0.failingSince : now)
+        }
         if health.state != old.acceptedState { step.record(health, of: old.key) }
         if suspicions[index] != nil { table.scheduleReview(index, at: now, now: now) }
     }
@@ -92,9 +133,10 @@ extension CheckScheduler {
     mutating func changeHealth(
         of index: Int, in step: inout Step, _ change: (inout CheckedInstance) -> Void
     ) {
-        let old = table[index].state
+        let (old, hadFailed) = (table[index].state, table[index].hasFailed)
         table.update(index, change)
         let entry = table[index]
+        if entry.isOwned, entry.hasFailed, !hadFailed { newlyFailed.append(entry.slot) }
         let shown = entry.state == .passing ? nil : entry.health
         request(.show(entry.slot, shown, isHidden: entry.silence?.isHidden == true))
         if entry.state == old { return }
@@ -128,7 +170,7 @@ extension CheckScheduler {
         if let held = table[index].latest?.health, !step.isTooFarAhead(held.since),
             !held.isOlder(than: health)
         {
-            return held == health ? .same : .older
+            return held.isSameReport(as: health) ? .same : .older
         }
         take(health, age: step.aged(state.healthAge), isTrusted: isUnlisted, for: index, in: &step)
         // The owner has learned of the instance from a node that knows no sources.
@@ -170,8 +212,8 @@ extension CheckScheduler {
         let (entry, arrival) = (table[index], suspicions[index]?.notBefore ?? .min)
         let recent = statements.filter { $0.isRecent(since: arrival) }
         let claim: Finding = entry.latestState == .critical ? .failing : .passing
-        let age = heartbeats.age(of: entry.slot, at: step.now)
-        switch finding(of: entry, in: recent, heartbeatAge: age) {
+        let isExpired = entry.hasExpiredTTL(heartbeats, at: step.now)
+        switch finding(of: entry, in: recent, hasExpiredTTL: isExpired) {
         case claim: acceptLatest(of: index, in: &step)
         case .passing, .failing: break
         case .silent where claim == .passing: break
@@ -188,14 +230,12 @@ extension CheckScheduler {
     /// What the probes say together. Of an instance with only TTLs, a node that is no witness
     /// reports silence as evidence, which a heartbeat refutes.
     private func finding(
-        of entry: CheckedInstance, in statements: [Suspicion.Statement], heartbeatAge: Int64
+        of entry: CheckedInstance, in statements: [Suspicion.Statement], hasExpiredTTL: Bool
     ) -> Finding {
         let findings = entry.checks.indices.filter { entry.checks[$0].kind != .ttl }.map { check in
             statements.map { $0.testimony[check] }.max() ?? .pending
         }
-        if findings.isEmpty {
-            return entry.checks.allSatisfy { heartbeatAge < $0.interval } ? .passing : .failing
-        }
+        if findings.isEmpty { return hasExpiredTTL ? .failing : .passing }
         return [.failing, .silent, .pending, .unable].first(where: findings.contains) ?? .passing
     }
 }

@@ -97,8 +97,12 @@ extension CheckScheduler {
         if inquiry.isSuspected {
             suspect(index, at: now)
             // The client may renew here, outside its zone, and that zone may have missed it.
-            if heartbeats[slot].isHere, table[index].isWithinTTL(heartbeats, at: now) {
-                request(.replicateHeartbeat(slot))
+            if table[index].isWithinTTL(heartbeats, at: now) {
+                if !heartbeats.checkAges(of: slot, at: now).isEmpty {
+                    request(.replicate(slot))
+                } else if heartbeats[slot].isHere {
+                    request(.replicateHeartbeat(slot))
+                }
             }
         }
         if inquiry.hasNews, suspicions[index] != nil {
@@ -136,7 +140,7 @@ extension CheckScheduler {
                 if progress?.began ?? since < since { testimony.isRecent = false }
                 // A result from before a pause of this node may be hours old.
                 if progress?.began ?? now < heartbeats.listeningSince { finding = .pending }
-            } else if heartbeats.age(of: entry.slot, at: now) < check.interval {
+            } else if heartbeats.age(of: entry.slot, check: position, at: now) < check.interval {
                 finding = .passing
             } else if progress != nil, now - heartbeats.listeningSince >= check.interval {
                 (finding, reason) = (.silent, .expired(check))

@@ -140,7 +140,7 @@ extension CheckScheduler {
         _ index: Int, _ check: Int, _ heartbeats: Heartbeats, in step: inout Step
     ) {
         let (before, declared) = (table[index].progress[check], table[index].checks[check])
-        let (last, now) = (heartbeats[table[index].slot], step.now)
+        let (last, now) = (heartbeats[table[index].slot, check: check], step.now)
         let allowed = declared.interval + (last.isHere ? 0 : Self.renewalSlack)
         let isInTime = now < last.time + allowed
         // After a start or a pause of this node, the client has a whole TTL to be heard.
@@ -160,7 +160,9 @@ extension CheckScheduler {
         guard let index = table.index(of: slot) else { return }
         let entry = table[index]
         for check in entry.checks.indices where entry.checks[check].kind == .ttl {
-            if entry.silence?.check == check || entry.hasUnconfirmedEvidence {
+            if entry.silence?.health.result(of: check).state ?? .passing != .passing
+                || entry.hasUnconfirmedEvidence
+            {
                 table.scheduleReview(index, at: now, now: now)
             }
             if !entry.progress.isEmpty, entry.progress[check].outcome != .passed {

@@ -7,9 +7,10 @@ extension CheckScheduler {
     ) {
         let state: Health.State = isDoubted ? .warning : .critical
         let old = table[index].silence.flatMap { $0.health.state == state ? $0 : nil }
-        let health = Health(
+        var health = Health(
             state, reason: isDoubted ? agreement.reason.doubted : agreement.reason,
             observer: Array(agreement.witness.utf8), since: old?.health.since ?? step.version)
+        health.setResults(results(of: index, silent: agreement.check, health, after: old))
         let since = old?.since ?? (isDoubted ? nil : agreement.outSince) ?? step.now
         let silence = Silence(
             health: health, check: agreement.check, since: since, hiddenAt: old?.hiddenAt)
@@ -23,7 +24,26 @@ extension CheckScheduler {
         guard entry.isOwned, !isDoubted, entry.latestState != .critical,
             roster.members.contains(where: { !$0.isWitness })
         else { return }
-        report(.critical, health.reason, of: index, in: &step)
+        let results = zip(entry.results, entry.checks.indices).compactMap {
+            [health.result(of: $1), $0].worst
+        }
+        report(.critical, health.reason, results, of: index, in: &step)
+    }
+
+    /// Each check that is silent to all witnesses has the state of `health`. One that is being run
+    /// again stays as it was.
+    private func results(of index: Int, silent first: Int, _ health: Health, after old: Silence?)
+        -> [CheckResult]
+    {
+        let findings = suspicions[index]?.findings ?? []
+        return table[index].checks.enumerated().map { position, check in
+            if position == first { return CheckResult(health.state, health.reason) }
+            switch position < findings.count ? findings[position] : .pending {
+            case .silent: return CheckResult(health.state, .silent(check))
+            case .pending, .unable: return old?.health.result(of: position) ?? .passing
+            case .passing, .failing: return .passing
+            }
+        }
     }
 
     /// Takes over what another node, or this node before its restart, has concluded.
@@ -119,7 +139,8 @@ extension CheckScheduler {
     /// known for a while what most witnesses find does so. It takes the word of the same machine,
     /// and that of the same app if the newcomer would answer the probes of the hidden instance.
     mutating func removePredecessor(
-        of slot: Slot, from source: Source, _ registry: Registry, in step: inout Step
+        of slot: Slot, from source: Source, _ registry: Registry, isolatesApps: Bool,
+        in step: inout Step
     ) {
         func endpoint(of instance: Instance, _ source: Source) -> UInt64 {
             self.endpoint(of: instance.key, instance.content.addresses.first ?? [], source)
@@ -129,9 +150,9 @@ extension CheckScheduler {
         let entry = table[indices[0]]
         let app = registry.app(of: entry.slot)
         let isProbed = entry.silence.map { entry.checks[$0.check].kind != .ttl } == true
-        guard
-            (app == registry.app(of: slot) && isProbed)
-                || (source.isKnown && source == entry.source),
+        let isSameApp = app == registry.app(of: slot)
+        let isSameMachine = source.isKnown && source == entry.source
+        guard isSameApp ? isProbed || isSameMachine : isSameMachine && !isolatesApps,
             suspicions[indices[0]]?.findings.contains(.silent) == true, !doubt.isOn(in: entry.zone),
             roster.majoritySince(in: entry.zone) != nil,
             step.now - roster.lastChange(in: entry.zone) >= Self.reconnectionTime

@@ -3,7 +3,8 @@
 /// The scheduler changes no instance. It queues `Action`s, which its owner carries out after each
 /// call. Its other files have one subject each: `Owners` who checks what, `Runs` the timers,
 /// `Evidence` what is replicated, `Suspicions` and `Inquiries` how silence is confirmed, `Doubt`
-/// and `Silence` what follows from it, and `Ports` the implicit check.
+/// and `Silence` what follows from it, `Changes` what other checks keep, and `Ports` the implicit
+/// check.
 struct CheckScheduler {
     enum Action {
         /// Consumers are to see this. `health`: nil if the checks pass.
@@ -43,6 +44,8 @@ struct CheckScheduler {
     /// matter.
     var hidden: [UInt64: [Int]] = [:]
     var doubt = Doubt()
+    /// Of the instances that this node checks.
+    var newlyFailed: [Slot] = []
 
     init(id: NodeID, settings: NodeSettings, hashSeed: UInt64, now: Instant) {
         (self.id, hash, ceiling) = (id, ByteHash(seed: hashSeed), settings.protectionCeiling)
@@ -61,6 +64,8 @@ struct CheckScheduler {
 
     @inline(__always)
     mutating func nextAction() -> Action? { actions.isEmpty ? nil : actions.popFirst() }
+
+    mutating func takeNewlyFailed() -> [Slot] { exchange(&newlyFailed, with: []) }
 
     // MARK: Reading
 
@@ -118,7 +123,7 @@ struct CheckScheduler {
         return nil
     }
 
-    /// Called with each version of an instance. If its checks have changed, `forget` comes first.
+    /// Called with each version of an instance. If its checks have changed, `change` comes first.
     /// `isNewProcess`: the version comes from a register of an instance that was there.
     mutating func update(
         _ slot: Slot, _ key: InstanceKey, _ declared: Declarations, _ state: Record.State,
@@ -160,31 +165,6 @@ struct CheckScheduler {
                 (entry.source, entry.headers) = (Source(bytes: state.source), state.checkHeaders)
             }
             entry.locate(hash)
-        }
-    }
-
-    /// The headers that a register keeps. To another source, `localhost` is another target.
-    func headers(of slot: Slot, keptBy registration: Registration, from source: Source)
-        -> [CheckHeader]
-    {
-        if registration.keptChecks.isEmpty { return [] }
-        let declared = Declarations(registration.content).checks
-        return headers(of: slot, keptIn: declared).filter {
-            registration.keptChecks.contains($0.check)
-                && (declared[$0.check].host != "localhost" || source == self.source(of: slot))
-        }
-    }
-
-    /// The headers of those checks that are unchanged in `new`. Otherwise a `set` could send the
-    /// secrets of one check to the target of another.
-    func headers(of slot: Slot, keptIn new: [Check]) -> [CheckHeader] {
-        guard let entry = table.entry(of: slot) else { return [] }
-        return entry.headers.compactMap { header in
-            guard header.check < entry.checks.count else { return nil }
-            if entry.checks == new { return header }
-            return new.firstIndex(of: entry.checks[header.check]).flatMap {
-                CheckHeader(check: $0, name: header.name, value: header.value)
-            }
         }
     }
 }

@@ -78,11 +78,21 @@ struct CheckedInstance {
 
     /// What consumers are shown.
     var health: Health? {
-        guard let silence, silence.health.state >= acceptedState else { return accepted?.health }
-        return silence.health
+        guard let silence else { return accepted?.health }
+        guard let evidence = accepted?.health, evidence.state != .passing else {
+            return silence.health
+        }
+        var shown = silence.health.state >= evidence.state ? silence.health : evidence
+        shown.setResults(
+            checks.indices.compactMap {
+                [silence.health.result(of: $0), evidence.result(of: $0)].worst
+            })
+        return shown
     }
 
-    var state: Health.State { health?.state ?? .passing }
+    var state: Health.State { max(acceptedState, silence?.health.state ?? .passing) }
+    /// The latest evidence of each check.
+    var results: [CheckResult] { checks.indices.map { latest?.health.result(of: $0) ?? .passing } }
     var latestState: Health.State { latest?.health.state ?? .passing }
     var acceptedState: Health.State { accepted?.health.state ?? .passing }
     var hasUnconfirmedEvidence: Bool { latest?.health != accepted?.health }
@@ -90,6 +100,27 @@ struct CheckedInstance {
     var outSince: Instant? { isOutBySilence ? silence?.since : nil }
     /// Whether the only check is the probe of crash detection.
     var isImplicit: Bool { checks[0].isImplicit }
+
+    var hasFailed: Bool { state == .critical && health?.reason != .awaitingFirstPass }
+    var hasTTL: Bool { checks.contains { $0.kind == .ttl } }
+
+    /// Whether probes have found the service, or still may.
+    var mayAnswer: Bool {
+        if isImplicit { return latest != nil && state != .critical }
+        return !hasFailed && checks.contains { $0.kind != .ttl }
+    }
+
+    /// How long the checks may take to turn critical when the service has gone.
+    var detectionTime: Int64 {
+        checks.reduce(0) { max($0, ($1.interval + $1.timeout) * Int64($1.failures)) }
+            + 30 * Duration.second
+    }
+
+    func wasHeard(within age: Int64, _ heartbeats: Heartbeats, _ now: Instant) -> Bool {
+        checks.indices.contains {
+            checks[$0].kind == .ttl && heartbeats.age(of: slot, check: $0, at: now) < age
+        }
+    }
 
     /// When the instance is to be hidden; nil if it is not, or is already.
     var hiding: Instant? {
@@ -99,8 +130,14 @@ struct CheckedInstance {
 
     /// Whether a TTL check passes by the last heartbeat.
     func isWithinTTL(_ heartbeats: Heartbeats, at now: Instant) -> Bool {
-        let age = heartbeats.age(of: slot, at: now)
-        return checks.contains { age < $0.ttl }
+        checks.indices.contains { heartbeats.age(of: slot, check: $0, at: now) < checks[$0].ttl }
+    }
+
+    func hasExpiredTTL(_ heartbeats: Heartbeats, at now: Instant) -> Bool {
+        checks.indices.contains {
+            checks[$0].kind == .ttl
+                && heartbeats.age(of: slot, check: $0, at: now) >= checks[$0].ttl
+        }
     }
 
     /// Derives `machine` and `caller`. The machine is the one that the first probe calls, or else

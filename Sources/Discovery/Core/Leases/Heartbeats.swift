@@ -13,6 +13,8 @@ struct Heartbeats {
     private static let echo = 250 * Duration.millisecond
 
     private var heartbeats: [Heartbeat] = []
+    /// For instances whose TTL checks are renewed one by one: when each was. Never walked.
+    private var byCheck: [Slot: [Instant]] = [:]
     /// The last start of this node, or the end of its last pause. It has heard nothing before.
     var listeningSince: Instant
 
@@ -34,7 +36,43 @@ struct Heartbeats {
         heartbeats[Int(slot)] = Heartbeat(time: time, isTracked: true, isHere: isHere)
     }
 
-    mutating func forget(_ slot: Slot) { heartbeats[Int(slot)] = Heartbeat() }
+    mutating func forget(_ slot: Slot) {
+        heartbeats[Int(slot)] = Heartbeat()
+        if !byCheck.isEmpty { byCheck[slot] = nil }
+    }
+
+    /// The last heartbeat for this check, or for all.
+    subscript(slot: Slot, check check: Int) -> Heartbeat {
+        guard !byCheck.isEmpty, let times = byCheck[slot], check < times.count,
+            times[check] > self[slot].time
+        else { return self[slot] }
+        return Heartbeat(time: times[check], isTracked: true)
+    }
+
+    func age(of slot: Slot, check: Int, at now: Instant) -> Int64 {
+        let heartbeat = self[slot, check: check]
+        return heartbeat.isTracked ? max(0, now - heartbeat.time) : 0
+    }
+
+    /// One for each check; none unless the checks are renewed one by one.
+    @inline(__always)
+    func checkAges(of slot: Slot, at now: Instant) -> [Int64] {
+        guard !byCheck.isEmpty, let times = byCheck[slot] else { return [] }
+        return times.indices.map { age(of: slot, check: $0, at: now) }
+    }
+
+    /// Returns false, and changes nothing, unless the heartbeat is later than the check's last.
+    mutating func record(_ slot: Slot, check: Int, at time: Instant) -> Bool {
+        let last = self[slot, check: check]
+        guard last.isTracked, time > last.time else { return false }
+        var times = byCheck[slot] ?? []
+        while times.count <= check { times.append(self[slot].time) }
+        times[check] = time
+        byCheck[slot] = times
+        return true
+    }
+
+    mutating func forgetChecks(of slot: Slot) { byCheck[slot] = nil }
 
     /// Returns false, and changes nothing, unless the heartbeat is later than the last one.
     @inline(__always)

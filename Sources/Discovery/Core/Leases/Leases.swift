@@ -183,6 +183,13 @@ struct Leases {
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
     }
 
+    /// Renews one TTL check, and no lease. Returns whether the heartbeat is news.
+    mutating func renew(_ slot: Slot, check: Int, at time: Instant) -> Bool {
+        heartbeats.record(slot, check: check, at: time)
+    }
+
+    mutating func forgetCheckHeartbeats(of slot: Slot) { heartbeats.forgetChecks(of: slot) }
+
     private mutating func noteFirstRenewal(of slot: Slot) {
         count(slot, by: -1)
         leases[Int(slot)].hasRenewed = true

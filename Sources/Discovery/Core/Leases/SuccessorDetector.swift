@@ -7,12 +7,14 @@ struct SuccessorDetector {
     private static let comparedAddressesMax = 4
 
     private var vacancies = Vacancies()
+    /// As in `NodeSettings`.
+    var isolatesApps: Bool
     private let hash: ByteHash
     private let lease: Int64
     private let overdueAfter: Int64
 
     init(settings: NodeSettings, hashSeed: UInt64) {
-        hash = ByteHash(seed: hashSeed)
+        (hash, isolatesApps) = (ByteHash(seed: hashSeed), settings.isolatesApps)
         (lease, overdueAfter) = (settings.lease, settings.overdueAfter)
     }
 
@@ -75,6 +77,7 @@ struct SuccessorDetector {
                 let overdue = registry[old]
                 let isSibling = group(of: overdue.key) == group(of: new.key)
                 let isTwin = isSibling && overdue.content.hasSameAddresses(as: new.content)
+                if isolatesApps, !isSibling { break }
                 if !isTwin, vacancies.isShared(address, in: leases) { break }
                 leases.setExemption(.replaced, of: old)
                 step.log(.superseded(overdue.key, by: new.key))

@@ -56,6 +56,8 @@ package struct Batch: Sendable {
 package enum Input: Sendable {
     /// Gets one `Effect.answer`, unless its client leaves first.
     case requested(RequestID, Operation)
+    /// A heartbeat that needs no response.
+    case heard(Renewal)
     /// The client hung up before its response. The request needs none now.
     case clientLeft(RequestID)
     /// The time `nextDeadline` has come.

@@ -5,14 +5,46 @@ package enum Lookup: Sendable {
     case app([AppKey])
     /// The instance with this hostname, in whatever zone.
     case host(AppKey, hostname: [UInt8])
-    /// The instance that a client at `host` means by one of its `ExternalIDs`.
-    case id(
-        env: [UInt8], id: [UInt8], host: [UInt8], reach: Reach = .anyHost, isHeartbeat: Bool = false
-    )
+    case id(IDQuery)
+}
 
-    /// How far a search by ID goes, in this order. The raw values are positions among the hosts.
-    package enum Reach: Int, CaseIterable, Sendable {
-        case firstHost, secondHost, anyHost
+/// Asks which instance a machine means by one of its `ExternalIDs`. `Registry+IDs.swift` has the
+/// rule.
+package struct IDQuery: Sendable {
+    package enum Purpose: Equatable, Sendable {
+        /// The machine gives the ID to a service at this address.
+        case register(address: [UInt8])
+        case heartbeat
+        case other
+    }
+
+    /// Which services of other machines an ID means, if the caller's has none.
+    package enum Reach: String, CaseIterable, Sendable {
+        case machine
+        /// The only one with the ID, if it is dead or has registered through a proxy.
+        case guarded
+        /// The only one with the ID.
+        case any
+    }
+
+    /// Whether one address is one machine in all zones.
+    package enum Addresses: String, CaseIterable, Sendable {
+        case unique
+        /// Each zone has its own services, and one of another zone counts only where there is none.
+        case unknown
+        case overlapping
+    }
+
+    package let env: [UInt8]
+    package let id: [UInt8]
+    /// The caller's address.
+    package let machine: [UInt8]
+    package let purpose: Purpose
+    package var reach = Reach.guarded
+    package var addresses = Addresses.unknown
+
+    package init(env: [UInt8], id: [UInt8], machine: [UInt8], purpose: Purpose) {
+        (self.env, self.id, self.machine, self.purpose) = (env, id, machine, purpose)
     }
 }
 
@@ -21,10 +53,21 @@ package struct LookupResult: Sendable {
     package var instance: Instance?
     /// Several instances fit equally well. `instance` is nil then.
     package var isAmbiguous = false
+    /// For a register: the machine's services with the ID that it has given up.
+    package var replaced: [Instance] = []
+    /// For a heartbeat of nobody in particular: the machine's services with the ID in other apps.
+    package var namesakes: [Instance] = []
+    /// Whether the caller may write `instance`.
+    package var isWritable = true
+    /// The apps that the caller may write, each a name or a prefix with a star behind it.
+    package var scopes: [[UInt8]] = [IDTombstone.everyApp]
     /// False while the node may lack instances, so that finding none means nothing.
     package var isComplete = true
+    /// Whether a node that this one cannot reach may know more.
+    package var missesPeer = false
     /// Until when no reader may be told that nothing was found, monotonic; see `Readiness`.
     package var withholdsEmptyUntil = Int64.min
+    package var wall = WallTime(0)
 
     package init() {}
 }

@@ -40,10 +40,11 @@ package enum Operation: Sendable {
     package func apps(in batch: borrowing Batch) -> [AppKey] {
         switch self {
         case .register(let registration):
-            return [registration.key.app] + (registration.replaces.map { [$0.app] } ?? [])
+            return [registration.key.app] + registration.replaces.map(\.app)
         case .renew(let renewal):
             return [InstanceKey(packed: batch.bytes.copy(renewal.key)).app]
         case .cancel(let cancellation):
+            if cancellation.key.isEmpty { return [] }
             return [InstanceKey(packed: batch.bytes.copy(cancellation.key)).app]
         case .set(let setting):
             var seen: Set<AppKey> = []

@@ -4,6 +4,11 @@ extension Outcome {
         .refused(.notReady, "this node started a moment ago and does not know all instances yet")
     }
 
+    /// For an order that finds nothing, while a missed peer may have what it is about.
+    package static var mayBeElsewhere: Outcome {
+        .refused(.notReady, "not known here, but this node cannot reach all others: try again")
+    }
+
     static var stopping: Outcome { .refused(.stopping, "this node is about to stop") }
 
     /// Only a node itself writes its instance, because clients find the nodes by it.

@@ -24,9 +24,12 @@ package struct Registration: Sendable {
     /// For the checks that `content` declares.
     package var checkHeaders: [CheckHeader] = []
     /// The positions of the checks that keep the headers they have, if they are unchanged.
-    package var keptChecks: [Int] = []
-    /// An instance that is cancelled if this one is accepted.
-    package var replaces: InstanceKey?
+    package var keptChecks: [(old: Int, new: Int)] = []
+    /// Instances that are cancelled if this one is accepted.
+    package var replaces: [InstanceKey] = []
+    package var endsMaintenance = false
+    /// Whether a TTL that has run out waits for a heartbeat, and does not take this for one.
+    package var keepsExpiredTTL = false
     /// Set if this only amends the instance in that version, which keeps the source of its
     /// register. Refused if the instance has changed since.
     package var basis: Int64?
@@ -52,6 +55,8 @@ package struct Renewal: Sendable {
     package var version: Int64
     /// As in `Registration`.
     package var channel: Channel?
+    /// The position of the only check that is renewed; nil: all are.
+    package var check: UInt8?
 
     package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
         self.key = key
@@ -61,8 +66,10 @@ package struct Renewal: Sendable {
 }
 
 package struct Cancellation: Sendable {
-    /// A packed instance key in `Batch.bytes`.
+    /// A packed instance key in `Batch.bytes`. Empty if an ID has found none.
     package var key: ByteRange
+    /// Further keys that get a tombstone; see `IDTombstone`.
+    package var idTombstones: [InstanceKey] = []
     package var sender: Sender
     /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
     /// whatever version is stored.
@@ -109,8 +116,8 @@ package struct SetRequest: Sendable {
     package var version: Int64
     /// The address of the client; empty if a peer relays the write.
     package var author: [UInt8] = []
-    /// Whether the provider itself sends this as a heartbeat, so that it counts as a renewal.
-    package var renews = false
+    /// The position of the check for which the provider itself sends this as a heartbeat.
+    package var check: UInt8?
 
     package init(changes: [Change], sender: Sender = .client, version: Int64 = 0) {
         self.changes = changes

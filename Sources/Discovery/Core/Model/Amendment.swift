@@ -45,8 +45,11 @@ extension Record {
         let entries = amended.content.unpacked.metadata.filter { amendment.keys.contains($0.key) }
         let others = state.content.unpacked.metadata.filter { !amendment.keys.contains($0.key) }
         let content = state.content.merging(others + entries, keepsOld: false)
+        var orders = OrderLog(state, version: held.version, known: OrderLog())
+        orders.merge(OrderLog(amended, version: version, known: orders))
+        let status = amendment.hasStatus ? amended.clientStatus : state.clientStatus
         state.content = settings.withinLimit(content) ?? state.content
-        if amendment.hasStatus { state.status = amended.status }
+        _ = state.setOrders(orders, clientStatus: status, settings)
         merged.add(keys: amendment.keys, hasStatus: amendment.hasStatus)
         state.amendment = merged
         return Record(

@@ -26,6 +26,9 @@ package struct Conditions: Equatable, Sendable {
 package enum Cause: Equatable, Sendable {
     /// The client has set status 2.
     case client
+    case maintenance
+    /// An operator has given the instance another status than up.
+    case override
     case crash(Health)
     case check(Health)
     case drain
@@ -38,8 +41,10 @@ package struct Availability: Equatable, Sendable {
     /// A fault that keeps nothing out.
     package private(set) var warning: Health?
 
-    package init(_ status: InstanceStatus, _ conditions: Conditions) {
-        if status == .waiting { causes.append(.client) }
+    package init(_ status: InstanceStatus, _ conditions: Conditions, _ orders: Orders = Orders()) {
+        if orders.clientStatus(of: status) == .waiting { causes.append(.client) }
+        if orders.maintenance != nil { causes.append(.maintenance) }
+        if orders.isOverriddenOut { causes.append(.override) }
         if let crash = conditions.crash { causes.append(.crash(crash)) }
         if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
         if conditions.isDrained { causes.append(.drain) }

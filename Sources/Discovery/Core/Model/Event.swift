@@ -115,6 +115,7 @@ package struct EventReport: Equatable, Sendable {
         package var isHidden = false
         /// host:port of the node that makes the checks of the instance.
         package var checker: String?
+        package var orders = Orders()
     }
 
     package static let rowsMax = 100

@@ -1,5 +1,5 @@
 /// The IDs by which a foreign protocol knows an instance. They name neither app nor host, and may
-/// repeat from host to host.
+/// repeat from machine to machine.
 package struct ExternalIDs {
     /// The metadata keys of `ids` and `hosts`, with one in a line.
     package static let idsKey = "discovery.ids"
@@ -7,11 +7,10 @@ package struct ExternalIDs {
     private static let hostsMax = 2
     private static let idsMax = 1 + Declarations.checksMax
 
+    /// That of the instance, then one for each of its checks.
     let ids: ArraySlice<ArraySlice<UInt8>>
-    /// The hosts that mean this instance by its IDs, the most likely first.
-    let hosts: ArraySlice<ArraySlice<UInt8>>
-    /// The only host, if the instance has registered from its own address; nil behind a proxy.
-    package let ownHost: ArraySlice<UInt8>?
+    /// The instance's address, then the machine that has registered it, if that is another.
+    package let hosts: ArraySlice<ArraySlice<UInt8>>
 
     /// Nil if the instance has none.
     package init?(_ content: InstanceContent) {
@@ -20,8 +19,21 @@ package struct ExternalIDs {
             text.split(separator: UInt8(ascii: "\n"), maxSplits: countMax).prefix(countMax)
         }
         self.ids = lines(ids, Self.idsMax)
-        let text = content.value(for: Self.hostsKey) ?? []
-        hosts = lines(text, Self.hostsMax)
-        ownHost = text.contains(UInt8(ascii: "\n")) ? nil : text
+        hosts = lines(content.value(for: Self.hostsKey) ?? [], Self.hostsMax)
+    }
+
+    /// The value of `hostsKey`.
+    package static func hosts(address: String, machine: String) -> String {
+        address == machine ? machine : "\(address)\n\(machine)"
+    }
+
+    /// The machine that the register came from.
+    var machine: ArraySlice<UInt8>? { hosts.last }
+    /// Whether the instance has registered from its own address, and so needs no proxy.
+    var isDirect: Bool { hosts.count < 2 }
+
+    /// The position of the check with this ID.
+    package func check(_ id: [UInt8]) -> Int? {
+        ids.dropFirst().firstIndex { $0.elementsEqual(id) }.map { $0 - 1 }
     }
 }

@@ -24,12 +24,35 @@ package struct Health: Equatable, Sendable {
     package var observer: [UInt8]
     /// When it was seen, wall nanoseconds. For the results of checks, this is their version.
     package var since: Int64
+    /// One for each check. Empty if all have the state above, or if an earlier release has seen it.
+    package private(set) var results: [CheckResult] = []
 
     package init(_ state: State, reason: Reason, observer: [UInt8], since: Int64) {
         self.state = state
         self.reason = reason
         self.observer = observer
         self.since = since
+    }
+
+    package func result(of check: Int) -> CheckResult {
+        check < results.count ? results[check] : CheckResult(state, reason)
+    }
+
+    /// What concerns one check; nil if that passes. `check`: nil for all.
+    package func narrowed(to check: Int?) -> Health? {
+        guard let result = check.map(result) else { return self }
+        if result.state == .passing { return nil }
+        return Health(result.state, reason: result.reason, observer: observer, since: since)
+    }
+
+    package mutating func setResults(_ all: [CheckResult]) {
+        results =
+            all.count > 1 && state != .passing ? Array(all.prefix(Declarations.checksMax)) : []
+    }
+
+    /// Whether both are one report, of which an earlier release may have dropped the results.
+    func isSameReport(as other: Health) -> Bool {
+        !isOlder(than: other) && !other.isOlder(than: self)
     }
 
     /// A total order, so that all nodes keep the same of two results.
@@ -39,6 +62,23 @@ package struct Health: Equatable, Sendable {
         }
         return (observer + reason.text).precedes(other.observer + other.reason.text)
     }
+}
+
+/// The state of one check.
+package struct CheckResult: Equatable, Sendable {
+    package let state: Health.State
+    package let reason: Reason
+
+    package static let passing = CheckResult(.passing, .none)
+
+    package init(_ state: Health.State, _ reason: Reason) {
+        (self.state, self.reason) = (state, reason)
+    }
+}
+
+extension [CheckResult] {
+    /// The first of those with the worst state.
+    var worst: CheckResult? { self.max { $0.state < $1.state } }
 }
 
 /// Silence that keeps an instance out, in a record. Only a node that has not listed the
@@ -53,5 +93,12 @@ package struct SilenceReport: Equatable, Sendable {
         self.health = health
         self.check = check
         self.age = age
+    }
+}
+
+extension Health {
+    /// Roughly the bytes in a message.
+    var sizeEstimate: Int {
+        results.reduce(reason.text.count + observer.count + 32) { $0 + $1.reason.text.count + 8 }
     }
 }

@@ -7,34 +7,38 @@ package enum InstanceStatus: UInt8, Sendable {
     package var mask: UInt8 { rawValue }
 }
 
-/// What a client has said of its instance, parsed once.
+/// What a client has said of its instance, and the orders that travel with that, parsed once.
 struct InstanceSpec {
     /// Indirect, so that the spec of a plain instance is cheap to copy.
     private enum Declared {
         case nothing
-        indirect case parsed(Declarations)
+        indirect case parsed(Declarations, Orders)
     }
 
     let content: InstanceContent
     let status: InstanceStatus
     private let parsed: Declared
 
-    /// `declared`: nil if the metadata has no reserved key, or is not read.
-    init(_ content: InstanceContent, _ status: InstanceStatus, declared: Declarations? = nil) {
+    /// For metadata that has no reserved key, or is not read.
+    @inline(__always)
+    init(_ content: InstanceContent, _ status: InstanceStatus) {
+        (self.content, self.status, parsed) = (content, status, .nothing)
+    }
+
+    init(reading content: InstanceContent, _ status: InstanceStatus, _ versions: OrderVersions?) {
         (self.content, self.status) = (content, status)
-        if let declared, declared != Declarations() {
-            parsed = .parsed(declared)
-        } else {
-            parsed = .nothing
-        }
+        let (declared, orders) = (Declarations(content), Orders(content, versions))
+        parsed = declared == Declarations() && orders.isEmpty ? .nothing : .parsed(declared, orders)
     }
 
     @inline(__always)
     var declaresNothing: Bool { if case .nothing = parsed { true } else { false } }
 
     var declared: Declarations {
-        if case .parsed(let declared) = parsed { declared } else { Declarations() }
+        if case .parsed(let declared, _) = parsed { declared } else { Declarations() }
     }
+
+    var orders: Orders { if case .parsed(_, let orders) = parsed { orders } else { Orders() } }
 }
 
 extension NodeSettings {
@@ -43,6 +47,6 @@ extension NodeSettings {
         guard state.content.hasReservedKey, isHealthAware, !key.isOfNode else {
             return InstanceSpec(state.content, state.status)
         }
-        return InstanceSpec(state.content, state.status, declared: Declarations(state.content))
+        return InstanceSpec(reading: state.content, state.status, state.orderVersions)
     }
 }

@@ -39,6 +39,11 @@ package struct Reason: Equatable, Sendable {
         return .check(ttl, "of \(length) has run out")
     }
 
+    /// For a check that is silent besides the one that witnesses have described.
+    static func silent(_ check: Check) -> Reason {
+        check.kind == .ttl ? .expired(check) : .check(check, "does not answer")
+    }
+
     /// The same silence, while doubt keeps the instance in.
     package var doubted: Reason {
         let doubt = ", but most hosts are silent, so this may be the network"
@@ -47,6 +52,4 @@ package struct Reason: Equatable, Sendable {
 
     /// Whether a service has answered 429, and so has asked for less traffic itself.
     package var isOverload: Bool { text.reversed().starts(with: " answers 429".utf8.reversed()) }
-
-    package func isAbout(_ check: Check) -> Bool { text.starts(with: "\(check.subject) ".utf8) }
 }

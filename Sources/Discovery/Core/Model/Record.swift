@@ -35,6 +35,14 @@ package struct Record: Equatable, Sendable {
         package var healthAge: Int64 = 0
         package var silenceReport: SilenceReport?
         package var amendment: Amendment?
+        /// Nil if the record has come through a node that keeps none.
+        package var orderVersions: OrderVersions?
+        /// For an instance whose TTL checks are renewed one by one: how long ago each check was,
+        /// nanoseconds. `Record.silence` is then the age of the last heartbeat for all of them.
+        package var heartbeatAges: [Int64] = []
+        /// How long ago this node started or resumed, for an instance with a drain. Go nodes are
+        /// told of the drain meanwhile, although the client may not have been heard yet.
+        package var listeningFor: Int64?
         /// The headers of checks are taken only together with a source.
         package var checkHeaders: [CheckHeader] = []
 
@@ -102,6 +110,15 @@ package struct Record: Equatable, Sendable {
         return state
     }
 
+    /// How long ago the client was heard at all, for nodes that know one heartbeat.
+    package var leastSilence: Int64 {
+        guard case .instance(let state) = kind else { return silence }
+        return state.heartbeatAges.reduce(silence, min)
+    }
+
+    /// The version of the register that the record rests on. A cancel since then outweighs a `set`.
+    var registerVersion: Int64 { min(version, state?.amendment?.registerVersion ?? version) }
+
     /// The drain, if the record is one.
     package var drain: Drain? {
         guard case .drained(let drain) = kind else { return nil }
@@ -111,8 +128,7 @@ package struct Record: Equatable, Sendable {
     /// Roughly the bytes that the record takes in a message.
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
-            + (state?.health.map { $0.reason.text.count + $0.observer.count + 32 } ?? 0)
-            + (state?.silenceReport.map { $0.health.reason.text.count + 64 } ?? 0)
+            + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
             + (state?.checkHeaders.byteCount ?? 0)
             + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
             + (lapsed?.state.content.packed.count ?? 0)

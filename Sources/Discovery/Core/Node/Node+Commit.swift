@@ -85,6 +85,7 @@ extension Node {
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
         registry.setAmendment(state.amendment, of: slot)
+        registry.setOrderVersions(state.orderVersions, of: slot)
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
         return slot
     }
@@ -134,6 +135,11 @@ extension Node {
 
     /// Gives an instance another version, and replicates it as if a client had written it.
     mutating func restamp(_ slot: Slot, to version: Int64, in step: inout Step) {
+        var (amendment, orders) = (registry.amendments[slot], registry.orderLog(of: slot))
+        amendment?.registerVersion = version
+        orders.clamp(to: version)
+        registry.setAmendment(amendment, of: slot)
+        registry.setOrderVersions(orders.versions, of: slot)
         commit(.version(version), to: slot, in: &step)
         cluster.replicate([registry[slot].key], at: step.now)
     }

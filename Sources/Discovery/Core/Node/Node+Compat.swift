@@ -14,6 +14,13 @@ extension Node {
             return
         }
         commit(.reissue(for: .exchange), to: slot, in: &step)
+        legacy.noteOverruled(key, at: step.now)
+    }
+
+    mutating func repeatOverrulings(at now: Instant) {
+        while let key = legacy.nextRepeat(at: now) {
+            cluster.replicate(key, toPeersLacking: .exchange, at: now)
+        }
     }
 
     mutating func beginMarkingDrains(in step: inout Step) {

@@ -7,6 +7,8 @@ extension Node {
         let key: InstanceKey
         var drain: Drain
         switch registry.plan(request, at: step.now) {
+        case .rejected(.notFound) where cluster.missesPeer:
+            return step.respond(to: id, .mayBeElsewhere)
         case .rejected(let rejection): return step.respond(to: id, rejection)
         case .made(let instance, let planned): (key, drain) = (instance, planned)
         }

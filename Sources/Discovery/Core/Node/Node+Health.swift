@@ -111,6 +111,7 @@ extension Node {
         }
         checks.reviewDoubt(leases.heartbeats, in: &step)
         carryOutCheckActions(in: &step)
+        for slot in checks.takeNewlyFailed() { removeIfSucceeded(slot, in: &step) }
     }
 
     mutating func checkers() -> Roster.Nodes {

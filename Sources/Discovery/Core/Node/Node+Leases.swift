@@ -13,7 +13,11 @@ extension Node {
         {
             return conflict
         }
-        noteHeartbeat(of: slot, age: 0, from: renewal.sender, in: &step)
+        if let check = renewal.check {
+            noteHeartbeat(of: slot, check: Int(check), in: &step)
+        } else {
+            noteHeartbeat(of: slot, age: 0, from: renewal.sender, in: &step)
+        }
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         if let channel = renewal.channel { watchPorts(of: slot, on: channel, at: step.now) }
         return .renewed(registry[slot], renewed: step.wall.nanoseconds)
@@ -35,6 +39,26 @@ extension Node {
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
         noteSignOfLife(of: slot, in: &step)
         cluster.replicateRenewal(of: slot, from: sender, at: step.now)
+    }
+
+    /// The client has renewed one check here. Of several TTLs each has its own clock, and those
+    /// travel in the record.
+    mutating func noteHeartbeat(of slot: Slot, check: Int, in step: inout Step) {
+        guard registry[slot].declared.checks.count(where: { $0.kind == .ttl }) > 1,
+            check < Declarations.checksMax, leases.isPermanent(slot)
+        else { return noteHeartbeat(of: slot, age: 0, from: .client, in: &step) }
+        guard leases.renew(slot, check: check, at: step.now) else { return }
+        noteSignOfLife(of: slot, in: &step)
+        cluster.replicate([registry[slot].key], at: step.now)
+    }
+
+    /// `ages`: one for each check, as `Heartbeats.checkAges` gives them.
+    mutating func noteHeartbeats(of slot: Slot, ages: [Int64?], in step: inout Step) {
+        var isNews = false
+        for case (let check, let age?) in ages.prefix(Declarations.checksMax).enumerated() {
+            isNews = leases.renew(slot, check: check, at: step.now - max(0, age)) || isNews
+        }
+        if isNews { noteSignOfLife(of: slot, in: &step) }
     }
 
     /// Called when a client renews an instance that is not here. One that was cancelled or evicted
@@ -82,7 +106,7 @@ extension Node {
             origin: leases.heartbeats[slot].isHere ? own.origin : [],
             silence: leases.heartbeats.age(of: slot, at: now),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
-        if !key.isOfNode, cluster.mayHaveMissed(key) {
+        if !key.isOfNode, cluster.mayHaveMissed(key) || !registry[slot].orders.isEmpty {
             let last = records.record(at: slot, now).unmarked
             removals.keepLapsed(last, at: now)
         }

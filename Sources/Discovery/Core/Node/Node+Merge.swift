@@ -53,13 +53,21 @@ extension Node {
         -> CheckScheduler.Comparison
     {
         defer { carryOutCheckActions(in: &step) }
-        return checks.merge(state, into: slot, held: registry[slot].content, in: &step)
+        let held = registry[slot]
+        if !state.heartbeatAges.isEmpty, Declarations(state.content).checks == held.declared.checks
+        {
+            var ages: [Int64?] = []
+            for age in state.heartbeatAges { ages.append(step.aged(age)) }
+            noteHeartbeats(of: slot, ages: ages, in: &step)
+        }
+        return checks.merge(state, into: slot, held: held.content, in: &step)
     }
 
     private mutating func mergeByVersion(_ record: Record, _ slot: Slot?, in step: inout Step)
         -> Merged
     {
-        if let slot, registry[slot].version > record.version {
+        if let slot, registry[slot].version > record.version, !cancels(record, slot) {
+            takeOrders(of: record, for: slot, in: &step)
             return .stale(records.record(at: slot, step.now))
         }
         switch record.kind {
@@ -72,6 +80,14 @@ extension Node {
     }
 
     // MARK: Removals
+
+    /// Whether the record is a cancel that only a `set` has followed, which had missed it.
+    private mutating func cancels(_ record: Record, _ slot: Slot) -> Bool {
+        guard record.kind == .cancelled, let amendment = registry.amendments[slot] else {
+            return false
+        }
+        return amendment.registerVersion <= record.version
+    }
 
     private mutating func mergeCancel(_ record: Record, _ slot: Slot?, in step: inout Step)
         -> Merged
@@ -95,7 +111,7 @@ extension Node {
         if !own.origin.isEmpty, registry.origins[held.origin] == own.origin,
             (0..<age).contains(since)
         {
-            restamp(slot, to: step.nextVersion(after: record.version), in: &step)
+            restamp(slot, to: step.nextVersion(after: record.version, held.version), in: &step)
             step.log(.survivedCancel(registry[slot]))
             return .stale(records.record(at: slot, step.now))
         }
@@ -125,10 +141,12 @@ extension Node {
 
     /// The response to a peer that has an instance which is gone here; nil if it may come back.
     mutating func rejectRemoved(
-        _ key: InstanceKey, version: Int64, heartbeatAge: Int64,
+        _ key: InstanceKey, version: Int64, registerVersion: Int64? = nil, heartbeatAge: Int64,
         _ declared: Declarations = Declarations(), in step: borrowing Step
     ) -> Merged? {
-        switch removals.admit(key, version: version, heartbeatAge: heartbeatAge, declared, in: step)
+        switch removals.admit(
+            key, version: version, registerVersion: registerVersion, heartbeatAge: heartbeatAge,
+            declared, in: step)
         {
         case .admitted: return nil
         case .unproven: return .same
@@ -157,24 +175,40 @@ extension Node {
                 return .stale(records.record(at: slot, step.now))
             }
         }
-        let spec = settings.spec(of: record.key, state)
-        if slot == nil,
+        var spec = settings.spec(of: record.key, state)
+        if slot == nil {
+            if !spec.declaresNothing { takeCancelByID(of: record, spec, at: step.now) }
             let rejected = rejectRemoved(
-                record.key, version: record.version, heartbeatAge: record.silence, spec.declared,
-                in: step)
-        {
-            return rejected
+                record.key, version: record.version, registerVersion: record.registerVersion,
+                heartbeatAge: record.silence, spec.declared, in: step)
+            if let rejected { return rejected }
         }
-        var record = record
+        var (record, state) = (record, state)
         record.silence = step.aged(record.silence)
         if let missed = registerMissed(by: record, slot, at: step.now),
             let merged = reinstate(missed, in: &step)
         {
             return merged
         }
+        if settings.isHealthAware, addMissedOrders(to: &record, &state, slot, at: step.now) {
+            record.kind = .instance(state)
+            if let merged = reinstate(record, in: &step) { return merged }
+            spec = settings.spec(of: record.key, state)
+        }
         guard let rejection = put(record, state, spec, in: &step) else { return .taken }
         if case .refused(.overloaded, let message) = rejection { step.log(.limitReached(message)) }
         return .refused(rejection)
+    }
+
+    /// Turns a cancel by ID that came after the record's register into a cancel of its key.
+    private mutating func takeCancelByID(of record: Record, _ spec: InstanceSpec, at now: Instant) {
+        guard let cancel = cancelByID(of: record.key, spec.content, at: now),
+            cancel.version >= record.registerVersion
+        else { return }
+        removals.addCancel(
+            record.key, version: cancel.version, age: cancel.silence,
+            isLasting: spec.declared.lifetime == .permanent, at: now)
+        cluster.replicate([record.key], at: now)
     }
 
     /// A later register than that of the record, which this node holds or has evicted. It comes
@@ -188,14 +222,15 @@ extension Node {
         }
         guard var last = removals.lapsedRecord(of: record.key, at: now) else { return nil }
         last.silence = record.silence
-        return last.version > record.version ? last : record.rebased(on: last, settings)
+        guard last.version > record.version else { return record.rebased(on: last, settings) }
+        return last
     }
 
-    /// Stores a register that a peer has missed, and replicates it.
+    /// Stores a register or an order that a peer has missed, and replicates it.
     private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
         guard var state = record.state else { return nil }
         let spec = settings.spec(of: record.key, state)
-        if let slot = registry.find(record.key) {
+        if let slot = registry.find(record.key), state.checkHeaders.isEmpty {
             state.checkHeaders = checks.headers(of: slot, keptIn: spec.declared.checks)
         }
         guard put(record, state, spec, in: &step) == nil, let slot = registry.find(record.key)

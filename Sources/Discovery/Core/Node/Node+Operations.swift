@@ -10,7 +10,8 @@ extension Node {
         case .register(let registration):
             step.acting(for: registration.author) { register(id, registration, in: &$0) }
         case .cancel(let cancellation):
-            let key = InstanceKey(packed: batch.bytes.copy(cancellation.key))
+            let packed = batch.bytes.copy(cancellation.key)
+            let key = packed.isEmpty ? nil : InstanceKey(packed: packed)
             step.acting(for: cancellation.author) { cancel(id, key, cancellation, in: &$0) }
         case .set(let request): backlogs.sets.add(request, for: id, of: batch)
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
@@ -78,41 +79,5 @@ extension Node {
                 respond(to: survey, in: &step)
             }
         }
-    }
-
-    /// Turns the names of a foreign protocol into an instance. `isForRenewal`: the caller renews
-    /// what is found. `admits`: the apps that it may mean.
-    package mutating func lookUp(
-        _ lookup: Lookup, isForRenewal: Bool = false, admits: (AppKey) -> Bool
-    ) -> LookupResult {
-        var result = LookupResult()
-        result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
-        var slots: [Slot] = []
-        switch lookup {
-        case .app(let keys):
-            for key in keys where result.app == nil {
-                result.app = registry.spelling(of: key, admits: admits)
-            }
-        case .host(let app, let hostname):
-            slots = registry.slots(of: hostname, in: app)
-            if slots.isEmpty, isForRenewal,
-                let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
-            {
-                noteUnknown(key.packed.span, at: pauses.lastStep)
-            }
-        case .id(let env, let id, let host, let reach, let isHeartbeat):
-            let subject = registry.externalIDs.subject(env: env.span, id: id.span)
-            slots = registry.slots(
-                of: subject, for: host, upTo: reach, isHeartbeat: isHeartbeat, admits)
-            if slots.isEmpty, isForRenewal, !registry.externalIDs.hasKnown(subject) {
-                watches.readiness.noteBetterInformedClient()
-            }
-        }
-        result.withholdsEmptyUntil = watches.readiness.withholdsEmptyUntil.nanoseconds
-        result.isAmbiguous = slots.count > 1
-        guard slots.count == 1 else { return result }
-        result.instance = registry[slots[0]]
-        result.app = registry.apps[Int(registry.app(of: slots[0]))].key
-        return result
     }
 }

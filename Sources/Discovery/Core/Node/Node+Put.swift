@@ -71,19 +71,25 @@ extension Node {
             dropVerdict(on: slot, in: &step)
             crashes.forgetPorts(of: slot)
         }
+        let hasNewChecks = before.checksToRun != declared.checksToRun
+        let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
         if hasNewLease {
             let key = old.key
             leases.regrant(
                 slot, zone: key.packed.span.extracting(key.zone.range), declared, at: step.now)
         }
-        if before.checksToRun != declared.checksToRun {
-            checks.forget(slot)
-            commit(.check(nil, isHidden: false), to: slot, in: &step)
+        if hasNewChecks {
+            let mapping = CheckMapping(from: before.checksToRun, to: declared.checksToRun)
+            checks.change(slot, to: declared.checksToRun, by: mapping, in: &step)
+            leases.forgetCheckHeartbeats(of: slot)
+            let kept = mapping.sources.map { $0.flatMap { $0 < ages.count ? ages[$0] : nil } }
+            noteHeartbeats(of: slot, ages: kept, in: &step)
         }
         checks.update(slot, old.key, declared, state, isNewProcess: isNewProcess, in: &step)
         carryOutCheckActions(in: &step)
         registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
         registry.setAmendment(state.amendment, of: slot)
+        registry.setOrderVersions(state.orderVersions, of: slot)
         commit(.write(record, state, spec), to: slot, in: &step)
     }
 

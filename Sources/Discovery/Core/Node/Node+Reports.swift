@@ -141,7 +141,7 @@ extension Node {
                 key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
                 isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
                 isPermanent: leases.isPermanent(slot), isHidden: instance.isHidden,
-                checker: checks.owner(of: slot))
+                checker: checks.owner(of: slot), orders: instance.orders)
         }
     }
 

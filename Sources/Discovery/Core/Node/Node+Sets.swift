@@ -8,7 +8,7 @@ extension Node {
             return 0
         }
         var cost = request.changes.count * Backlogs.bytesPerLookUp
-        switch plans(for: request, &cost) {
+        switch plans(for: request, &cost, in: step) {
         case .refused(let rejection): step.respond(to: id, rejection)
         case .made(let plans):
             if plans.contains(where: \.isLarger), let rejection = rejectForMemory(in: &step) {
@@ -31,7 +31,9 @@ extension Node {
         case refused(Outcome)
     }
 
-    private mutating func plans(for request: SetRequest, _ cost: inout Int) -> Plans {
+    private mutating func plans(for request: SetRequest, _ cost: inout Int, in step: borrowing Step)
+        -> Plans
+    {
         var plans: [Plan] = []
         var named: Set<Slot> = []
         for change in request.changes {
@@ -66,9 +68,14 @@ extension Node {
                             + "together with what is stored already"))
             }
             content = content.withoutDrainMark
-            let state = Record.State(
+            var state = Record.State(
                 content: content, status: change.status ?? old.ownStatus,
                 registered: old.registered, upSince: old.upSince)
+            let version = step.nextVersion(after: old.version)
+            if request.sender.isClient, !giveOrders(change, at: slot, version: version, to: &state)
+            {
+                return .refused(.refused(.invalid, "the metadata leaves no room for its orders"))
+            }
             let spec = settings.spec(of: old.key, state)
             if request.sender.isClient,
                 let rejection = checks.rejection(
@@ -78,7 +85,7 @@ extension Node {
             }
             plans.append(
                 Plan(
-                    slot: slot, spec: spec,
+                    slot: slot, spec: spec, orderVersions: state.orderVersions,
                     keys: change.metadata.keys(changedIn: old.content),
                     hasStatus: change.status != nil, isSetUp: change.status == .up,
                     isLarger: content.packed.count > old.content.packed.count))
@@ -99,6 +106,7 @@ extension Node {
         var state = Record.State(
             content: plan.spec.content, status: plan.spec.status, registered: old.registered,
             upSince: plan.isSetUp ? step.wall : old.upSince)
+        state.orderVersions = plan.orderVersions
         state.amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
         state.amendment?.add(keys: plan.keys, hasStatus: plan.hasStatus)
         state.source = checks.source(of: slot).bytes
@@ -117,8 +125,9 @@ extension Node {
             return old.key
         }
         record.origin = request.sender.isClient ? own.origin : []
+        if !request.sender.isClient { _ = addMissedOrders(to: &record, &state, slot, at: step.now) }
         replace(slot, record, state, plan.spec, in: &step)
-        if request.renews { noteHeartbeat(of: slot, age: 0, from: .client, in: &step) }
+        if let check = request.check { noteHeartbeat(of: slot, check: Int(check), in: &step) }
         return old.key
     }
 
@@ -126,6 +135,7 @@ extension Node {
     private struct Plan {
         let slot: Slot
         let spec: InstanceSpec
+        let orderVersions: OrderVersions?
         let keys: [[UInt8]]
         let hasStatus: Bool
         let isSetUp: Bool
@@ -149,8 +159,8 @@ extension SetRequest.Metadata {
     fileprivate func keys(changedIn content: InstanceContent) -> [[UInt8]] {
         switch self {
         case .unchanged: []
-        case .merged(let entries): entries.map(\.key)
-        case .cleared: content.unpacked.metadata.map(\.key)
+        case .merged(let entries): entries.filter { Orders.Kind($0) == nil }.map(\.key)
+        case .cleared: content.unpacked.metadata.filter { Orders.Kind($0) == nil }.map(\.key)
         }
     }
 }

@@ -20,9 +20,8 @@ extension Node {
             return step.respond(to: id, rejection)
         }
         var keys = [registration.key]
-        if let replaced = registration.replaces, replaced != registration.key,
-            let slot = registry.find(replaced), slot != own.slot
-        {
+        for replaced in registration.replaces where replaced != registration.key {
+            guard let slot = registry.find(replaced), slot != own.slot else { continue }
             cancelForClient(slot, in: &step)
             keys.append(replaced)
         }
@@ -38,19 +37,33 @@ extension Node {
         if let stored, stored == own.slot { return .ownInstance }
         let old = stored.map { registry[$0] }
         if let expected = registration.basis, expected != old?.version { return .changedMeanwhile }
+        let mayDeclare = registration.content.hasReservedKey && settings.isHealthAware
+        var orders = orderLog(of: key, stored, at: step.now)
+        var cancelled = removals.cancelVersion(of: key, at: step.now)
+        if mayDeclare, let byID = cancelByID(of: key, registration.content, at: step.now) {
+            cancelled = max(cancelled ?? .min, byID.version)
+            if stored == nil { orders.merge(OrderLog(cancelled: byID.version)) }
+        }
         // An instance that was evicted here may still be held by a peer.
         let version = step.nextVersion(
-            after: old?.version, removals.cancelVersion(of: key, at: step.now),
-            removals.evictionVersion(of: key, at: step.now))
+            after: old?.version, cancelled, removals.evictionVersion(of: key, at: step.now))
         var state = Record.State(
             content: registration.content, status: registration.status, registered: step.wall,
             upSince: old?.upSince ?? step.wall)
-        let mayDeclare = state.content.hasReservedKey && settings.isHealthAware
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
+        let hasOrders = mayDeclare || (!orders.isEmpty && settings.isHealthAware)
+        if hasOrders, !keepOrders(orders, in: &state, of: registration, version: version) {
+            return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
+        }
         let spec =
-            mayDeclare ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
+            hasOrders ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
         let passed = mayDeclare ? stored.map { checks.passedChecks(of: $0) } ?? [] : []
-        let record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
+        var record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
+        if registration.keepsExpiredTTL, let stored,
+            checks.entries.entry(of: stored)?.hasExpiredTTL(leases.heartbeats, at: step.now) == true
+        {
+            record.silence = leases.heartbeats.age(of: stored, at: step.now)
+        }
         let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
         if let rejection = invalid ?? put(record, state, spec, in: &step) {
             step.recordRejection(rejection, of: key, version: version)
@@ -64,7 +77,8 @@ extension Node {
         }
         if stored == nil, checks.hasHidden {
             let source = Source(registration.channel, at: own.origin)
-            checks.removePredecessor(of: slot, from: source, registry, in: &step)
+            checks.removePredecessor(
+                of: slot, from: source, registry, isolatesApps: settings.isolatesApps, in: &step)
             carryOutCheckActions(in: &step)
         }
         return nil
@@ -91,17 +105,15 @@ extension Node {
             : checks.rejection(of: declared, from: Source(bytes: state.source))
     }
 
+    /// `key`: nil if an ID has found none.
     mutating func cancel(
-        _ id: RequestID, _ key: InstanceKey, _ cancellation: Cancellation, in step: inout Step
+        _ id: RequestID, _ key: InstanceKey?, _ cancellation: Cancellation, in step: inout Step
     ) {
         step.journal.statistics.cancels += 1
-        let stored = registry.find(key)
-        if cancellation.sender.isClient {
-            guard let stored else { return step.respond(to: id, .notFound()) }
-            if stored == own.slot { return step.respond(to: id, .ownInstance) }
-            cancelForClient(stored, in: &step)
-            return cluster.replicate([key], for: id, in: &step)
+        guard let key, !cancellation.sender.isClient else {
+            return cancelForClient(id, key, cancellation.idTombstones, in: &step)
         }
+        let stored = registry.find(key)
         if step.isTooFarAhead(cancellation.version) {
             return step.respond(to: id, .tooFarAhead("dirty_timestamp"))
         }
@@ -111,6 +123,33 @@ extension Node {
             cluster.replicate([key], from: cancellation.sender, at: step.now)
         }
         step.respond(to: id, stored == nil ? .notFound() : .done)
+    }
+
+    /// A cancel that finds nothing is kept by name where the instance may still come from.
+    private mutating func cancelForClient(
+        _ id: RequestID, _ key: InstanceKey?, _ idTombstones: [InstanceKey], in step: inout Step
+    ) {
+        var keys = cluster.hasPeers ? idTombstones : []
+        let stored = key.flatMap { registry.find($0) }
+        if let stored, stored == own.slot { return step.respond(to: id, .ownInstance) }
+        if let key, stored == nil, !key.isOfNode,
+            cluster.missesPeer || removals.lapsedRecord(of: key, at: step.now) != nil
+        {
+            keys.append(key)
+        }
+        for name in keys {
+            let version = step.nextVersion(
+                after: removals.cancelVersion(of: name, at: step.now),
+                removals.evictionVersion(of: name, at: step.now))
+            removals.addCancel(name, version: version, age: 0, isLasting: false, at: step.now)
+        }
+        guard let key else { return cluster.replicate(keys, for: id, in: &step) }
+        guard let stored else {
+            cluster.replicate(keys, at: step.now)
+            return step.respond(to: id, .notFound())
+        }
+        cancelForClient(stored, in: &step)
+        cluster.replicate([key] + keys, for: id, in: &step)
     }
 
     private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {

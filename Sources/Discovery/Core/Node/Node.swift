@@ -118,6 +118,8 @@ package struct Node {
     private mutating func apply(_ input: Input, _ batch: borrowing Batch, in step: inout Step) {
         switch input {
         case .requested(let id, let operation): perform(operation, id, batch, in: &step)
+        case .heard(let renewal):
+            _ = renew(batch.bytes.span.extracting(renewal.key.range), renewal, in: &step)
         case .scheduled(let schedules):
             for scheduled in schedules { watches.schedule(scheduled, &registry, at: step.now) }
         case .reconfigured(let new): reconfigure(new, in: &step)
@@ -151,6 +153,7 @@ package struct Node {
 
     private mutating func reconfigure(_ new: NodeSettings, in step: inout Step) {
         settings.pollHold = new.pollHold
+        (settings.isolatesApps, successors.isolatesApps) = (new.isolatesApps, new.isolatesApps)
         settings.cluster.comparisonInterval = new.cluster.comparisonInterval
         settings.cluster.outboxMax = new.cluster.outboxMax
         // If the zone has changed, the new seeds wait for a restart, as the zone does.
@@ -174,7 +177,7 @@ package struct Node {
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
-        due = earlier(due, earlier(registry.drains.nextEnd, own.nextDue))
+        due = earlier(earlier(due, legacy.nextDue), earlier(registry.drains.nextEnd, own.nextDue))
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 
@@ -186,6 +189,7 @@ package struct Node {
         advanceChecks(in: &step)
         removals.expire(at: step.now)
         endDrains(in: &step)
+        repeatOverrulings(at: step.now)
         renewSelf(in: &step)
         watches.advance(&registry, in: &step)
     }

@@ -8,6 +8,7 @@ package struct Snapshot: Sendable {
     private let origins: Origins
     private let drains: Drains
     private let amendments: [Slot: Amendment]
+    private let orderVersions: [Slot: OrderVersions]
     private let heartbeats: Heartbeats
     private let checks: CheckTable
     private let removals: Removals
@@ -22,6 +23,7 @@ package struct Snapshot: Sendable {
         let registry = records.registry
         (slots, origins, drains) = (registry.slots, registry.origins, registry.drains)
         (amendments, checks, removals) = (registry.amendments, records.checks, records.removals)
+        orderVersions = registry.orderVersions
         (heartbeats, overdueAfter) = (
             records.leases.heartbeats, records.leases.settings.overdueAfter
         )
@@ -47,11 +49,12 @@ package struct Snapshot: Sendable {
         for (index, entry) in slots.enumerated() {
             guard let instance = entry.instance else { continue }
             let slot = Slot(UInt32(index))
+            let state = Record.State(
+                instance, checks.entry(of: slot), amendments[slot], orderVersions[slot], at: now)
             try add(
                 Record(
-                    instance, origin: origins[instance.origin],
-                    heartbeatAge: heartbeats.age(of: slot, at: now), checks.entry(of: slot),
-                    amendments[slot], at: now))
+                    key: instance.key, version: instance.version, kind: .instance(state),
+                    origin: origins[instance.origin], silence: heartbeats.age(of: slot, at: now)))
         }
     }
 }

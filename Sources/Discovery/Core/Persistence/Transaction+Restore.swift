@@ -27,8 +27,10 @@ extension Transaction {
         let (row, away) = (rows[index], wall - WallTime(time))
         guard var record = row.record else { return nil }
         // The row was written at some time before the node went away.
-        if var state = record.state, state.health != nil || state.silenceReport != nil {
-            state.healthAge = Duration.day
+        if var state = record.state,
+            state.health != nil || state.silenceReport != nil || !state.heartbeatAges.isEmpty
+        {
+            (state.healthAge, state.heartbeatAges) = (Duration.day, [])
             if let report = state.silenceReport {
                 let age = wall - WallTime(report.health.since)
                 state.silenceReport?.age = max(report.age, age)

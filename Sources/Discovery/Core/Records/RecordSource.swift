@@ -22,11 +22,19 @@ struct RecordSource {
 
     func record(at slot: Slot, _ now: Instant) -> Record {
         let instance = registry[slot]
-        return Record(
-            instance, origin: registry.origins[instance.origin],
-            heartbeatAge: leases.heartbeats.age(of: slot, at: now), checks.entry(of: slot),
+        var state = Record.State(
+            instance, checks.entry(of: slot),
             registry.amendments.isEmpty ? nil : registry.amendments[slot],
+            registry.orderVersions.isEmpty ? nil : registry.orderVersions[slot],
             hasOtherUp: instance.isDrained && registry.upCount(beside: slot) > 0, at: now)
+        state.heartbeatAges = leases.heartbeats.checkAges(of: slot, at: now)
+        if registry.drains.nextEnd != nil, registry.drains.holds(instance.key.drain) {
+            state.listeningFor = now - leases.heartbeats.listeningSince
+        }
+        return Record(
+            key: instance.key, version: instance.version, kind: .instance(state),
+            origin: registry.origins[instance.origin],
+            silence: leases.heartbeats.age(of: slot, at: now))
     }
 
     /// What the store holds of the key when it has caught up.
@@ -49,17 +57,15 @@ struct RecordSource {
     }
 }
 
-extension Record {
+extension Record.State {
     /// `hasOtherUp`: whether another instance of the app takes traffic; matters only in a drain.
     init(
-        _ instance: Instance, origin: [UInt8], heartbeatAge: Int64, _ checked: CheckedInstance?,
-        _ amendment: Amendment?, hasOtherUp: Bool = false, at now: Instant
+        _ instance: Instance, _ checked: CheckedInstance?, _ amendment: Amendment?,
+        _ versions: OrderVersions?, hasOtherUp: Bool = false, at now: Instant
     ) {
-        var state = State(projecting: instance, hasOtherUp: hasOtherUp)
-        checked?.complete(&state, at: now)
-        state.amendment = amendment
-        self.init(
-            key: instance.key, version: instance.version, kind: .instance(state), origin: origin,
-            silence: heartbeatAge)
+        self.init(projecting: instance, hasOtherUp: hasOtherUp)
+        checked?.complete(&self, at: now)
+        (self.amendment, orderVersions) = (amendment, versions ?? OrderVersions())
+        if versions != nil { orderVersions?.isClientWaiting = instance.orders.isClientWaiting }
     }
 }

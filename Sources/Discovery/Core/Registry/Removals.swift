@@ -98,14 +98,15 @@ struct Removals {
 
     mutating func forgetCancel(of key: InstanceKey) { cancels.forget(key) }
 
-    /// Decides on an instance that the registry lacks. After a cancel its version must be newer.
+    /// Decides on an instance that the registry lacks. After a cancel its register must be newer.
     /// After an eviction its client must not be overdue, or must have been heard since in a newer
     /// version.
     mutating func admit(
-        _ key: InstanceKey, version: Int64, heartbeatAge: Int64,
+        _ key: InstanceKey, version: Int64, registerVersion: Int64? = nil, heartbeatAge: Int64,
         _ declared: Declarations = Declarations(), in step: borrowing Step
     ) -> Admission {
-        if let cancel = cancel(of: key, at: step.now), cancel.version >= version {
+        if let cancel = cancel(of: key, at: step.now), cancel.version >= registerVersion ?? version
+        {
             return .cancelled(cancel)
         }
         if declared.lifetime == .permanent { return .admitted }

@@ -35,6 +35,8 @@ internal import Glibc
     let listener: Listener
     let source: SourceAddress
     let clientBits: (high: UInt64, low: UInt64)
+    /// Nil unless the client is one of them.
+    let proxies: TrustedProxies?
     /// 0 unless the delegate is to be told when the connection ends.
     private var watchID: UInt32 = 0
     private(set) var state = State.reading
@@ -59,6 +61,7 @@ internal import Glibc
     init(_ loop: EventLoop, by listener: Listener, from client: SocketAddress) {
         self.listener = listener
         (source, clientBits) = (client.source, client.bits)
+        proxies = loop.proxies.flatMap { $0.contains(client) ? $0 : nil }
         number = loop.nextNumber()
         super.init(loop)
     }

@@ -12,6 +12,7 @@ internal import Glibc
     package let handle: LoopHandle
 
     private(set) var limits: HTTPLimits
+    let proxies: TrustedProxies?
     /// The share of one source. The delegate applies it to work that waits, too.
     package var sourcePercentMax: Int { limits.sourcePercentMax }
     let group: GroupState
@@ -72,7 +73,7 @@ internal import Glibc
         self.group = group
         memory = configuration.memory
         index = handle.index
-        limits = configuration.limits
+        (limits, proxies) = (configuration.limits, configuration.proxies)
         self.handle = handle
         guard let base = EventBase(), let parser = EvhttpFeeder(),
             let idleTime = base.commonTime(seconds: limits.idleSecondsMax)

@@ -3,6 +3,8 @@ package struct LoopConfiguration: Sendable {
     /// `Request.listener` is a position here. If empty, the loops only make calls.
     package var listeners: [ListenerConfiguration]
     package var limits: HTTPLimits
+    /// Nil: there are none.
+    package var proxies: TrustedProxies?
     package var memory = MemoryBudget(bytesMax: .max)
 
     package init(listeners: [ListenerConfiguration], limits: HTTPLimits = HTTPLimits()) {

@@ -30,8 +30,11 @@ struct FieldLine {
     }
 
     /// Where the value of the first header of that name is, in a head that has been read before.
-    static func value(of name: StaticString, in head: Span<UInt8>) -> Range<Int>? {
-        var start = 0
+    /// `start`: the beginning of a line.
+    static func value(of name: StaticString, in head: Span<UInt8>, from start: Int = 0)
+        -> Range<Int>?
+    {
+        var start = start
         while let feed = head.lineFeed(in: start..<head.count) {
             let colon = start + name.utf8CodeUnitCount
             if colon < feed, head[colon] == 0x3A, head.hasAnyCase(name, at: start..<colon) {

@@ -31,6 +31,8 @@ package enum Method: String, Sendable {
     private let headers: Headers
     private let target: UnsafeRawBufferPointer
     private let pathCount: Int
+    /// The client behind a trusted proxy.
+    private var forwarded: TrustedProxies.Client?
 
     /// Borrows `request`, which evhttp owns, and the bytes of `headers`.
     init(
@@ -58,6 +60,9 @@ package enum Method: String, Sendable {
             case EVHTTP_REQ_HEAD.rawValue: .head
             default: .other
             }
+        if let proxies = connection.proxies {
+            forwarded = proxies.client(in: unsafe headers.bytes.bindMemory(to: UInt8.self).span)
+        }
     }
 
     /// Lends the path and the query, not decoded and without the fragment. The query is empty both
@@ -93,12 +98,14 @@ package enum Method: String, Sendable {
     }
 
     /// The client's address as a literal, without the port.
-    package var remoteAddress: String { connection.remoteAddress }
+    package var remoteAddress: String { forwarded?.address.host ?? connection.remoteAddress }
 
-    package var source: SourceAddress { connection.source }
+    package var source: SourceAddress { forwarded?.address.source ?? connection.source }
 
     /// The client's whole IPv6 address, or its IPv4 address mapped to one.
-    package var clientBits: (high: UInt64, low: UInt64) { connection.clientBits }
+    package var clientBits: (high: UInt64, low: UInt64) {
+        forwarded?.address.bits ?? connection.clientBits
+    }
 
     /// Asks for `LoopDelegate.connectionEnded`, and returns the number that it will be called with:
     /// never 0, the same for all requests of the connection, and used again only after 16 million

@@ -4,8 +4,14 @@ internal import DiscoveryProtocolKit
 /// The agent's view of the services that were registered through it.
 enum AgentList: ResponseEncoder {
     case service(InstanceKey)
-    case services(host: String)
-    case checks(host: String)
+    case services(of: Machine)
+    case checks(of: Machine)
+
+    struct Machine: Hashable {
+        let address: String
+        let zone: [UInt8]
+        let includesOtherZones: Bool
+    }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
         switch (self, outcome) {
@@ -26,11 +32,11 @@ enum AgentList: ResponseEncoder {
         return ResponseHead(status: 200, contentType: ConsulList.contentType)
     }
 
-    private static func entries(of host: String, in view: CatalogView) -> [ConsulEntry] {
-        entries(
-            view.apps.flatMap(\.instances).filter {
-                $0.isRegistered(at: host)
-            })
+    /// Those of the node's zone come last, so that they win where IDs repeat.
+    private static func entries(of machine: Machine, in view: CatalogView) -> [ConsulEntry] {
+        let all = view.apps.flatMap(\.instances).filter { $0.isRegistered(at: machine.address) }
+        let others = machine.includesOtherZones ? all.filter { $0.zone != machine.zone } : []
+        return entries(others + all.filter { $0.zone == machine.zone })
     }
 
     private static func entries(_ instances: [Instance]) -> [ConsulEntry] {
@@ -44,7 +50,6 @@ enum AgentList: ResponseEncoder {
 extension Instance {
     /// Whether a client of Consul has registered it for this host, or from it.
     func isRegistered(at host: String) -> Bool {
-        shown.value(for: ExternalIDs.hostsKey)?.split(separator: UInt8(ascii: "\n"))
-            .contains { $0.elementsEqual(host.utf8) } ?? false
+        ExternalIDs(content)?.hosts.contains { $0.elementsEqual(host.utf8) } ?? false
     }
 }

@@ -3,22 +3,32 @@ internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// Decodes one request to Consul's agent. A node is the agent of every host, so an ID means the
-/// instance that was registered for the caller's address, or from it, or else the only one.
+/// The settings of the rule for IDs.
+struct ConsulIDRule: Equatable {
+    var reach = IDQuery.Reach.guarded
+    var addresses = IDQuery.Addresses.unknown
+}
+
+/// Decodes one request to Consul's agent. A node is the agent of every machine, so it asks Core
+/// which service the caller means by an ID.
 struct ConsulAgent {
     private let context: ProtocolContext
+    private let rule: ConsulIDRule
     private let caller: String
     private let query: Parameters
 
-    init(_ request: borrowing Request, _ context: ProtocolContext) {
-        self.init(caller: request.clientAddress, query: Parameters(queryOf: request), context)
+    init(_ request: borrowing Request, _ rule: ConsulIDRule, _ context: ProtocolContext) {
+        self.init(caller: request.clientAddress, query: Parameters(queryOf: request), rule, context)
     }
 
-    init(caller: String, query: Parameters, _ context: ProtocolContext) {
+    init(
+        caller: String, query: Parameters, _ rule: ConsulIDRule,
+        _ context: ProtocolContext
+    ) {
         // With a node on each host, every client calls from loopback.
         let isLocal = context.host != nil && (caller.hasPrefix("127.") || caller == "::1")
         self.caller = isLocal ? context.host ?? caller : caller
-        (self.query, self.context) = (query, context)
+        (self.query, self.rule, self.context) = (query, rule, context)
     }
 
     private typealias Step = (Instance, inout Batch) throws(Rejection) -> Decoded
@@ -28,74 +38,96 @@ struct ConsulAgent {
         return try ConsulRead.env(namespace.map { Array($0.utf8) } ?? asked, context.node)
     }
 
+    private func idQuery(_ id: ConsulID, _ purpose: IDQuery.Purpose, namespace: String? = nil)
+        throws(Rejection) -> IDQuery
+    {
+        var asked = IDQuery(
+            env: try env(namespace), id: Array(id.text.utf8), machine: Array(caller.utf8),
+            purpose: purpose)
+        (asked.reach, asked.addresses) = (rule.reach, rule.addresses)
+        return asked
+    }
+
     private func find(
-        _ id: ConsulID, orElse missing: @escaping () throws(Rejection) -> Decoded,
+        _ id: ConsulID, orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
-        let lookup = Lookup.id(
-            env: try env(), id: Array(id.text.utf8), host: Array(caller.utf8), isHeartbeat: id.isTTL
-        )
-        return .lookup(lookup) { found, batch throws(Rejection) in
-            if let instance = found.instance, !id.isTTL || mayRenew(instance) {
-                return try step(instance, &batch)
-            }
-            // To a heartbeat all of them are strangers, and its client has to register.
-            if found.isAmbiguous, !id.isTTL {
-                throw Rejection(
-                    "several instances have the ID \(Message.quote(id.text)), and the caller's "
-                        + "address does not tell them apart: behind a proxy, IDs must be unique")
-            }
-            // The refusal of a heartbeat is what fills a node that is not ready.
-            if !id.isTTL { try found.checkComplete() }
-            return try missing()
+        .lookup(.id(try idQuery(id, .other))) { found, batch throws(Rejection) in
+            if let instance = found.instance { return try step(instance, &batch) }
+            try Self.checkAbsent(id, found)
+            return try missing(found)
         }
     }
 
-    /// A service that has called from its own address needs no proxy. A heartbeat from elsewhere is
-    /// then another replica's.
-    private func mayRenew(_ instance: Instance) -> Bool {
-        guard let ids = ExternalIDs(instance.content) else { return false }
-        return ids.ownHost?.elementsEqual(caller.utf8) ?? true
+    /// Throws unless the node can say that the caller has no such service.
+    private static func checkAbsent(_ id: ConsulID, _ found: LookupResult) throws(Rejection) {
+        guard found.isAmbiguous else { return try found.checkComplete() }
+        throw Rejection(
+            "several instances have the ID \(Message.quote(id.text)), and the caller's address "
+                + "does not tell them apart: name the proxy in httpServer.trusted_proxies")
     }
 
-    private static func unknown(service id: String) -> Decoded {
-        .text(404, "Unknown service \"\(Message.quote(id))\"")
+    /// The response to a write that finds nothing.
+    private static func missed(_ status: Int, _ text: String)
+        -> (LookupResult) throws(Rejection) -> Decoded
+    {
+        { found throws(Rejection) in
+            try found.checkNotElsewhere()
+            return .text(status, text)
+        }
+    }
+
+    private static func unknown(service id: String) -> String {
+        "Unknown service \"\(Message.quote(id))\""
     }
 
     // MARK: Services
 
     func register(_ body: ConsulObject) throws(Rejection) -> Decoded {
         let service = try ConsulService(body, from: caller)
-        let (env, id) = (try env(service.namespace), service.record.id)
+        let (id, address) = (service.record.id, Array(service.record.address.utf8))
+        let asked = try idQuery(
+            .service(id), .register(address: address), namespace: service.namespace)
         let replacesChecks = try query.flag("replace-existing-checks")
-        let lookup = Lookup.id(
-            env: env, id: Array(ConsulID.service(id).text.utf8),
-            host: Array(service.record.address.utf8), reach: .firstHost)
-        return .lookup(lookup) { found, _ throws(Rejection) in
-            var checks =
-                found.instance.map { ConsulChecks(of: $0) }
-                ?? ConsulChecks()
+        return .lookup(.id(asked)) { found, _ throws(Rejection) in
+            var checks = found.instance.map(ConsulChecks.init) ?? ConsulChecks()
             if replacesChecks {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
-                checks.maintenance = nil
             }
             for check in service.checks { checks.add(check) }
-            let zone = found.instance?.zone ?? Array(context.node.zone.utf8)
             guard
                 let key = InstanceKey(
-                    env: env, appid: Array(service.name.utf8), zone: zone,
+                    env: asked.env, appid: Array(service.name.utf8),
+                    zone: found.instance?.zone ?? Array(context.node.zone.utf8),
                     hostname: service.hostname)
             else { throw Rejection("Invalid service name") }
-            var registration = try checks.registration(
-                of: key, serviceID: id, service.parts, context)
-            registration.replaces = found.instance?.key
+            let former = found.replaced + (found.instance.map { [$0] } ?? [])
+            let inMaintenance = former.first { $0.orders.maintenance != nil }
+            var parts = service.parts
+            if let inMaintenance, inMaintenance.key != key, !replacesChecks {
+                parts.metadata.append(
+                    Orders.Kind.maintenance.entry(inMaintenance.orders.maintenance))
+            }
+            var registration = try checks.registration(of: key, serviceID: id, parts, context)
+            registration.replaces = former.map(\.key)
+            // To Consul a maintenance is one of the checks.
+            registration.endsMaintenance = replacesChecks && inMaintenance != nil
             return .operation(.register(registration))
         }
     }
 
+    /// The node may not have heard of the caller's last register, so the ID gets a tombstone too.
     func deregister(service id: String) throws(Rejection) -> Decoded {
-        try find(.service(id), orElse: { .text(200, "") }) { instance, batch in
-            .cancel(instance, in: &batch)
+        let asked = try idQuery(.service(id), .other)
+        return .lookup(.id(asked)) { found, batch throws(Rejection) in
+            if found.instance == nil { try Self.checkAbsent(.service(id), found) }
+            let isInAnyZone =
+                rule.addresses == .unique || (rule.addresses == .unknown && found.instance == nil)
+            var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
+            cancellation.idTombstones = IDTombstone.keys(
+                of: asked, in: isInAnyZone ? nil : Array(context.node.zone.utf8),
+                scopes: found.scopes)
+            return .operation(.cancel(cancellation))
         }
     }
 
@@ -103,16 +135,14 @@ struct ConsulAgent {
         guard query.text("enable") != nil else { throw Rejection("Missing value for enable") }
         let reason = query.text("reason") ?? "Maintenance mode is enabled, without a reason"
         let maintenance = try query.flag("enable") ? ConsulCheck.shortened(reason) : nil
-        return try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, _ in
-            var checks = ConsulChecks(of: instance)
-            checks.maintenance = maintenance
-            let entry = InstanceContent.Entry(ConsulChecks.maintenanceKey, maintenance ?? "")
-            return .operation(.set(Self.setting(entry, of: instance, checks)))
+        return try find(.service(id), orElse: Self.missed(404, Self.unknown(service: id))) {
+            instance, _ in .order(.maintenance, maintenance, for: instance)
         }
     }
 
     func read(service id: String) throws(Rejection) -> Decoded {
-        try find(.service(id), orElse: { Self.unknown(service: id) }) { instance, batch in
+        try find(.service(id), orElse: { _ in .text(404, Self.unknown(service: id)) }) {
+            instance, batch in
             let apps = batch.store(apps: [(instance.key.app, 0)])
             return .operation(
                 .query(Query(.apps(apps, .anyStatus))), AnyEncoder(AgentList.service(instance.key)))
@@ -120,9 +150,12 @@ struct ConsulAgent {
     }
 
     /// Only the caller's own, because scripts remove all that an agent lists.
-    func list(_ encoder: (String) -> AgentList) throws(Rejection) -> Decoded {
+    func list(_ encoder: (AgentList.Machine) -> AgentList) throws(Rejection) -> Decoded {
         try ConsulRead.refuseFilters(query)
-        return .operation(.query(Query(.catalog(env: try env()))), AnyEncoder(encoder(caller)))
+        let machine = AgentList.Machine(
+            address: caller, zone: Array(context.node.zone.utf8),
+            includesOtherZones: rule.addresses != .overlapping)
+        return .operation(.query(Query(.catalog(env: try env()))), AnyEncoder(encoder(machine)))
     }
 
     // MARK: Checks
@@ -130,29 +163,59 @@ struct ConsulAgent {
     /// Consul 1.7 answers 500 for an unknown check, on which every client registers again.
     func report(_ state: Health.State, of id: String, output: String?) throws(Rejection) -> Decoded
     {
-        let output = output ?? query.text("note")
-        return try find(
-            .ttl(id),
-            orElse: {
-                .text(
+        let report = ConsulCheck.Report(state, output: output ?? query.text("note"))
+        let asked = try idQuery(.ttl(id), .heartbeat)
+        // This does not wait until the node is ready: the refusal is what fills it.
+        return .lookup(.id(asked)) { found, batch in
+            guard let instance = found.instance else {
+                return .text(
                     500,
                     "CheckID \"\(Message.quote(id))\" does not have associated TTL, for this caller"
                 )
             }
-        ) { instance, batch in
-            if state == .passing, instance.shown.value(for: ConsulChecks.reportsKey) == nil {
-                return .renew(instance, in: &batch)
-            }
-            var checks = ConsulChecks(of: instance)
-            let report = ConsulCheck.Report(state, output: output)
-            guard let index = checks.all.firstIndex(where: { $0.id == id }),
-                checks.all[index].report?.status != report?.status
-            else { return .renew(instance, in: &batch) }
-            checks.all[index].report = report
-            var setting = Self.setting(checks.reportsEntry, of: instance, checks)
-            setting.renews = true
-            return .operation(.set(setting))
+            let own = Self.take(report, for: asked, of: instance, found, &batch)
+            guard state == .passing, !found.namesakes.isEmpty else { return own }
+            var renewals: [Renewal] = []
+            for other in found.namesakes { renewals.append(Self.renewal(asked, other, &batch)) }
+            return .renewing(renewals, own)
         }
+    }
+
+    private static func renewal(_ asked: IDQuery, _ instance: Instance, _ batch: inout Batch)
+        -> Renewal
+    {
+        var renewal = Renewal(key: batch.store(instance.key.packed))
+        renewal.check = ExternalIDs(instance.content)?.check(asked.id).map { UInt8($0) }
+        return renewal
+    }
+
+    /// A report that changes nothing is a renewal, which needs no right.
+    private static func take(
+        _ report: ConsulCheck.Report, for asked: IDQuery, of instance: Instance,
+        _ found: LookupResult, _ batch: inout Batch
+    ) -> Decoded {
+        let renewal = renewal(asked, instance, &batch)
+        let renewed = Decoded.operation(.renew(renewal))
+        if report == .passing, instance.content.value(for: ConsulChecks.reportsKey) == nil {
+            return renewed
+        }
+        var checks = ConsulChecks(of: instance)
+        guard
+            let index = checks.all.firstIndex(where: { $0.position == renewal.check.map(Int.init) })
+        else { return renewed }
+        let old = checks.all[index].report ?? .passing
+        let isPass = report.status == ConsulCheck.Report.passing.status
+        let isOptional = report.status == old.status || (isPass && !found.namesakes.isEmpty)
+        guard found.isWritable || !isOptional,
+            let next = report.following(old, at: found.wall.nanoseconds / Duration.second)
+        else { return renewed }
+        checks.all[index].report = next == .passing ? nil : next
+        var change = SetRequest.Change(
+            key: instance.key, status: checks.status, metadata: .merged([checks.reportsEntry]))
+        change.basis = instance.version
+        var setting = SetRequest(changes: [change])
+        setting.check = renewal.check
+        return .operation(.set(setting))
     }
 
     func update(check id: String, _ body: ConsulObject) throws(Rejection) -> Decoded {
@@ -171,7 +234,7 @@ struct ConsulAgent {
         let check = try ConsulCheck(body, id: id ?? name)
         return try find(
             .service(service),
-            orElse: { .text(500, "ServiceID \"\(Message.quote(service))\" does not exist") },
+            orElse: Self.missed(500, "ServiceID \"\(Message.quote(service))\" does not exist"),
             then: changing { $0.add(check) })
     }
 
@@ -179,8 +242,8 @@ struct ConsulAgent {
         let removal = changing { $0.all.removeAll { $0.id == id } }
         return try find(
             .ttl(id),
-            orElse: { () throws(Rejection) in
-                try find(.check(id), orElse: { .text(200, "") }, then: removal)
+            orElse: { _ throws(Rejection) in
+                try find(.check(id), orElse: Self.missed(200, ""), then: removal)
             }, then: removal)
     }
 
@@ -200,15 +263,6 @@ struct ConsulAgent {
             registration.basis = instance.version
             return .operation(.register(registration))
         }
-    }
-
-    private static func setting(
-        _ entry: InstanceContent.Entry, of instance: Instance, _ checks: ConsulChecks
-    ) -> SetRequest {
-        var change = SetRequest.Change(
-            key: instance.key, status: checks.status, metadata: .merged([entry]))
-        change.basis = instance.version
-        return SetRequest(changes: [change])
     }
 }
 

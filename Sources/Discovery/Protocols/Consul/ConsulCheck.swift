@@ -12,17 +12,37 @@ struct ConsulCheck: Codable {
     var declaration = ""
     /// Nil for a check that the node holds: it shows its headers to nobody.
     var headers: [(name: String, value: String)]? = []
-    /// For a TTL check: what its client has reported last; nil: passing.
+    /// Where the node holds the check; nil for one that a request has brought.
+    var position: Int?
+    /// For a TTL check: what its client has reported last; nil: passing, without an output.
     var report: Report?
 
     struct Report: Codable, Equatable {
         let status: String
         let output: String
+        /// Until when changes of the output alone have been paid for, seconds since 1970.
+        var paidUntil: Int64?
 
-        /// Nil for passing, which needs no record.
-        init?(_ state: Health.State, output: String?) {
-            if state == .passing { return nil }
+        /// Each change is a write that all nodes and consumers get. So after three in a row, the
+        /// output changes once in this many seconds.
+        private static let outputCost: Int64 = 10
+
+        init(_ state: Health.State, output: String?) {
             (status, self.output) = (state.name, ConsulCheck.shortened(output ?? ""))
+        }
+
+        static let passing = Report(.passing, output: nil)
+
+        /// This report as the successor of `old`; nil if it is not worth a write.
+        func following(_ old: Report, at second: Int64) -> Report? {
+            if status != old.status { return self }
+            // A later time is that of a wrong clock.
+            let paid = old.paidUntil.flatMap { $0 > second + 3_600 ? nil : $0 }
+            let start = max(paid ?? second, second)
+            guard output != old.output, start - second <= 2 * Self.outputCost else { return nil }
+            var next = self
+            next.paidUntil = start + Self.outputCost
+            return next
         }
     }
 
@@ -58,7 +78,7 @@ extension ConsulCheck {
         let (ttl, interval) = (try object.milliseconds("TTL"), try object.milliseconds("Interval"))
         if let ttl, interval == nil, !object.has("HTTP"), !object.has("TCP") {
             declaration = "ttl=\(Self.duration(ttl, in: 1_000...86_400_000))"
-            report = Report(start, output: nil)
+            report = start == .passing ? nil : Report(start, output: nil)
             return
         }
         guard let interval, ttl == nil, object.has("HTTP") != object.has("TCP") else {

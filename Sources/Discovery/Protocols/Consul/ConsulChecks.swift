@@ -2,18 +2,15 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// The checks and the maintenance of a service, and their place in its metadata.
+/// The checks of a service, and their place in its metadata.
 ///
-/// The node runs the checks as declared ones. What the client itself reports as critical, and
-/// maintenance, give the instance status 2, which every node and protocol understands.
+/// The node runs the checks as declared ones. What the client itself reports as critical gives the
+/// instance status 2, which every node and protocol understands.
 struct ConsulChecks {
     var all: [ConsulCheck] = []
-    /// The reason; nil: no maintenance.
-    var maintenance: String?
 
     private static let checksKey = "discovery.consul.checks"
-    static let reportsKey = "discovery.consul.reports"
-    static let maintenanceKey = "discovery.consul.maintenance"
+    static let reportsKey = Orders.reportsKey
     /// Consul removes nothing sooner.
     private static let removalMillisecondsMin = 60_000
     /// In Consul a dead host's services end with its agent. Here nothing else would remove them.
@@ -25,21 +22,19 @@ struct ConsulChecks {
     init(of instance: Instance) {
         let content = instance.shown
         let reports = content.decoded([String: ConsulCheck.Report].self, for: Self.reportsKey)
-        maintenance = content.text(for: Self.maintenanceKey)
         let stored = content.decoded([ConsulCheck].self, for: Self.checksKey) ?? []
         for (index, var check) in stored.prefix(Declarations.checksMax).enumerated() {
             guard let declaration = content.text(for: Declarations.checkKey(at: index)) else {
                 continue
             }
             (check.declaration, check.report) = (declaration, reports?[check.id])
-            check.headers = nil
+            (check.headers, check.position) = (nil, index)
             all.append(check)
         }
     }
 
     var status: InstanceStatus {
-        let isOut = all.contains { $0.report?.status == Health.State.critical.name }
-        return isOut || maintenance != nil ? .waiting : .up
+        all.contains { $0.report?.status == Health.State.critical.name } ? .waiting : .up
     }
 
     /// A TTL check that is there already keeps its state.
@@ -51,7 +46,7 @@ struct ConsulChecks {
         if old.isTTL, check.isTTL { all[index].report = old.report }
     }
 
-    /// Empty if all TTL checks pass, so that a heartbeat need not read it.
+    /// Empty if all TTL checks pass without an output, so that a heartbeat need not read it.
     var reportsEntry: InstanceContent.Entry {
         let reports = Dictionary(all.compactMap { check in check.report.map { (check.id, $0) } }) {
             $1
@@ -76,7 +71,10 @@ struct ConsulChecks {
             metadata: others + own.filter { !$0.value.isEmpty })
         var registration = Registration(key: key, content: content, status: status)
         registration.checkHeaders = try headers()
-        registration.keptChecks = all.indices.filter { all[$0].headers == nil }
+        registration.keptChecks = all.enumerated().compactMap { new, check in
+            check.position.map { (old: $0, new: new) }
+        }
+        registration.keepsExpiredTTL = true
         return registration
     }
 
@@ -92,7 +90,7 @@ struct ConsulChecks {
                 Declarations.removeAfterKey,
                 all.isEmpty ? "" : DurationText.text(milliseconds: removal)),
             all.isEmpty ? .init(Self.checksKey, "") : .init(Self.checksKey, json: all),
-            .init(Self.maintenanceKey, maintenance ?? ""), reportsEntry,
+            reportsEntry,
         ]
     }
 

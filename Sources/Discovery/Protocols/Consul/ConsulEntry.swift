@@ -126,8 +126,7 @@ struct ConsulEntry: Encodable {
         checks = Self.checks(of: instance, own, node, service)
     }
 
-    /// The node knows one state for all checks that it runs. That goes to the check that the
-    /// evidence names, or else to all.
+    /// Of an instance that another protocol has registered, one check stands for all.
     private static func checks(
         of instance: Instance, _ own: ConsulChecks, _ node: Machine, _ service: Service
     ) -> [Check] {
@@ -138,32 +137,26 @@ struct ConsulEntry: Encodable {
                 status: status, notes: check.notes ?? "", output: output, serviceID: service.id,
                 serviceName: service.name, serviceTags: service.tags)
         }
-        // A client that has taken its instance out is shown its own reports instead.
-        let found = instance.ownStatus == .up ? instance.conditions.health : nil
-        let evidence = String(decoding: found?.markText ?? [], as: UTF8.self)
-        // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
-        // only status 429 is a warning.
-        let isDoubt = instance.health == .warning && found?.reason.isOverload != true
-        let health = isDoubt ? .passing : instance.health
-        let declared = health == .passing ? [] : instance.declared.checks
-        let named = declared.indices.filter { found?.reason.isAbout(declared[$0]) == true }
+        let health = instance.conditions.health
         let all =
-            own.all.isEmpty && health != .passing
-            ? [ConsulCheck(id: "service:\(service.id)")] : own.all
-        var checks = all.enumerated().map { index, each in
-            let isNamed = named.isEmpty || all.count != declared.count || named.contains(index)
-            let state = isNamed ? health : .passing
+            own.all.isEmpty && health != nil ? [ConsulCheck(id: "service:\(service.id)")] : own.all
+        var checks = all.map { each in
+            let found = health?.narrowed(to: each.position)
+            // `?passing` leaves warnings out, but the node warns so as to take nobody out. To
+            // Consul only status 429 is a warning.
+            let isDoubt = found?.state == .warning && found?.reason.isOverload != true
+            let state = isDoubt ? .passing : found?.state ?? .passing
             if let report = each.report,
                 report.status == Health.State.critical.name || state != .critical
             {
                 return check(each, report.status, report.output)
             }
-            return check(each, state.name, isNamed ? evidence : "")
+            return check(each, state.name, String(decoding: found?.markText ?? [], as: UTF8.self))
         }
-        if let reason = own.maintenance {
+        if let reason = instance.orders.maintenance {
             let maintenance = ConsulCheck(
                 id: "_service_maintenance:\(service.id)", name: "Service Maintenance Mode",
-                notes: reason)
+                notes: String(decoding: reason, as: UTF8.self))
             checks.append(check(maintenance, Health.State.critical.name, ""))
         }
         return checks

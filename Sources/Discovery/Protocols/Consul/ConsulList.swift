@@ -86,8 +86,8 @@ struct ConsulList: ResponseEncoder {
         let isShown = instance.availability.causes.allSatisfy { cause in
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
-            case .crash, .check: true
-            case .drain: false
+            case .maintenance, .crash, .check: true
+            case .drain, .override: false
             }
         }
         guard isShown, instance.isFromConsul || !facts.addresses.isEmpty else { return false }

@@ -7,11 +7,15 @@ internal import DiscoveryWire
 /// Consul's HTTP API for services. A data centre is a zone, a namespace an env, a service an app.
 package struct ConsulProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
+    private let rule: ConsulIDRule
 
     package var listen: Endpoint? { settings.listen }
 
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("consul", reading: &settings)
+        rule = ConsulIDRule(
+            reach: settings.choice("consul.id_reach", default: .guarded),
+            addresses: settings.choice("consul.addresses", default: .unknown))
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
@@ -59,7 +63,8 @@ package struct ConsulProtocol: RegistryProtocol {
             return route("agent/\(path)\(hasID ? "/{id...}" : "")", kind) {
                 request, path, _ throws(Rejection) in
                 if hasID, path.text("id") == nil { throw Rejection("Missing ID") }
-                return try decode(ConsulAgent(request, context), path.text("id") ?? "", request)
+                return try decode(
+                    ConsulAgent(request, rule, context), path.text("id") ?? "", request)
             }
         }
         let reports: [(String, Health.State)] = [
@@ -94,13 +99,13 @@ package struct ConsulProtocol: RegistryProtocol {
     private func agentReads(_ context: ProtocolContext) -> [HTTPRoute] {
         [
             route("agent/services") { request, _, _ throws(Rejection) in
-                try ConsulAgent(request, context).list(AgentList.services)
+                try ConsulAgent(request, rule, context).list(AgentList.services)
             },
             route("agent/checks") { request, _, _ throws(Rejection) in
-                try ConsulAgent(request, context).list(AgentList.checks)
+                try ConsulAgent(request, rule, context).list(AgentList.checks)
             },
             route("agent/service/{id...}") { request, path, _ throws(Rejection) in
-                try ConsulAgent(request, context).read(service: path.text("id") ?? "")
+                try ConsulAgent(request, rule, context).read(service: path.text("id") ?? "")
             },
         ]
     }

@@ -125,7 +125,7 @@ struct ConsulService {
         let version =
             meta["version"]
             ?? tags.first { $0.hasPrefix("version=") }.map { String($0.dropFirst(8)) }
-        let hosts = record.address == caller ? caller : "\(record.address)\n\(caller)"
+        let hosts = ExternalIDs.hosts(address: record.address, machine: caller)
         let own: [InstanceContent.Entry] = [
             .init(ConsulRecord.key, json: record), .init(InstanceFacts.tagsKey, json: tags),
             .init(ExternalIDs.hostsKey, hosts),

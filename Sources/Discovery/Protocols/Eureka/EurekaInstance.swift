@@ -24,6 +24,8 @@ struct EurekaInstance {
             metadata.append(("zone", facts.zone))
         }
         (status, override) = (EurekaStatus(of: instance), EurekaStatus.override(of: instance))
+        // APISIX and Steeltoe prefer the override to the status.
+        if override == .up, status != .up { override = nil }
         let updated = instance.version / Duration.millisecond
         times = (
             instance.registered.nanoseconds / Duration.millisecond,

@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+package import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 package import DiscoveryShared
@@ -12,6 +12,17 @@ package struct EurekaProtocol: RegistryProtocol {
 
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("eureka", reading: &settings)
+    }
+
+    /// Clients find an app by its VIP, in any case.
+    package static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String] {
+        let entries = metadata.filter { $0.key.elementsEqual(EurekaRecord.key.utf8) }
+        let content = InstanceContent(region: [], version: [], addrs: [], metadata: entries)
+        let texts = content?.decoded(EurekaRecord.self, for: EurekaRecord.key)?.texts ?? [:]
+        let own = String(decoding: app.packed[app.appid.range], as: UTF8.self).lowercased()
+        return ["vipAddress", "secureVipAddress"].compactMap { texts[$0] }
+            .flatMap { $0.lowercased().split(separator: ",") }
+            .map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty && $0 != own }
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {

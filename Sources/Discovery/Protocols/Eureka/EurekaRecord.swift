@@ -8,8 +8,6 @@ enum EurekaStatus: String, Codable, CaseIterable {
     case outOfService = "OUT_OF_SERVICE"
     case unknown = "UNKNOWN"
 
-    static let overrideKey = "discovery.eureka.override"
-
     /// At a register, an override does not put an instance into service that cannot serve.
     func overridden(by override: EurekaStatus?) -> EurekaStatus {
         self == .up || self == .outOfService ? override ?? self : self
@@ -19,7 +17,9 @@ enum EurekaStatus: String, Codable, CaseIterable {
     var native: InstanceStatus { self == .up ? .up : .waiting }
 
     static func override(of instance: Instance) -> EurekaStatus? {
-        instance.shown.text(for: overrideKey).flatMap(EurekaStatus.init)
+        instance.orders.override.flatMap {
+            EurekaStatus(rawValue: String(decoding: $0, as: UTF8.self))
+        }
     }
 
     /// What the client itself has said.
@@ -31,11 +31,11 @@ enum EurekaStatus: String, Codable, CaseIterable {
     init(of instance: Instance) {
         switch instance.availability.causes.first {
         case nil: self = .up
-        case .client:
+        case .client, .override:
             let said = Self.own(of: instance).overridden(by: Self.override(of: instance))
             self = said == .up ? .outOfService : said
         case .crash, .check: self = .down
-        case .drain: self = .outOfService
+        case .drain, .maintenance: self = .outOfService
         }
     }
 }
@@ -61,7 +61,7 @@ struct EurekaRecord: Codable {
 
     static let key = "discovery.eureka"
     /// Heartbeats and counts read these two, so they are outside the JSON.
-    static let statusKey = "discovery.eureka.status"
+    static let statusKey = Orders.clientStatusKey
     static let dirtyKey = "discovery.eureka.dirty"
     static let textKeys = [
         "appGroupName", "asgName", "homePageUrl", "statusPageUrl", "healthCheckUrl",

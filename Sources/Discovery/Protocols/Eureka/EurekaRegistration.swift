@@ -83,7 +83,7 @@ struct EurekaRegistration {
         }
     }
 
-    /// `override`: the one in force.
+    /// `override`: one that the register brings.
     func content(override: EurekaStatus?, _ context: ProtocolContext) throws(Rejection)
         -> InstanceContent
     {
@@ -97,7 +97,7 @@ struct EurekaRegistration {
             .init(EurekaRecord.key, json: record), .init(Declarations.leaseKey, "\(leaseSeconds)s"),
             .init(EurekaRecord.statusKey, status == .up ? "" : status.rawValue),
             .init(EurekaRecord.dirtyKey, dirtyTime.map { "\($0)" } ?? ""),
-            .init(EurekaStatus.overrideKey, override?.rawValue ?? ""),
+            Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
         ]
         return try context.content(
             region: Array(context.node.region.utf8),

@@ -22,14 +22,11 @@ struct EurekaWrites {
             if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
                 return .renew(old, in: &batch)
             }
-            let new = InstanceKey(
-                env: Array(context.node.env.utf8), appid: Array(app.packed[app.appid.range]),
-                zone: Array(context.node.zone.utf8), hostname: sent.id)
-            guard let key = old?.key ?? new else { throw Rejection("the instanceId is too long") }
-            let override = old.map(EurekaStatus.override) ?? sent.override
+            let isForcedUp = (old.map(EurekaStatus.override) ?? sent.override) == .up
             let registration = Registration(
-                key: key, content: try sent.content(override: override, context),
-                status: sent.status.overridden(by: override).native)
+                key: try key(of: old, orElse: sent.id, in: app),
+                content: try sent.content(override: old == nil ? sent.override : nil, context),
+                status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
         }
     }
@@ -37,14 +34,24 @@ struct EurekaWrites {
     /// A client whose data is newer is told 404, on which it registers.
     func renew(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
         let dirtyTime = try query.number("lastDirtyTimestamp")
-        return try find(path, waitsUntilReady: false) { instance, batch in
-            let isNewer = dirtyTime > EurekaRecord.dirtyTime(of: instance) ?? .max
-            return isNewer ? .text(404, "") : .renew(instance, in: &batch)
+        // A heartbeat does not wait until the node is ready: its 404 is what fills the node.
+        return .lookup(.host(try app(path), hostname: try path.name("id"))) { found, batch in
+            guard let instance = found.instance,
+                dirtyTime <= EurekaRecord.dirtyTime(of: instance) ?? .max
+            else { return .text(404, "") }
+            return .renew(instance, in: &batch)
         }
     }
 
+    /// One that finds nothing gets 404, but the node may keep it by name.
     func cancel(_ path: Parameters) throws(Rejection) -> Decoded {
-        try find(path) { instance, batch in .cancel(instance, in: &batch) }
+        let (app, id) = (try app(path), try path.name("id"))
+        return .lookup(.host(app, hostname: id)) { found, batch throws(Rejection) in
+            try found.checkComplete()
+            if id.isEmpty { return .text(404, "") }
+            let key = try key(of: found.instance, orElse: id, in: app)
+            return .operation(.cancel(Cancellation(key: batch.store(key.packed))))
+        }
     }
 
     func setOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
@@ -57,10 +64,7 @@ struct EurekaWrites {
 
     /// The instance goes back to the status that its client has given it.
     func removeOverride(_ path: Parameters) throws(Rejection) -> Decoded {
-        try find(path) { instance, _ in
-            EurekaStatus.override(of: instance) == nil
-                ? .text(200, "") : Self.overriding(instance, with: nil)
-        }
+        try find(path) { instance, _ in Self.overriding(instance, with: nil) }
     }
 
     func mergeMetadata(_ path: Parameters, _ pairs: [(name: String, value: String)])
@@ -74,24 +78,36 @@ struct EurekaWrites {
         }
     }
 
+    /// UP also sets the client's own status, until its next register.
     private static func overriding(_ instance: Instance, with override: EurekaStatus?) -> Decoded {
-        var change = SetRequest.Change(
-            key: instance.key,
-            status: (override ?? EurekaStatus.own(of: instance)).native,
-            metadata: .merged([.init(EurekaStatus.overrideKey, override?.rawValue ?? "")]))
-        change.basis = instance.version
-        return .operation(.set(SetRequest(changes: [change])))
+        let isEurekas = instance.content.value(for: EurekaRecord.key) != nil
+        let own = isEurekas ? EurekaStatus.own(of: instance).native : nil
+        let status = override == .up ? .up : own
+        return .order(
+            .override, override?.rawValue, for: instance,
+            status: status == instance.clientStatus ? nil : status)
     }
 
-    /// A heartbeat does not wait until the node is ready: its 404 is what fills the node.
-    private func find(
-        _ path: Parameters, waitsUntilReady: Bool = true,
-        then step: @escaping (Instance, inout Batch) -> Decoded
-    ) throws(Rejection) -> Decoded {
+    /// A new instance is in the node's zone.
+    private func key(of known: Instance?, orElse id: [UInt8], in app: AppKey) throws(Rejection)
+        -> InstanceKey
+    {
+        if let known { return known.key }
+        let key = InstanceKey(
+            env: Array(context.node.env.utf8), appid: Array(app.packed[app.appid.range]),
+            zone: Array(context.node.zone.utf8), hostname: id)
+        guard let key else { throw Rejection("the instanceId is too long") }
+        return key
+    }
+
+    private func find(_ path: Parameters, then step: @escaping (Instance, inout Batch) -> Decoded)
+        throws(Rejection) -> Decoded
+    {
         .lookup(.host(try app(path), hostname: try path.name("id"))) {
             found, batch throws(Rejection) in
             if let instance = found.instance { return step(instance, &batch) }
-            if waitsUntilReady { try found.checkComplete() }
+            try found.checkComplete()
+            try found.checkNotElsewhere()
             return .text(404, "")
         }
     }

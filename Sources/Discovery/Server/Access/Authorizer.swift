@@ -42,6 +42,7 @@ struct Authorizer {
         case .node: try requireNode(caller)
         case .writeApps:
             for app in operation.apps(in: batch) { try authorizeWrite(to: app, caller) }
+            if caller.restricted != nil { try authorizeAliases(of: operation, caller) }
         case .drain: try authorizeDrain(of: operation.apps(in: batch).first, caller)
         case .readApps: try authorizeRead(operation, caller, &batch)
         case .readCatalog:
@@ -54,8 +55,8 @@ struct Authorizer {
     }
 
     /// Looks among the caller's own apps, so that nobody can take over another team's ID, or find a
-    /// hidden app. Throws for a write to an ID that only other apps have: the caller would
-    /// otherwise take its instance for gone.
+    /// hidden app. Throws for an anonymous write to an ID that only other apps have: a caller that
+    /// has left out its token would otherwise take its instance for gone.
     func lookUp(_ lookup: Lookup, for caller: Caller?, _ policy: Policy, in queue: NodeQueue)
         throws(Rejection) -> LookupResult
     {
@@ -65,24 +66,25 @@ struct Authorizer {
             return queue.look { $0.lookUp(lookup, isForRenewal: isRenewal) { _ in true } }
         }
         if case .host(let app, _) = lookup, !isRead, !isFree { try authorizeWrite(to: app, caller) }
-        let own = queue.look {
+        var own = queue.look {
             $0.lookUp(lookup, isForRenewal: isRenewal) {
                 isRead ? principal.mayRead($0) : principal.mayWrite($0.packed)
             }
         }
-        guard case .id(let env, let id, let host, .anyHost, let isHeartbeat) = lookup, !isRead,
-            own.app == nil,
-            !own.isAmbiguous
-        else { return own }
-        // A renewal needs no right, so a host keeps its instances alive when its token has expired.
-
-        let wider = Lookup.id(
-            env: env, id: id, host: host, reach: isFree ? .secondHost : .anyHost,
-            isHeartbeat: isHeartbeat)
-        let other = queue.look { $0.lookUp(wider) { _ in true } }
-        guard !isFree, let app = other.app, rights.refuse(principal, .write, app, to: caller) != nil
-        else { return other }
-        throw Rejection("Permission denied", refusal: .forbidden)
+        guard case .id(let query) = lookup, !isRead else { return own }
+        own.scopes = principal.write.compactMap { $0.scope(in: query.env) }
+        let isMissing = own.app == nil && !own.isAmbiguous
+        switch query.purpose {
+        case .heartbeat where isMissing || principal.isAnonymous:
+            own.add(namesakes: queue.look { $0.namesakes(of: query) })
+        case .other where isMissing && principal.isAnonymous:
+            guard let app = queue.look({ $0.lookUp(lookup) { _ in true } }).app,
+                rights.refuse(principal, .write, app, to: caller) != nil
+            else { break }
+            throw Rejection("Permission denied", refusal: .forbidden)
+        case .register, .heartbeat, .other: break
+        }
+        return own
     }
 
     private func requireNode(_ caller: Caller) throws(Rejection) {
@@ -100,6 +102,38 @@ struct Authorizer {
         if Node.isNodesApp(key.span) { return try requireNode(caller) }
         guard let principal = caller.restricted, !principal.mayWrite(key) else { return }
         if let rejection = rights.refuse(principal, .write, app, to: caller) { throw rejection }
+    }
+
+    /// Clients look for an instance under its aliases too, so those need the same right as apps.
+    private func authorizeAliases(of operation: Operation, _ caller: Caller) throws(Rejection) {
+        var written: [(app: AppKey, metadata: [InstanceContent.Entry])] = []
+        if case .register(let registration) = operation {
+            written = [(registration.key.app, registration.content.unpacked.metadata)]
+        } else if case .set(let setting) = operation {
+            for change in setting.changes {
+                guard case .merged(let entries) = change.metadata else { continue }
+                written.append((change.key.app, entries))
+            }
+        }
+        for (app, metadata) in written {
+            for alias in Protocols.aliases(in: metadata, of: app) {
+                let name = Array(alias.utf8.prefix(PackedKey.fieldBytesMax))
+                guard let other = AppKey(env: Array(app.packed[app.env.range]), appid: name)
+                else { continue }
+                try authorizeWrite(to: other, caller)
+            }
+        }
+    }
+
+    /// Hides the instance in the response to a renewal from a caller that may not read it.
+    func guardRenewal(
+        _ operation: Operation, for caller: Caller, in batch: borrowing Batch,
+        encoder: inout AnyEncoder
+    ) {
+        guard rights.isEnforced, let principal = caller.restricted,
+            let app = operation.apps(in: batch).first, !principal.mayRead(app)
+        else { return }
+        encoder = AnyEncoder(RenewalFilter(encoder: encoder))
     }
 
     /// The right to write an app includes the right to drain its instances. No right covers nodes.
@@ -132,6 +166,29 @@ struct Authorizer {
             query.wait != nil, hidden.count < apps.count
         else { throw rejection }
         for index in hidden { batch.askedApps[asked.lowerBound + index].isHidden = true }
+    }
+}
+
+extension LookupResult {
+    /// A renewal needs no right, so a machine keeps its services alive without a token. Which app
+    /// it means cannot be known then, and no team's service may catch the heartbeats of another.
+    fileprivate mutating func add(namesakes all: [Instance]) {
+        if instance == nil, !isAmbiguous, let first = all.first {
+            (instance, app, isWritable) = (first, first.key.app, false)
+        }
+        namesakes = all.filter { $0.key.app != app }
+    }
+}
+
+/// Tells an encoder only that an instance is renewed.
+private struct RenewalFilter: ResponseEncoder {
+    let encoder: AnyEncoder
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        guard case .renewed = outcome else { return try encoder.base.encode(outcome, into: &body) }
+        return try encoder.base.encode(.done, into: &body)
     }
 }
 

@@ -36,6 +36,9 @@ final class Principals: Sendable {
             readable = read.map { $0 + write }
         }
 
+        /// Whether no credential names it, as none names `[others]`.
+        var isAnonymous: Bool { tokens.isEmpty && certificates.isEmpty && addresses.isEmpty }
+
         func isInForce(at now: Int) -> Bool { expires.map { now < $0.start } ?? true }
 
         /// `key`: a packed key of the app, or of an instance of it.
@@ -132,6 +135,11 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
         env = Array(text[..<slash].utf8)
         let name = text[text.index(after: slash)...]
         appid = Array(isPrefix ? name.dropLast().utf8 : name.utf8)
+    }
+
+    /// The pattern without its env; nil if that is another.
+    func scope(in env: [UInt8]) -> [UInt8]? {
+        env == self.env ? appid + (isPrefix ? [UInt8(ascii: "*")] : []) : nil
     }
 
     /// `key`: a packed key of an app, or of an instance.

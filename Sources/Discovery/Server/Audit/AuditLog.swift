@@ -19,6 +19,7 @@ final class AuditLog: Sendable {
     }
 
     private let nextAddressWarning = Atomic(Int64.min)
+    private let nextHeaderWarning = Atomic(Int64.min)
 
     private struct Share: Hashable {
         let topic: Topic
@@ -109,6 +110,18 @@ final class AuditLog: Sendable {
             \(request.remoteAddress) sends its token as in x:TOKEN@node. The Go SDK then logs the \
             token and keeps calling dead nodes, so live instances may be evicted: use discovery \
             forward instead
+            """)
+    }
+
+    /// Warns, at most once an hour, that secrets are open to whoever poses as a node.
+    func noteOpenHeaders(of request: borrowing Request) {
+        let now = Clocks.now.monotonic
+        if now < nextHeaderWarning.load(ordering: .relaxed) { return }
+        nextHeaderWarning.store(now + Duration.hour, ordering: .relaxed)
+        logger.warning(
+            """
+            \(request.remoteAddress) has registered a check with headers, which every client can \
+            read while the cluster is open: set cluster.token
             """)
     }
 

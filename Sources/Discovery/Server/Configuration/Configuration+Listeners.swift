@@ -26,7 +26,14 @@ extension Configuration {
             listeners.append(ListenerConfiguration(host: endpoint.host, port: endpoint.port))
             listeners[listeners.count - 1].takesMessages = true
         }
-        return LoopConfiguration(listeners: listeners, limits: http)
+        var configuration = LoopConfiguration(listeners: listeners, limits: http)
+        if !trustedProxies.isEmpty {
+            configuration.proxies = TrustedProxies { [trustedProxies] high, low in
+                let address = IPAddress(ipv6: UInt128(high) << 64 | UInt128(low))
+                return trustedProxies.contains { $0.contains(address) }
+            }
+        }
+        return configuration
     }
 
     /// For each listener of `loopConfiguration` that speaks HTTP.

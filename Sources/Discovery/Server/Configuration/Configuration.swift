@@ -23,6 +23,8 @@ struct Configuration: Sendable, Equatable {
     var clusterName = ""
     /// How many event loops share the listening port.
     var loops = 1
+    /// Their `X-Forwarded-For` names the client.
+    var trustedProxies: [AddressRange] = []
     /// The configured nodes of this zone. This node may be among them.
     var nodes: [Endpoint] = []
     /// The nodes of the other zones, ordered by zone name.
@@ -170,6 +172,7 @@ extension Configuration {
         loops = reader.integer(
             "httpServer.loops",
             default: min(max(machine.cores, 1), Self.loopsDefaultMax), in: Self.loopsRange)
+        trustedProxies = reader.addressRanges("httpServer.trusted_proxies", countMax: 256)
         // The Go SDK gives up after 40 s.
         let requestMilliseconds = reader.duration(
             "httpServer.timeout", default: 40_000, in: 1000...3_600_000)
@@ -185,6 +188,7 @@ extension Configuration {
         readCalls(&reader)
         readCluster(&reader)
         auth = AuthSettings(reading: &reader, admission: admission)
+        node.isolatesApps = auth.mode == .enforce
         tls = TLSSettings(reading: &reader)
         self.protocols = Protocols(protocols, reading: &reader)
         scheduler = SchedulerSettings(reading: &reader)

@@ -102,6 +102,10 @@ final class Gateway {
         case .lookup(let lookup, let then):
             let next = try then(lookUp(lookup, for: request, entry), &batch)
             return try admit(next, of: request, entry, &entered, &batch)
+        case .renewing(let renewals, let next):
+            let admission = try admit(next, of: request, entry, &entered, &batch)
+            if case .submitted = admission { batch.inputs += renewals.map(Input.heard) }
+            return admission
         case .response(let response): return .served(response)
         case .unsupported(let message, let response):
             context.audit.noteRefusal(
@@ -115,6 +119,10 @@ final class Gateway {
             if operation.kind != declared, try isHeldBack(request, policy) { return .postponed }
             if policy.right != .nothing {
                 try check(&operation, policy, of: request, entry, &entered, &batch)
+            } else if policy.access == .write, context.rights.hidesApps {
+                authorizer.guardRenewal(
+                    operation, for: authenticate(request, entry), in: batch,
+                    encoder: &entered.encoder)
             }
             if case .query(var query) = operation, request.acceptsGzip {
                 entered.acceptsGzip = true
@@ -167,6 +175,11 @@ final class Gateway {
         }
         if policy.right == .writeApps, caller?.principal != nil, entry.route.warnsOfPassword {
             context.audit.noteTokenInAddress(of: request)
+        }
+        if case .register(let registration) = operation, !registration.checkHeaders.isEmpty,
+            authorizer.peers.isOpen
+        {
+            context.audit.noteOpenHeaders(of: request)
         }
         if policy.isAudited, let caller { audit.begin(operation, by: caller, for: ticket) }
         if let backlog = policy.backlog {

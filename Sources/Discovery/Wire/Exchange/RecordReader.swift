@@ -18,6 +18,7 @@ enum RecordReader {
         var (version, silence): (Int64, Int64) = (0, 0)
         var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
         var (isOverLimits, isLasting) = (false, false)
+        var sharedSilence: Int64?
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
             case .key: packed = try value.range()
@@ -25,7 +26,7 @@ enum RecordReader {
             case .silence: silence = try value.varint(Int64.self)
             case .origin: origin = try value.range()
             case .instance:
-                let state = try state(value.reader(), bytes, limits)
+                let state = try state(value.reader(), bytes, limits, sharedSilence: &sharedSilence)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted:
@@ -39,7 +40,7 @@ enum RecordReader {
         }
         var record = Record(
             key: try key(packed, bytes), version: version, kind: kind,
-            origin: try text(origin, bytes), silence: silence)
+            origin: try text(origin, bytes), silence: sharedSilence ?? silence)
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.lapsed = lapsed }
         if record.drain != nil { record.key = record.key.drain }
@@ -75,15 +76,17 @@ enum RecordReader {
             text: try text(detail, bytes))
     }
 
-    /// Nil if the content breaks a limit.
+    /// Nil if the content breaks a limit. `sharedSilence`: set if checks have their own heartbeats.
     private static func state(
-        _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
+        _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits,
+        sharedSilence: inout Int64?
     ) throws(Rejection) -> Record.State? {
         var message = message
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince, healthAge): (Int64, Int64, Int64) = (0, 0, 0)
         var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
+        var (orders, ages): (OrderVersions?, [Int64]) = (nil, [])
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
@@ -95,6 +98,8 @@ enum RecordReader {
             case .healthAge: healthAge = try value.varint(Int64.self)
             case .silence: silence = try Self.silence(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
+            case .orders: orders = try orderVersions(value.reader(), bytes)
+            case .heartbeats: (sharedSilence, ages) = try heartbeats(value.reader(), bytes)
             case .checkHeaders:
                 headers.append(try header(value.reader(), bytes))
                 if headers.byteCount > CheckHeader.bytesMax { return nil }
@@ -110,8 +115,37 @@ enum RecordReader {
         }
         (state.health, state.checkHeaders) = (health, headers)
         (state.healthAge, state.silenceReport) = (healthAge, silence)
-        state.amendment = amendment
+        (state.amendment, state.orderVersions, state.heartbeatAges) = (amendment, orders, ages)
         return state
+    }
+
+    private static func orderVersions(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> OrderVersions {
+        var (message, versions) = (message, OrderVersions())
+        while let (field, value) = try message.next(Schema.Orders.self, bytes) {
+            switch field {
+            case .maintenance: versions.maintenance = try value.fixed64(Int64.self)
+            case .override: versions.override = try value.fixed64(Int64.self)
+            case .isClientWaiting: versions.isClientWaiting = try value.flag()
+            }
+        }
+        return versions
+    }
+
+    private static func heartbeats(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> (all: Int64?, checks: [Int64]) {
+        var (message, all, checks) = (message, 0 as Int64, [Int64]())
+        while let (field, value) = try message.next(Schema.Heartbeats.self, bytes) {
+            switch field {
+            case .all: all = try value.varint(Int64.self)
+            case .checks where checks.count < Declarations.checksMax:
+                checks.append(try value.varint(Int64.self))
+            case .checks: break
+            }
+        }
+        return (checks.isEmpty ? nil : all, checks)
     }
 
     private static func amendment(
@@ -135,9 +169,11 @@ enum RecordReader {
     private static func lapsed(
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> Record.Lapsed? {
-        var (message, lapsed) = (message, Record.Lapsed?.none)
+        var (message, lapsed, unused) = (message, Record.Lapsed?.none, Int64?.none)
         while let (_, value) = try message.next(Schema.Evicted.self, bytes) {
-            lapsed = try state(value.reader(), bytes, limits).map { .instance($0) }
+            lapsed = try state(value.reader(), bytes, limits, sharedSilence: &unused).map {
+                .instance($0)
+            }
         }
         return lapsed
     }
@@ -179,20 +215,39 @@ enum RecordReader {
     ) throws(Rejection) -> Health? {
         var message = message
         var (number, since): (UInt64, Int64) = (0, 0)
-        var (reason, observer) = (0..<0, 0..<0)
+        var (reason, observer, results) = (0..<0, 0..<0, [CheckResult]())
         while let (field, value) = try message.next(Schema.Health.self, bytes) {
             switch field {
             case .state: number = try value.varint(UInt64.self)
             case .since: since = try value.fixed64(Int64.self)
             case .reason: reason = try value.range()
             case .observer: observer = try value.range()
+            case .results where results.count < Declarations.checksMax:
+                results.append(try result(value.reader(), bytes))
+            case .results: break
             }
         }
         guard let state = UInt8(exactly: number).flatMap(Health.State.init) else { return nil }
-        return Health(
+        var health = Health(
             state, reason: Reason(text: try text(reason, bytes)),
-            observer: try text(observer, bytes),
-            since: since)
+            observer: try text(observer, bytes), since: since)
+        health.setResults(results)
+        return health
+    }
+
+    /// A state that a later release has added counts as critical.
+    private static func result(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> CheckResult {
+        var (message, number, reason) = (message, 0 as UInt64, 0..<0)
+        while let (field, value) = try message.next(Schema.Result.self, bytes) {
+            switch field {
+            case .state: number = try value.varint(UInt64.self)
+            case .reason: reason = try value.range()
+            }
+        }
+        let state = UInt8(exactly: number).flatMap(Health.State.init) ?? .critical
+        return CheckResult(state, Reason(text: try text(reason, bytes)))
     }
 
     private static func lasts(

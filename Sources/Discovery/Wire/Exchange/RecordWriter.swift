@@ -6,10 +6,14 @@ enum RecordWriter {
         typealias Field = Schema.Record
         out.append(Field.key, bytes: record.key.instance.packed)
         out.append(Field.version, fixed64: record.version)
-        out.append(Field.silence, duration: record.silence)
+        out.append(Field.silence, duration: record.leastSilence)
         out.append(Field.origin, text: record.origin)
         switch record.kind {
-        case .instance(let state): out.append(Field.instance) { append(state, to: &$0) }
+        case .instance(let state):
+            out.append(Field.instance) { out in
+                append(state, to: &out)
+                append(state.heartbeatAges, all: record.silence, to: &out)
+            }
         case .cancelled:
             out.append(Field.cancelled) {
                 if record.isLasting { $0.append(Schema.Cancelled.isLasting, varint: 1) }
@@ -67,6 +71,24 @@ enum RecordWriter {
                 for key in amendment.keys { out.append(Schema.Amendment.keys, bytes: key) }
             }
         }
+        if let orders = state.orderVersions { out.append(Field.orders) { append(orders, to: &$0) } }
+    }
+
+    private static func append(_ versions: OrderVersions, to out: inout [UInt8]) {
+        typealias Field = Schema.Orders
+        if versions.maintenance != 0 {
+            out.append(Field.maintenance, fixed64: versions.maintenance)
+        }
+        if versions.override != 0 { out.append(Field.override, fixed64: versions.override) }
+        if versions.isClientWaiting { out.append(Field.isClientWaiting, flag: true) }
+    }
+
+    private static func append(_ ages: [Int64], all: Int64, to out: inout [UInt8]) {
+        if ages.isEmpty { return }
+        out.append(Schema.Instance.heartbeats) { out in
+            out.append(Schema.Heartbeats.all, duration: all)
+            for age in ages { out.append(Schema.Heartbeats.checks, varint: UInt64(max(0, age))) }
+        }
     }
 
     private static func append(_ health: Health, to out: inout [UInt8]) {
@@ -75,6 +97,12 @@ enum RecordWriter {
         out.append(Field.since, fixed64: health.since)
         out.append(Field.reason, text: health.reason.text)
         out.append(Field.observer, text: health.observer)
+        for result in health.results {
+            out.append(Field.results) { out in
+                out.append(Schema.Result.state, varint: UInt64(result.state.rawValue))
+                out.append(Schema.Result.reason, text: result.reason.text)
+            }
+        }
     }
 
     private static func append(_ drain: Drain, to out: inout [UInt8]) {

@@ -133,6 +133,24 @@ enum Schema {
         case healthAge = 8
         case silence = 9
         case amendment = 10
+        case orders = 11
+        case heartbeats = 12
+    }
+
+    enum Orders: UInt8, ProtobufField {
+        case maintenance = 1
+        case override = 2
+        case isClientWaiting = 3
+    }
+
+    enum Heartbeats: UInt8, ProtobufField {
+        case all = 1
+        case checks = 2
+    }
+
+    enum Result: UInt8, ProtobufField {
+        case state = 1
+        case reason = 2
     }
 
     enum Amendment: UInt8, ProtobufField {
@@ -162,6 +180,7 @@ enum Schema {
         case since = 2
         case reason = 3
         case observer = 4
+        case results = 5
     }
 
     enum Cancelled: UInt8, ProtobufField {

@@ -135,7 +135,7 @@ enum Version1Writer {
     static func append(_ record: Record, _ out: inout [UInt8]) {
         append(record.key, &out)
         out.append(bigEndian: record.version)
-        out.append(bigEndian: max(0, record.silence))
+        out.append(bigEndian: max(0, record.leastSilence))
         append(text: record.origin, &out)
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)

@@ -22,6 +22,11 @@ package enum EventWriter {
             if let health = row.health { append(health, to: &out) }
             if row.isPermanent { out.append(#","permanent":true"#) }
             if row.isHidden { out.append(#","hidden":true"#) }
+            for kind in Orders.Kind.allCases {
+                guard let value = row.orders[kind] else { continue }
+                out.append(#","\#(kind)":"#)
+                out.append(quoted: value.span)
+            }
             if let checker = row.checker.map({ Array($0.utf8) }) {
                 out.append(#","checked_by":"#)
                 out.append(quoted: checker.span)

@@ -1,0 +1,66 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// Finds the hostname that an operator means: a service of Consul's has `ID@ADDRESS`, and is known
+/// to its team by the ID.
+struct InstanceNames {
+    private let given: String
+    private let known: Set<String>
+
+    init(_ given: String, among known: some Sequence<String>) {
+        (self.given, self.known) = (given, Set(known))
+    }
+
+    /// If no listed instance fits, those that the nodes remember count too, as hidden ones must. A
+    /// caller that may not read the app gets no help.
+    init(
+        _ given: String, of app: String, env: String, zone: String? = nil,
+        at registry: RegistryConnection
+    ) throws(CommandFailure) {
+        let fields = [("env", env), ("appid", app)]
+        let listed = try registry.get(.fetch, fields + [("status", "3"), ("zone", zone ?? "")])
+        let names = listed.data.instancesByZone.flatMap(\.value.items).map { $0["hostname"].text }
+        self.init(given, among: names)
+        guard matches.isEmpty else { return }
+        let events: [JSONTree]
+        do throws(CommandFailure) {
+            events = try registry.get(.why, fields).data["events"].items
+        } catch {
+            // A Go node has no such route.
+            guard case .refused = error else { throw error }
+            return
+        }
+        let inZone = events.filter { $0["zone"].text == zone ?? $0["zone"].text }
+        self = InstanceNames(given, among: names + inZone.map { $0["hostname"].text })
+    }
+
+    private var matches: [String] {
+        known.contains(given) ? [given] : known.filter { Self.id(of: $0) == given }.sorted()
+    }
+
+    /// What was given, if nothing fits.
+    var hostname: String {
+        get throws(CommandFailure) {
+            let matches = matches
+            guard matches.count > 1 else { return matches.first ?? given }
+            let shown = matches.prefix(10).joined(separator: ", ")
+            throw .broken(
+                Message.shown(
+                    "\(matches.count) instances have the ID \(given), so give one of them: \(shown)"
+                ))
+        }
+    }
+
+    /// The end of a message that says that there is no such instance.
+    var hint: String {
+        let candidates = Array(known.union(known.compactMap(Self.id)))
+        guard matches.isEmpty, let near = Spelling.nearest(to: given, among: candidates) else {
+            return ""
+        }
+        return "; did you mean \(Message.shown(near))?"
+    }
+
+    private static func id(of hostname: String) -> String? {
+        hostname.lastIndex(of: "@").map { String(hostname[..<$0]) }
+    }
+}

@@ -1,0 +1,85 @@
+/// Turns the names of foreign protocols into instances.
+extension Node {
+    /// `isForRenewal`: the caller renews what is found. `admits`: the apps that it may mean.
+    package mutating func lookUp(
+        _ lookup: Lookup, isForRenewal: Bool = false, admits: (AppKey) -> Bool
+    ) -> LookupResult {
+        var result = LookupResult()
+        result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
+        (result.missesPeer, result.wall) = (cluster.missesPeer, cluster.wall(at: pauses.lastStep))
+        var slots: [Slot] = []
+        switch lookup {
+        case .app(let keys):
+            for key in keys where result.app == nil {
+                result.app = registry.spelling(of: key, admits: admits)
+            }
+        case .host(let app, let hostname):
+            slots = registry.slots(of: hostname, in: app)
+            if slots.isEmpty, isForRenewal,
+                let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
+            {
+                noteUnknown(key.packed.span, at: pauses.lastStep)
+            }
+        case .id(let query):
+            let search = registry.search(for: query, in: settings.zone)
+            slots = services(search, &result, admits)
+            if slots.isEmpty, isForRenewal, !registry.externalIDs.hasKnown(search.subject) {
+                watches.readiness.noteBetterInformedClient()
+            }
+        }
+        result.withholdsEmptyUntil = watches.readiness.withholdsEmptyUntil.nanoseconds
+        result.isAmbiguous = slots.count > 1
+        guard slots.count == 1 else { return result }
+        result.instance = registry[slots[0]]
+        result.app = registry.apps[Int(registry.app(of: slots[0]))].key
+        return result
+    }
+
+    /// The services that the machine has with the ID, one for each app.
+    package mutating func namesakes(of query: IDQuery) -> [Instance] {
+        var instances: [Instance] = []
+        for slot in registry.namesakes(registry.search(for: query, in: settings.zone)) {
+            instances.append(registry[slot])
+        }
+        return instances
+    }
+
+    private mutating func services(
+        _ search: Registry.IDSearch, _ result: inout LookupResult, _ admits: (AppKey) -> Bool
+    ) -> [Slot] {
+        guard case .register(let address) = search.query.purpose else {
+            let own = registry.ownServices(search, admits)
+            if !own.isEmpty { return own }
+            return registry.foreignServices(
+                search, judgesDeath: !result.missesPeer, at: result.wall, admits)
+        }
+        let entries = checks.entries
+        let (same, others) = registry.predecessors(
+            search, at: address, isAlive: { entries.entry(of: $0)?.mayAnswer == true }, admits)
+        for slot in others { result.replaced.append(registry[slot]) }
+        return same
+    }
+
+    /// The cancel by ID that means an instance which is not here.
+    mutating func cancelByID(of key: InstanceKey, _ content: InstanceContent, at now: Instant)
+        -> Record?
+    {
+        guard removals.cancelCount > 0 else { return nil }
+        return IDTombstone.latest(for: key, content) { [removals] in
+            removals.cancel(of: $0, at: now)
+        }
+    }
+
+    /// Called when checks have turned critical. A register could not tell yet that the service had
+    /// gone from its old address, or from its old zone; now that shows.
+    mutating func removeIfSucceeded(_ slot: Slot, in step: inout Step) {
+        guard let entry = checks.entries.entry(of: slot), entry.hasFailed, !cluster.missesPeer,
+            let new = registry.successor(of: slot, inAnyZone: entry.hasTTL)
+        else { return }
+        let age = step.wall - new.registered
+        guard age < entry.detectionTime, !entry.wasHeard(within: age, leases.heartbeats, step.now)
+        else { return }
+        checks.removeForGood(slot, because: "its machine has registered the ID anew", in: &step)
+        carryOutCheckActions(in: &step)
+    }
+}

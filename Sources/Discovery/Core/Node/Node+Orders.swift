@@ -1,0 +1,86 @@
+/// Keeps maintenance and overrides through the writes that have missed them; see `OrderLog`.
+extension Node {
+    /// What this node knows of the orders of an instance, also of one that has gone.
+    mutating func orderLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> OrderLog {
+        if let slot { return registry.orderLog(of: slot) }
+        var log = removals.cancelVersion(of: key, at: now).map(OrderLog.init) ?? OrderLog()
+        if let last = removals.lapsedRecord(of: key, at: now), let state = last.state {
+            log.merge(OrderLog(state, version: last.version, known: OrderLog()))
+        }
+        return log
+    }
+
+    /// Gives a client's register the orders that hold. It may bring one of a kind that has none, as
+    /// an import does. Returns false if they do not fit.
+    mutating func keepOrders(
+        _ held: OrderLog, in state: inout Record.State, of registration: Registration,
+        version: Int64
+    ) -> Bool {
+        var (log, brought) = (held, state.orders)
+        for kind in Orders.Kind.allCases where log.orders[kind] == nil && brought[kind] != nil {
+            log.give(kind, brought[kind], version: version)
+        }
+        if registration.endsMaintenance { log.give(.maintenance, nil, version: version) }
+        return log.isEmpty || state.setOrders(log, clientStatus: state.clientStatus, settings)
+    }
+
+    /// The same for a client's `set`, which gives or ends the orders that it names.
+    mutating func giveOrders(
+        _ change: SetRequest.Change, at slot: Slot, version: Int64, to state: inout Record.State
+    ) -> Bool {
+        guard settings.isHealthAware else { return true }
+        var log = registry.orderLog(of: slot)
+        if case .merged(let entries) = change.metadata {
+            for entry in entries {
+                guard let kind = Orders.Kind(entry) else { continue }
+                log.give(kind, entry.value.isEmpty ? nil : entry.value, version: version)
+            }
+        }
+        let status = change.status ?? registry[slot].clientStatus
+        return log.isEmpty || state.setOrders(log, clientStatus: status, settings)
+    }
+
+    /// Completes a newer record with the orders that it has missed. Returns true if there were any:
+    /// the record then has the next version, and must be replicated.
+    mutating func addMissedOrders(
+        to record: inout Record, _ state: inout Record.State, _ slot: Slot?, at now: Instant
+    ) -> Bool {
+        var held = orderLog(of: record.key, slot, at: now)
+        let isMarked = state.content.hasReservedKey
+        if slot == nil, isMarked, let cancel = cancelByID(of: record.key, state.content, at: now) {
+            held.merge(OrderLog(cancelled: cancel.version))
+        }
+        if held.isEmpty, !isMarked || state.orders.isEmpty { return false }
+        var log = OrderLog(state, version: record.version, known: held)
+        guard log.merge(held) else {
+            // The content stays byte for byte, because it is in the digest.
+            let isClientWaiting = state.orders.isClientWaiting
+            state.orderVersions = log.versions
+            state.orderVersions?.isClientWaiting = isClientWaiting
+            return false
+        }
+        var ordered = state
+        guard ordered.setOrders(log, clientStatus: state.clientStatus, settings) else {
+            return false
+        }
+        (state, record.version) = (ordered, record.version.addingSaturated(1))
+        return true
+    }
+
+    /// Takes the later orders of an older record.
+    mutating func takeOrders(of older: Record, for slot: Slot, in step: inout Step) {
+        guard let theirs = older.state, theirs.orderVersions?.isEmpty == false else { return }
+        var log = registry.orderLog(of: slot)
+        guard log.merge(OrderLog(theirs, version: older.version, known: log)) else {
+            return registry.setOrderVersions(log.versions, of: slot)
+        }
+        var record = records.record(at: slot, step.now).unmarked
+        guard var state = record.state,
+            state.setOrders(log, clientStatus: state.clientStatus, settings)
+        else { return }
+        record.version = record.version.addingSaturated(1)
+        replace(slot, record, state, settings.spec(of: record.key, state), in: &step)
+        step.log(.reinstated(registry[slot]))
+        cluster.replicate([record.key], at: step.now)
+    }
+}

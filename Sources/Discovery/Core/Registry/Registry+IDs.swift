@@ -1,0 +1,163 @@
+/// The rule for which service a machine means by an ID.
+///
+/// 1. The machine's own: the service at its address, or else those that it has registered. The
+///    node's zone comes first.
+/// 2. Or else the only one with the ID, if `IDQuery.Reach` allows that.
+/// 3. A register replaces the service at its address, and those that the machine has registered at
+///    other addresses, unless they are alive: then the caller is a proxy before replicas.
+extension Registry {
+    /// A query, with what the node adds to it.
+    struct IDSearch {
+        let query: IDQuery
+        /// The hash of env and ID.
+        let subject: UInt64
+        /// That of the node.
+        let zone: [UInt8]
+    }
+
+    private enum Role: Int { case address, registrar }
+
+    private static let candidatesMax = 100
+    /// For so long after its register, a service that has not passed may still be starting.
+    private static let startTime = 30 * Duration.second
+
+    func search(for query: IDQuery, in zone: String) -> IDSearch {
+        IDSearch(
+            query: query, subject: externalIDs.subject(env: query.env.span, id: query.id.span),
+            zone: Array(zone.utf8))
+    }
+
+    /// Rule 1. Several are replicas behind a proxy.
+    func ownServices(_ search: IDSearch, _ admits: (AppKey) -> Bool) -> [Slot] {
+        for isLocal in search.passes {
+            let own = services(at: search.query.machine, as: .address, search, isLocal, admits)
+            if !own.isEmpty { return newest(of: own) }
+            var registered = services(
+                at: search.query.machine, as: .registrar, search, isLocal, admits)
+            // A heartbeat is not meant for a dead predecessor. Any other request may come from a
+            // replica that is shutting down.
+            if search.query.purpose == .heartbeat {
+                let latest = newest(of: registered)
+                registered.removeAll { [$0] != latest && self[$0].isCritical }
+            }
+            if !registered.isEmpty { return registered }
+        }
+        return []
+    }
+
+    /// Rule 2. `judgesDeath`: false while the node may be wrong about which services are dead.
+    func foreignServices(
+        _ search: IDSearch, judgesDeath: Bool, at wall: WallTime, _ admits: (AppKey) -> Bool
+    ) -> [Slot] {
+        let (query, isHeartbeat) = (search.query, search.query.purpose == .heartbeat)
+        if query.reach == .machine { return [] }
+        let all = slots(
+            named: search.subject, search, query.addresses == .overlapping, countMax: 2, admits)
+        guard let slot = all.first, all.count == 1, let ids = ExternalIDs(self[slot].content)
+        else { return query.reach == .any && !isHeartbeat ? all : [] }
+        // Otherwise a repeated cancel would remove another replica.
+        let removed = [Role.address, .registrar].map {
+            externalIDs.removal(of: name(search, query.machine, $0))
+        }
+        if removed.contains(where: { self[slot].registered <= $0 }) { return [] }
+        if !ids.isDirect { return all }
+        if isHeartbeat { return [] }
+        return query.reach == .any || (judgesDeath && isDead(self[slot], at: wall)) ? all : []
+    }
+
+    /// Rule 3.
+    func predecessors(
+        _ search: IDSearch, at address: [UInt8], isAlive: (Slot) -> Bool, _ admits: (AppKey) -> Bool
+    ) -> (same: [Slot], others: [Slot]) {
+        let isLocal = search.query.addresses != .unique
+        let same = newest(of: services(at: address, as: .address, search, isLocal, admits))
+        let others = registered(by: search, isLocal, admits).filter {
+            ExternalIDs(self[$0].content)?.hosts.first?.elementsEqual(address) == false
+                && !isAlive($0)
+        }
+        return (same, others)
+    }
+
+    /// The machine's service in each app, whoever may write it.
+    func namesakes(_ search: IDSearch) -> [Slot] {
+        var (slots, apps) = ([Slot](), Set<AppIndex>())
+        for isLocal in search.passes {
+            for role in [Role.address, .registrar] {
+                let name = name(search, search.query.machine, role)
+                let all = self.slots(named: name, search, isLocal, countMax: .max) { _ in true }
+                for slot in all.sorted(by: { self[$0].registered > self[$1].registered })
+                where apps.insert(app(of: slot)).inserted {
+                    slots.append(slot)
+                }
+            }
+        }
+        return slots
+    }
+
+    /// The latest other service of the app that the same machine has registered with the ID.
+    func successor(of slot: Slot, inAnyZone: Bool) -> Instance? {
+        let old = self[slot]
+        guard let ids = ExternalIDs(old.content), let id = ids.ids.first, let machine = ids.machine
+        else { return nil }
+        let query = IDQuery(
+            env: old.key.packed.copy(old.key.env), id: Array(id), machine: Array(machine),
+            purpose: .other)
+        let zone = String(decoding: old.key.packed[old.key.zone.range], as: UTF8.self)
+        let all = registered(by: search(for: query, in: zone), !inAnyZone) { $0 == old.key.app }
+        return newest(of: all).first.flatMap { $0 == slot ? nil : self[$0] }
+    }
+
+    private func isDead(_ instance: Instance, at wall: WallTime) -> Bool {
+        let isWaiting = instance.clientStatus == .waiting
+        let mayBeStarting = isWaiting || instance.declared.checks.contains(where: \.startsCritical)
+        if mayBeStarting, wall - instance.registered < Self.startTime { return false }
+        return isWaiting || instance.isCritical
+    }
+
+    private func registered(by search: IDSearch, _ isLocal: Bool, _ admits: (AppKey) -> Bool)
+        -> [Slot]
+    {
+        let machine = search.query.machine
+        return services(at: machine, as: .registrar, search, isLocal, admits)
+            + services(at: machine, as: .address, search, isLocal, admits).filter {
+                ExternalIDs(self[$0].content)?.isDirect == true
+            }
+    }
+
+    private func services(
+        at host: [UInt8], as role: Role, _ search: IDSearch, _ isLocal: Bool,
+        _ admits: (AppKey) -> Bool
+    ) -> [Slot] {
+        slots(
+            named: name(search, host, role), search, isLocal, countMax: Self.candidatesMax, admits)
+    }
+
+    private func name(_ search: IDSearch, _ host: [UInt8], _ role: Role) -> UInt64 {
+        externalIDs.name(search.subject, host: host.span, rank: role.rawValue)
+    }
+
+    /// `isLocal`: only those in the node's zone.
+    private func slots(
+        named name: UInt64, _ search: IDSearch, _ isLocal: Bool, countMax: Int,
+        _ admits: (AppKey) -> Bool
+    ) -> [Slot] {
+        var found: [Slot] = []
+        for slot in externalIDs.slots(of: name) where found.count < countMax {
+            let key = self[slot].key
+            if isLocal, !key.packed[key.zone.range].elementsEqual(search.zone) { continue }
+            if admits(apps[Int(app(of: slot))].key) { found.append(slot) }
+        }
+        return found
+    }
+}
+
+extension Registry.IDSearch {
+    /// For each pass of a search, whether it is limited to the node's zone.
+    fileprivate var passes: [Bool] {
+        switch query.addresses {
+        case .unique: [false]
+        case .unknown: [true, false]
+        case .overlapping: [true]
+        }
+    }
+}

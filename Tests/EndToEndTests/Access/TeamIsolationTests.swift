@@ -1,0 +1,204 @@
+import DiscoveryCore
+import DiscoveryHTTP
+import DiscoveryProtocolKit
+import DiscoveryShared
+import DiscoveryWire
+import TestSupport
+import Testing
+
+@testable import DiscoveryServer
+
+extension SideBySideTests {
+    /// The team `shop` and callers without a token try every route on the hidden app `pay.api`.
+    @Suite struct TeamIsolationTests {
+        private struct Attempt {
+            /// Follows the route's path, in which parameters name the instances of `pay.api`.
+            var query = ""
+            var body = ""
+        }
+
+        private static let pay = ["Discovery-Token: the-token-of-pay"]
+        private static let shop = ["Discovery-Token: \(GuardedNode.token)"]
+        private static let secret = "not-for-strangers"
+        private static let key = Form.key("native", [("appid", "pay.api")])
+        private static let service =
+            #"{"ID":"api","Name":"pay.api","Meta":{"db":"\#(secret)"},"#
+            + #""Check":{"CheckID":"beat","TTL":"1h","Status":"passing"}}"#
+
+        private static func instance(of app: String, vip: String = "pay.api") -> String {
+            """
+            {"instance":{"instanceId":"eureka","hostName":"h","app":"\(app)","ipAddr":"127.0.0.1",
+            "vipAddress":"\(vip)","dataCenterInfo":{"name":"MyOwn"},"metadata":{"db":"\(secret)"}}}
+            """
+        }
+
+        /// Nil for a route that nobody has thought about yet.
+        private static func attempts(at route: String) -> [Attempt]? {
+            let app = "?env=dev&appid=pay.api&zone=sh001&status=3&latest_timestamp=0"
+            switch route {
+            case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
+                "nodes", "openapi":
+                return [Attempt(query: app)]
+            case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
+            case "register":
+                return [Attempt(body: Form.register("native", [("appid", "pay.api")]))]
+            case "renew", "cancel", "set", "drain", "undrain":
+                let body = key + "&status=2&seconds=60&reason=x&force=true"
+                return [Attempt(body: body), Attempt(body: body + "&replication=true")]
+            case "exchange": return [Attempt(body: "\u{1}\u{2}12345678")]
+            case "envoy/endpoints": return [Attempt(body: #"{"resource_names":["pay.api"]}"#)]
+            case "eureka/register":
+                return [Attempt(body: instance(of: "PAY.API"))]
+            case "eureka/status": return [Attempt(query: "?value=DOWN")]
+            case "eureka/metadata": return [Attempt(query: "?db=changed")]
+            case "consul/agent/service/register": return [Attempt(body: service)]
+            case "consul/agent/service/maintenance": return [Attempt(query: "?enable=true")]
+            case "consul/agent/check/update": return [Attempt(body: #"{"Status":"critical"}"#)]
+            case "consul/agent/check/register":
+                return [Attempt(body: #"{"Name":"more","ServiceID":"api","TTL":"1h"}"#)]
+            case "consul/agent/check/pass": return [Attempt(), Attempt(query: "?note=changed")]
+            default: return plain.contains(route) ? [Attempt()] : nil
+            }
+        }
+
+        /// Routes whose path names all that they need.
+        private static let plain =
+            [
+                "health/service", "health/checks", "health/state", "catalog/service",
+                "catalog/services", "catalog/nodes", "catalog/datacenters", "kv", "status/leader",
+                "status/peers", "agent/self", "agent/services", "agent/checks", "agent/service",
+                "agent/service/deregister", "agent/check/warn", "agent/check/fail",
+                "agent/check/deregister", "unsupported",
+            ].map { "consul/" + $0 }
+            + ["heartbeat", "cancel", "apps", "delta", "vips", "instance", "app", "unsupported"]
+            .map { "eureka/" + $0 }
+
+        private static func path(of route: HTTPRoute) -> String {
+            let id = route.name.contains("/check/") ? "beat" : "api"
+            let values = [
+                "{name...}": "pay.api", "{state}": "any", "{key...}": "k", "{rest...}": "other",
+                "{id...}": id, "{app}": "PAY.API", "{id}": "eureka", "{vip}": "pay.api",
+            ]
+            return values.reduce(route.path) { $0.replacing($1.key, with: $1.value) }
+        }
+
+        private let guarded: GuardedNode
+        private var node: NodeProcess { guarded.node }
+
+        /// On loopback every caller would be an operator, so all come through a trusted proxy.
+        private func send(
+            _ method: String, _ target: String, _ body: String = "", as token: [String]
+        )
+            throws -> HTTPReply
+        {
+            let type = "Content-Type: application/x-www-form-urlencoded"
+            return try node.send(
+                method, target, body, token + [type, "X-Forwarded-For: 192.0.2.1"])
+        }
+
+        init() throws {
+            guarded = try GuardedNode(
+                rights: """
+                    read = []
+                    [pay]
+                    tokens = ["\(TokenDigest(of: Array("the-token-of-pay".utf8)))"]
+                    write = ["dev/pay.*"]
+                    """,
+                more: "httpServer.trusted_proxies = [\"127.0.0.1\"]\n"
+                    + NodeProcess.foreignProtocols)
+            let native = Form.register(
+                "native", [("appid", "pay.api"), ("metadata", #"{"db":"\#(Self.secret)"}"#)])
+            _ = try send("POST", "/discovery/register", native, as: Self.pay)
+            _ = try send("PUT", "/v1/agent/service/register", Self.service, as: Self.pay)
+            _ = try send("POST", "/eureka/apps/PAY.API", Self.instance(of: "PAY.API"), as: Self.pay)
+        }
+
+        /// What the team itself sees of its app, but for the times of renewals.
+        private func state() throws -> String {
+            try send("GET", NodeProcess.fetch("pay.api"), as: Self.pay).text
+                .replacing(/"renew_timestamp":[0-9]+/, with: "")
+        }
+
+        /// The admin listener has only operators.
+        private func routes() throws -> [HTTPRoute] {
+            var settings = SwitchedOn()
+            let context = ProtocolContext(id: NodeID(1), node: NodeSettings(), wire: WireSettings())
+            return Protocols.builtIn.filter { $0.listener == .clients }.flatMap {
+                $0.init(reading: &settings).routes(in: context)
+            }
+        }
+
+        @Test(arguments: [shop, []])
+        func `no route changes or shows the app of another team`(token: [String]) throws {
+            let before = try state()
+            #expect(before.ranges(of: Self.secret).count == 3)
+            for route in try routes() {
+                let attempts = try #require(Self.attempts(at: route.name), "\(route.name) is new")
+                for (method, attempt) in route.methods.flatMap({ each in attempts.map { (each, $0) }
+                })
+                where method != .head {
+                    let target = Self.path(of: route) + attempt.query
+                    let reply = try send(
+                        method.rawValue.uppercased(), target, attempt.body, as: token)
+                    #expect(!reply.text.contains(Self.secret), "\(target)")
+                    #expect(!reply.text.contains("api@192"), "\(target)")
+                    #expect(try state() == before, "\(target)")
+                }
+            }
+            #expect(try DNSClient(node).ask("pay.api.service.consul").answers.isEmpty)
+        }
+
+        @Test func `a VIP needs the right to the app of its name, in every protocol`() throws {
+            func register(vip: String) throws -> Int {
+                let body = Self.instance(of: "DEMO.APP", vip: vip)
+                return try send("POST", "/eureka/apps/DEMO.APP", body, as: Self.shop).status
+            }
+            #expect(
+                try ["DEMO.App", "demo.other", "demo.app, PAY.api"].map(register) == [
+                    204, 204, 403,
+                ])
+            let listed = try send("GET", NodeProcess.fetch("pay.api"), as: Self.pay).json["data"]
+            let copied = try listed["instances"]["sh001"][1]["metadata"]["discovery.eureka"].string
+            let metadata = JSONTree.object([.init(name: "discovery.eureka", value: .text(copied))])
+                .json
+            for route in ["register", "set"] {
+                let form = Form.register("eureka", [("metadata", metadata)])
+                #expect(try send("POST", "/discovery/\(route)", form, as: Self.shop).code == -403)
+            }
+        }
+
+        @Test func `the same ID and address catch no heartbeats, and block no request`() throws {
+            for (name, token) in [("pay.job", Self.pay), ("demo.job", Self.shop)] {
+                #expect(
+                    try send("PUT", "/v1/agent/service/deregister/job", as: token).status == 200)
+                let body =
+                    #"{"ID":"job","Name":"\#(name)","Check":{"TTL":"2s","Status":"passing"}}"#
+                #expect(
+                    try send("PUT", "/v1/agent/service/register", body, as: token).status == 200)
+            }
+            func passing() throws -> Int {
+                try send("GET", "/v1/health/service/pay.job?passing", as: Self.pay).json.list.count
+            }
+            #expect(try eventually { try passing() == 0 })
+            let isRenewed = try eventually {
+                try send("PUT", "/v1/agent/check/pass/service:job", as: []).status == 200
+                    && passing() == 1
+            }
+            #expect(isRenewed)
+        }
+    }
+}
+
+/// Turns every protocol on, and leaves all else as it is by default.
+private struct SwitchedOn: SettingsReader {
+    func boolean(_ key: String, default standard: Bool) -> Bool { true }
+    func integer(_ key: String, _ value: inout Int, in range: ClosedRange<Int>) {}
+    func name(_ key: String, default standard: String) -> String { standard }
+    func listener(_ key: String) -> Endpoint? { nil }
+    func isOn(_ key: String) -> Bool { true }
+    func reject(_ key: String, found: String, allowed: String) {}
+
+    func choice<Choice: RawRepresentable & CaseIterable>(_ key: String, default standard: Choice)
+        -> Choice where Choice.RawValue == String
+    { standard }
+}

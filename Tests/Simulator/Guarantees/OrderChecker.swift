@@ -1,0 +1,119 @@
+import DiscoveryCore
+
+/// "Orders hold": in the end every node has the last deregister, maintenance and override of each
+/// tenant, and no node that has shown the last order drops it. No tenant's request reaches the
+/// service of another.
+final class OrderChecker: Checker {
+    let name = "orders"
+    let seesSteps = true
+
+    /// How long a write may be in one node's memory alone.
+    private static let syncTime = 3 * Duration.second
+
+    private enum Order: Equatable {
+        /// `nil`: none is in effect. An order's value is the time at which it was given.
+        case known([UInt8]?)
+        /// It was given at a node that had missed the service's deregister.
+        case unknown
+    }
+
+    private struct Expectation {
+        var isRegistered = false
+        var orders: [Orders.Kind: Order] = [:]
+        /// The last deregister, by the wall clock of its node.
+        var deregistered = Int64.min
+        /// When each host last took a write.
+        var writes: [Int: Int64] = [:]
+        var mayBeLost = false
+        /// The hosts that have shown the last order of a kind.
+        var shown: [Orders.Kind: Set<Int>] = [:]
+    }
+
+    private var tenants = Array(repeating: Expectation(), count: Tenant.count)
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .commanded(let host, let tenant, let action, let held):
+            if let held, held.key != tenant.key {
+                return "\(host.name) takes \(Names.text(held.key)) for \(Names.text(tenant.key))"
+            }
+            note(action, held: held, at: host, &tenants[tenant.index], world)
+        case .stopped(let host):
+            for index in tenants.indices {
+                let last = tenants[index].writes[host.index] ?? .min / 2
+                if world.now - max(last, host.resumed) < Self.syncTime || host.isPaused {
+                    tenants[index].mayBeLost = true
+                }
+                for kind in Orders.Kind.allCases { tenants[index].shown[kind]?.remove(host.index) }
+            }
+        case .stepped(let host): return dropped(at: host, world)
+        case .mustHaveConverged: return judge(world)
+        default: break
+        }
+        return nil
+    }
+
+    private func note(
+        _ action: Tenant.Action, held: Instance?, at host: Host, _ tenant: inout Expectation,
+        _ world: World
+    ) {
+        tenant.writes[host.index] = world.now
+        let isStale = held.map { $0.registered.nanoseconds < tenant.deregistered } == true
+        func give(_ kind: Orders.Kind, isOn: Bool) {
+            tenant.orders[kind] =
+                isStale ? .unknown : .known(isOn ? Array("\(world.now)".utf8) : nil)
+            tenant.shown[kind] = []
+        }
+        switch action {
+        case .register: tenant.isRegistered = true
+        case .deregister:
+            (tenant.isRegistered, tenant.orders, tenant.shown) = (false, [:], [:])
+            tenant.deregistered = host.clock.moment(at: world.now).wall
+        case .report: break
+        case .beginMaintenance, .endMaintenance:
+            give(.maintenance, isOn: action == .beginMaintenance)
+        case .beginOverride, .endOverride: give(.override, isOn: action == .beginOverride)
+        }
+    }
+
+    private func dropped(at host: Host, _ world: World) -> String? {
+        for index in tenants.indices where !tenants[index].mayBeLost {
+            for kind in Orders.Kind.allCases {
+                guard case .known(let value?) = tenants[index].orders[kind] else { continue }
+                let key = Tenant(index, world.options).key
+                guard let held = world.instance(key, on: host) else { continue }
+                if held.orders[kind] == value {
+                    tenants[index].shown[kind]?.insert(host.index)
+                } else if tenants[index].shown[kind]?.contains(host.index) == true {
+                    return "\(host.name) drops the \(kind) of \(Names.text(key))"
+                }
+            }
+        }
+        return nil
+    }
+
+    private func judge(_ world: World) -> String? {
+        for (index, tenant) in tenants.enumerated() where !tenant.mayBeLost {
+            let key = Tenant(index, world.options).key
+            for host in world.hosts {
+                let held = world.instance(key, on: host)
+                if (held != nil) != tenant.isRegistered {
+                    return "\(host.name) \(held == nil ? "lacks" : "lists") \(Names.text(key))"
+                }
+                guard let held else { continue }
+                for kind in Orders.Kind.allCases {
+                    guard case .known(let value) = tenant.orders[kind] ?? .known(nil),
+                        held.orders[kind] != value
+                    else { continue }
+                    return "\(host.name) has not the last \(kind) of \(Names.text(key))"
+                }
+                if (held.status == .up)
+                    != Orders.Kind.allCases.allSatisfy({ held.orders[$0] == nil })
+                {
+                    return "\(host.name) shows \(Names.text(key)) as \(held.status)"
+                }
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,116 @@
+import DiscoveryCore
+
+/// A machine with a service that it knows only by an ID, as Consul's clients do. All tenants have
+/// the same ID. Their operators give orders by that ID, or by hostname as with Eureka.
+struct Tenant {
+    enum Action {
+        case register, deregister
+        /// A heartbeat that changes the status of its check.
+        case report
+        case beginMaintenance, endMaintenance, beginOverride, endOverride
+
+        static let drawn: [Action] = [
+            .register, .register, .register, .deregister, .report, .report, .beginMaintenance,
+            .endMaintenance, .beginOverride, .endOverride,
+        ]
+    }
+
+    static let count = 3
+    static let app = Names.app(appNumber)
+    static let ids = (service: "service/web", check: "ttl/web")
+    private static let appNumber = 99
+
+    let index: Int
+    let zone: Int
+
+    init(_ index: Int, _ options: Options) {
+        (self.index, zone) = (index, index % options.nodes.count)
+    }
+
+    var address: String { "10.2.0.\(index)" }
+    var key: InstanceKey {
+        Names.instance(app: Self.appNumber, zone: Host.zoneName(zone), provider: index)
+    }
+
+    /// The TTL outlasts the world.
+    var content: InstanceContent {
+        let metadata = [
+            (ExternalIDs.idsKey, "\(Self.ids.service)\n\(Self.ids.check)"),
+            (ExternalIDs.hostsKey, address), (Declarations.checkKey, "ttl=24h"),
+            (Declarations.leaseKey, Declarations.permanent),
+        ]
+        let content = InstanceContent(
+            region: [], version: [], addrs: [Array("http://\(address):80".utf8)],
+            metadata: metadata.map { .init(key: Array($0.utf8), value: Array($1.utf8)) })
+        guard let content else { preconditionFailure("the content is short") }
+        return content
+    }
+
+    func query(for action: Action) -> IDQuery {
+        let purpose: IDQuery.Purpose =
+            switch action {
+            case .register: .register(address: Array(address.utf8))
+            case .report: .heartbeat
+            default: .other
+            }
+        return IDQuery(
+            env: Names.env, id: Array((action == .report ? Self.ids.check : Self.ids.service).utf8),
+            machine: Array(address.utf8), purpose: purpose)
+    }
+}
+
+extension World {
+    /// Does what a protocol would: looks the name up, and sends the write that follows.
+    func carryOut(_ action: Tenant.Action, of tenant: Tenant, at host: Host) {
+        guard let own = host.own, host.isListening, !host.isPaused, !host.isStopping,
+            options.goNodes.isEmpty, !options.faults.contains(.releases)
+        else { return }
+        let (query, key) = (tenant.query(for: action), tenant.key)
+        let lookup: Lookup =
+            [.beginOverride, .endOverride].contains(action)
+            ? .host(key.app, hostname: Array(key.packed[key.hostname.range])) : .id(query)
+        let found = own.node.lookUp(lookup) { _ in true }
+        var batch = Batch()
+        guard found.isComplete,
+            let operation = operation(action, of: tenant, found, at: host, &batch)
+        else { return }
+        trace.add(now, host.name, "ordered", "\(action) \(Names.text(key))")
+        see(.commanded(host, tenant, action, held: found.instance))
+        lastChange = now
+        batch.inputs.append(.requested(World.operatorRequest, operation))
+        step(host, batch)
+    }
+
+    /// Nil if the request is refused, because the node lacks the service.
+    private func operation(
+        _ action: Tenant.Action, of tenant: Tenant, _ found: LookupResult, at host: Host,
+        _ batch: inout Batch
+    ) -> Operation? {
+        func set(_ entry: InstanceContent.Entry, check: UInt8? = nil) -> Operation? {
+            guard let key = found.instance?.key else { return nil }
+            let status: InstanceStatus? = check == nil ? nil : .up
+            var setting = SetRequest(
+                changes: [.init(key: key, status: status, metadata: .merged([entry]))])
+            setting.check = check
+            return .set(setting)
+        }
+        let mark = Array("\(now)".utf8)
+        switch action {
+        case .register:
+            var registration = Registration(key: tenant.key, content: tenant.content, status: .up)
+            registration.replaces = found.replaced.map(\.key)
+            return .register(registration)
+        case .deregister:
+            var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
+            cancellation.idTombstones = IDTombstone.keys(
+                of: tenant.query(for: action),
+                in: found.instance == nil ? nil : Array(host.zoneName.utf8), scopes: found.scopes)
+            return .cancel(cancellation)
+        case .report: return set(.init(key: Array("report".utf8), value: mark), check: 0)
+        case .beginMaintenance: return set(Orders.Kind.maintenance.entry(mark))
+        case .endMaintenance: return set(Orders.Kind.maintenance.entry(nil))
+        case .beginOverride: return set(Orders.Kind.override.entry(mark))
+        case .endOverride: return set(Orders.Kind.override.entry(nil))
+        }
+    }
+}
