@@ -133,13 +133,13 @@ extension CheckScheduler {
     mutating func changeHealth(
         of index: Int, in step: inout Step, _ change: (inout CheckedInstance) -> Void
     ) {
-        let (old, hadFailed) = (table[index].state, table[index].hasFailed)
+        let (old, hadFailed) = (table[index].states, table[index].hasFailed)
         table.update(index, change)
         let entry = table[index]
         if entry.isOwned, entry.hasFailed, !hadFailed { newlyFailed.append(entry.slot) }
         let shown = entry.state == .passing ? nil : entry.health
         request(.show(entry.slot, shown, isHidden: entry.silence?.isHidden == true))
-        if entry.state == old { return }
+        if entry.states == old { return }
         let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: 0)
         step.log(.checksChanged(entry.key, health))
     }

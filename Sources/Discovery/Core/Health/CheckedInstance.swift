@@ -91,6 +91,11 @@ struct CheckedInstance {
     }
 
     var state: Health.State { max(acceptedState, silence?.health.state ?? .passing) }
+    /// What consumers are shown of each check.
+    var states: [Health.State] {
+        let health = health
+        return checks.indices.map { health?.result(of: $0).state ?? .passing }
+    }
     /// The latest evidence of each check.
     var results: [CheckResult] { checks.indices.map { latest?.health.result(of: $0) ?? .passing } }
     var latestState: Health.State { latest?.health.state ?? .passing }
