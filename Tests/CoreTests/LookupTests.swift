@@ -88,6 +88,7 @@ import Testing
         _ = node.register("replica", metadata: probed)
         let found = lookUp(from: "10.0.0.1", .register(address: Array("10.0.0.4".utf8)))
         #expect(found.instance == nil && found.replaced.map(\.host).sorted() == ["moved", "own"])
+        #expect(lookUp(from: "10.0.0.1").hasSiblings && !lookUp(from: "10.0.0.2").hasSiblings)
     }
 
     @Test func `a dead predecessor at the caller's address does not hide its successor`() {
@@ -125,6 +126,13 @@ import Testing
         #expect(
             find(from: "10.0.0.1", reach: .any) == "none"
                 && find(from: "10.0.0.7", reach: .any) == "sh001/b")
+    }
+
+    @Test func `what another app has had with the ID blocks no request`() {
+        register("a", hosts: "10.0.0.1\n10.0.0.8")
+        register("thief", app: "c.d", hosts: "10.0.0.9")
+        #expect(node.cancel("thief", app: "c.d")?.code == 0)
+        #expect(find(from: "10.0.0.9", .heartbeat) == "sh001/a")
     }
 
     @Test func `of two registers for one host the later counts, among the apps admitted`() {

@@ -38,7 +38,7 @@ import Testing
 
     private func deregister(at node: String, scopes: [String] = ["*"]) {
         var cancellation = Cancellation(key: ByteRange(start: 0, count: 0))
-        cancellation.idTombstones = IDTombstone.keys(
+        cancellation.tombstones = IDTombstone.keys(
             of: query, in: nil, scopes: scopes.map { Array($0.utf8) })
         send(.cancel(cancellation), at: node)
     }
@@ -119,6 +119,94 @@ import Testing
         #expect(causes == (isGone ? [nil, nil] : [[], []]))
     }
 
+    @Test func `a node that holds the service needs only the tombstone of its ID`() {
+        let node = TestNode()
+        _ = node.register("a", metadata: ids)
+        node.wait(Duration.second)
+        let keys = IDTombstone.keys(of: query, in: nil, scopes: [Array("a.*".utf8)])
+        node.hear(keys.map { Record(key: $0, version: node.now.wall, kind: .cancelled) })
+        #expect(node.hosts() == [])
+    }
+
+    @Test func `a change of checks does not bring back a service either`() throws {
+        register(at: "d1")
+        rig.split(["d1"], ["d2"])
+        _ = rig["d1"].cancelling("a")
+        rig.run(seconds: 1)
+        let held = try #require(rig["d2"].held("a"))
+        let more = held.content.merging([.init(key: [120], value: [121])], keepsOld: true)
+        var change = Registration(key: held.key, content: try #require(more), status: .up)
+        change.basis = held.version
+        send(.register(change), at: "d2")
+        heal()
+        #expect(causes == [nil, nil])
+    }
+
+    @Test(arguments: [false, true])
+    func `a cancel outbids a set only for the sake of release 1.1`(isMixed: Bool) throws {
+        let cluster = TestCluster()
+        (cluster.current, cluster.withoutWitness) = (["d1", "d2"], isMixed ? ["d2"] : [])
+        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
+        _ = nodes[0].registering("a")
+        cluster.wait(Duration.second)
+        let cancel = Record(key: key("a"), version: cluster.now.wall, kind: .cancelled)
+        cluster.wait(Duration.second)
+        _ = nodes[0].set([.init(key: key("a"), status: .waiting)])
+        let set = try #require(nodes[0].held("a")).version
+        nodes[0].hear([cancel])
+        let kept = nodes[0].node.removals.cancelVersion(
+            of: key("a"), at: Instant(cluster.now.monotonic))
+        #expect(kept == (isMixed ? set : cancel.version))
+    }
+
+    @Test(arguments: [false, true])
+    func `orders and a drain follow a service to its new address`(isSplit: Bool) {
+        register(at: "d1")
+        if isSplit { rig.split(["d1"], ["d2"]) }
+        order(.maintenance, "disk", at: "d1")
+        _ = rig["d1"].draining("a", isForced: true)
+        rig.run(seconds: 1)
+        let metadata = ids + [(Declarations.leaseKey, "permanent")]
+        var moved = Registration(key: key("b"), content: content(metadata: metadata), status: .up)
+        moved.replaces = [key("a")]
+        send(.register(moved), at: "d2")
+        heal()
+        #expect(causes == [nil, nil])
+        #expect(
+            rig.nodes.allSatisfy { $0.held("b")?.availability.causes == [.maintenance, .drain] })
+    }
+
+    @Test(arguments: [0, Duration.millisecond])
+    func `a cancel may arrive before the register that made it`(pause: Int64) {
+        let node = TestNode()
+        _ = node.register("a", metadata: ids)
+        let entry = Orders.Kind.maintenance.entry(Array("disk".utf8))
+        _ = node.set([.init(key: key("a"), metadata: .merged([entry]))])
+        node.wait(Duration.second)
+        let time = node.now.wall + pause
+        var state = Record.State(
+            content: content(metadata: ids), status: .up, registered: time, upSince: time)
+        state.orderVersions = OrderVersions()
+        node.hear([
+            Record(key: key("a"), version: node.now.wall, kind: .cancelled),
+            Record(key: key("b"), version: time, kind: .instance(state)),
+        ])
+        // After a pause, the cancel was a deregister.
+        #expect(node.held("b")?.availability.causes == (pause == 0 ? [.maintenance] : []))
+    }
+
+    @Test func `an evicted instance with an override is registered in its old zone`() {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["d2"]])
+        rig.register("a", lease: "9s")
+        let entry = Orders.Kind.override.entry(Array("DOWN".utf8))
+        _ = rig["d1"].set([.init(key: key("a"), metadata: .merged([entry]))])
+        rig.run(seconds: 100)
+        let found = ["a", "b"].map {
+            rig["d2"].node.lookUp(.host(appKey("a.b"), hostname: Array($0.utf8))) { _ in true }
+        }
+        #expect(found.map(\.absentKeys.first) == [key("a"), key("b", zone: "sh002")])
+    }
+
     @Test func `a register after a cancel by ID stays, also if its node's clock is behind`() {
         let cluster = TestCluster()
         let nodes = [("d1", Duration.minute), ("d2", 0)].map {
@@ -127,7 +215,7 @@ import Testing
         cluster.wait(Duration.second)
         cluster.cut("d1", "d2")
         var cancellation = Cancellation(key: ByteRange(start: 0, count: 0))
-        cancellation.idTombstones = IDTombstone.keys(
+        cancellation.tombstones = IDTombstone.keys(
             of: query, in: nil, scopes: [IDTombstone.everyApp])
         nodes[0].send { id, _ in .requested(id, .cancel(cancellation)) }
         cluster.wait(Duration.second)

@@ -157,6 +157,12 @@ extension SideBySideTests {
                 try ["DEMO.App", "demo.other", "demo.app, PAY.api"].map(register) == [
                     204, 204, 403,
                 ])
+            let comma = #"{"Name":"demo.x,pay.api"}"#
+            #expect(
+                try send("PUT", "/v1/agent/service/register", comma, as: Self.shop).status == 200)
+            let operators = ["Discovery-Token: \(GuardedNode.clusterToken)"]
+            let served = try send("GET", "/eureka/vips/pay.api", as: operators).text
+            #expect(served.contains("PAY.API") && !served.contains("DEMO.X"))
             let listed = try send("GET", NodeProcess.fetch("pay.api"), as: Self.pay).json["data"]
             let copied = try listed["instances"]["sh001"][1]["metadata"]["discovery.eureka"].string
             let metadata = JSONTree.object([.init(name: "discovery.eureka", value: .text(copied))])

@@ -51,7 +51,15 @@ extension SideBySideTests {
                 #expect(try eventually { try counts() == [left, left] })
             }
             let timed = #"{"Name":"web","Check":{"TTL":"3s"}}"#
-            for node in group.nodes { try node.agent("service/register", timed, source: 2) }
+            try group[0].agent("service/register", timed, source: 2)
+            try group[0].agent("service/maintenance/web?enable=true", source: 2)
+            func isInMaintenance() throws -> Bool {
+                try group[1].send("GET", "/v1/agent/checks", source: 2).text.contains(
+                    "_service_maint")
+            }
+            #expect(try eventually { try isInMaintenance() })
+            try group[1].agent("service/register", timed, source: 2)
+            #expect(try isInMaintenance())
             let hasMoved = try eventually(within: 30) {
                 try group[1].agent("check/pass/service:web", source: 2)
                 return try group[0].get(NodeProcess.fetch("web")).json["data"]["instances"].keys

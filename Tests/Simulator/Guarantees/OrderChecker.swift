@@ -69,7 +69,7 @@ final class OrderChecker: Checker {
         case .deregister:
             (tenant.isRegistered, tenant.orders, tenant.shown) = (false, [:], [:])
             tenant.deregistered = host.clock.moment(at: world.now).wall
-        case .report: break
+        case .report, .changeChecks: break
         case .beginMaintenance, .endMaintenance:
             give(.maintenance, isOn: action == .beginMaintenance)
         case .beginOverride, .endOverride: give(.override, isOn: action == .beginOverride)

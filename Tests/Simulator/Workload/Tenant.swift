@@ -7,10 +7,12 @@ struct Tenant {
         case register, deregister
         /// A heartbeat that changes the status of its check.
         case report
+        /// A register with a basis.
+        case changeChecks
         case beginMaintenance, endMaintenance, beginOverride, endOverride
 
         static let drawn: [Action] = [
-            .register, .register, .register, .deregister, .report, .report, .beginMaintenance,
+            .register, .register, .register, .deregister, .report, .changeChecks, .beginMaintenance,
             .endMaintenance, .beginOverride, .endOverride,
         ]
     }
@@ -102,11 +104,19 @@ extension World {
             return .register(registration)
         case .deregister:
             var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
-            cancellation.idTombstones = IDTombstone.keys(
+            cancellation.tombstones = IDTombstone.keys(
                 of: tenant.query(for: action),
                 in: found.instance == nil ? nil : Array(host.zoneName.utf8), scopes: found.scopes)
             return .cancel(cancellation)
         case .report: return set(.init(key: Array("report".utf8), value: mark), check: 0)
+        case .changeChecks:
+            let entry = InstanceContent.Entry(key: Array("checks".utf8), value: mark)
+            guard let held = found.instance,
+                let content = held.content.merging([entry], keepsOld: true)
+            else { return nil }
+            var registration = Registration(key: held.key, content: content, status: .up)
+            registration.basis = held.version
+            return .register(registration)
         case .beginMaintenance: return set(Orders.Kind.maintenance.entry(mark))
         case .endMaintenance: return set(Orders.Kind.maintenance.entry(nil))
         case .beginOverride: return set(Orders.Kind.override.entry(mark))

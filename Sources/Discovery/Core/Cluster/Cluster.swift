@@ -92,6 +92,16 @@ struct Cluster {
 
     func wall(at instant: Instant) -> WallTime { clock.wall(at: instant) }
 
+    /// This node's first.
+    var zones: [String] { [zone] + Set(peers.map(\.zone)).subtracting([zone]).sorted() }
+
+    /// Whether a peer takes the higher version, whatever register that rests on.
+    var hasPeersWithoutAmendments: Bool {
+        others.contains {
+            peers[$0].lastAnswered != nil && !peers[$0].capabilities.contains(.witness)
+        }
+    }
+
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 
     /// Whether this node calls a peer in vain.

@@ -1,23 +1,36 @@
 /// Keeps a cancel by ID for a service that the node has not heard of yet.
 ///
 /// It is an ordinary cancel of a key that no instance has, so every release stores it and passes it
-/// on. The key's hostname is a hash of ID and machine, and its appid the scope: the apps that the
-/// caller may write. A service that arrives with an earlier register is cancelled in turn.
+/// on. The key's hostname is the machine and the ID, and its appid the scope: the apps that the
+/// caller may write. Where it meets a service with an earlier register, that is cancelled in turn.
 package enum IDTombstone {
     package static let everyApp = Array("*".utf8)
     /// Stands beside the tombstones of narrower scopes, so that those are seldom searched for.
     private static let someApps = Array("?".utf8)
-    private static let zone = Array("discovery.ids".utf8)
+    private static let zonePrefix = Array("discovery.ids/".utf8)
+    private static let space = UInt8(ascii: " ")
 
     /// `zone`: the only one in which services are meant; nil: any.
     package static func keys(of query: IDQuery, in zone: [UInt8]?, scopes: [[UInt8]])
         -> [InstanceKey]
     {
         if scopes.isEmpty { return [] }
-        let name = name(query.id[...], query.machine[...], zone?[...] ?? [])
+        let hostname = hostname(query.machine[...], query.id[...])
         return (scopes.contains(everyApp) ? [everyApp] : [someApps] + scopes).compactMap {
-            InstanceKey(env: query.env, appid: $0, zone: Self.zone, hostname: name)
+            InstanceKey(
+                env: query.env, appid: $0, zone: zonePrefix + (zone ?? []), hostname: hostname)
         }
+    }
+
+    /// What a tombstone is about, in whatever zone; nil for any other key, and for a long ID.
+    static func query(of key: InstanceKey) -> IDQuery? {
+        let hostname = key.packed[key.hostname.range]
+        guard key.packed[key.zone.range].starts(with: zonePrefix),
+            let split = hostname.firstIndex(of: space)
+        else { return nil }
+        return IDQuery(
+            env: key.packed.copy(key.env), id: Array(hostname[split...].dropFirst()),
+            machine: Array(hostname[..<split]), purpose: .other)
     }
 
     /// The latest of the cancels that mean the instance. `cancel` finds the tombstone of a key.
@@ -28,10 +41,10 @@ package enum IDTombstone {
         let (env, appid) = (key.packed.copy(key.env), key.packed.copy(key.appid))
         var found: [Record] = []
         for host in ids.hosts {
-            for zone in [key.packed[key.zone.range], []] {
-                let name = name(id, host, zone)
+            let hostname = hostname(host, id)
+            for zone in [zonePrefix + key.packed[key.zone.range], zonePrefix] {
                 func find(_ scope: [UInt8]) -> Record? {
-                    InstanceKey(env: env, appid: scope, zone: Self.zone, hostname: name)
+                    InstanceKey(env: env, appid: scope, zone: zone, hostname: hostname)
                         .flatMap(cancel)
                 }
                 var scopes = [everyApp]
@@ -44,10 +57,11 @@ package enum IDTombstone {
         return found.max { $0.version < $1.version }
     }
 
-    private static func name(
-        _ id: ArraySlice<UInt8>, _ machine: ArraySlice<UInt8>, _ zone: ArraySlice<UInt8>
-    ) -> [UInt8] {
-        let text = Array([id, machine, zone].joined(separator: [UInt8(ascii: "\n")]))
-        return Array(String(ByteHash.common.wide(text.span), radix: 16).utf8)
+    /// A hash stands for a text that no key can hold.
+    private static func hostname(_ machine: ArraySlice<UInt8>, _ id: ArraySlice<UInt8>) -> [UInt8] {
+        let text = Array(machine) + [space] + id
+        let fits =
+            text.count <= PackedKey.fieldBytesMax && text.allSatisfy { $0 >= 0x20 && $0 < 0x7F }
+        return fits ? text : Array(String(ByteHash.common.wide(text.span), radix: 16).utf8)
     }
 }

@@ -55,6 +55,13 @@ package struct LookupResult: Sendable {
     package var isAmbiguous = false
     /// For a register: the machine's services with the ID that it has given up.
     package var replaced: [Instance] = []
+    /// For a register in a zone where the machine has no such service: what it has in others.
+    package var elsewhere: [Instance] = []
+    /// Whether the machine has further services with the ID in the node's zone.
+    package var hasSiblings = false
+    /// For a hostname that was not found: its keys in all zones. The first is the one to register:
+    /// that for which an order holds, or else that in the node's zone.
+    package var absentKeys: [InstanceKey] = []
     /// For a heartbeat of nobody in particular: the machine's services with the ID in other apps.
     package var namesakes: [Instance] = []
     /// Whether the caller may write `instance`.

@@ -27,11 +27,13 @@ package struct Registration: Sendable {
     package var keptChecks: [(old: Int, new: Int)] = []
     /// Instances that are cancelled if this one is accepted.
     package var replaces: [InstanceKey] = []
+    /// Instances whose orders and drains a new one takes over, besides those that it replaces.
+    package var follows: [InstanceKey] = []
     package var endsMaintenance = false
     /// Whether a TTL that has run out waits for a heartbeat, and does not take this for one.
     package var keepsExpiredTTL = false
-    /// Set if this only amends the instance in that version, which keeps the source of its
-    /// register. Refused if the instance has changed since.
+    /// Set if this only amends the instance in that version, which keeps the source and the time
+    /// of its register. Refused if the instance has changed since.
     package var basis: Int64?
 
     package init(
@@ -68,8 +70,8 @@ package struct Renewal: Sendable {
 package struct Cancellation: Sendable {
     /// A packed instance key in `Batch.bytes`. Empty if an ID has found none.
     package var key: ByteRange
-    /// Further keys that get a tombstone; see `IDTombstone`.
-    package var idTombstones: [InstanceKey] = []
+    /// Further keys that get a tombstone, such as an `IDTombstone`.
+    package var tombstones: [InstanceKey] = []
     package var sender: Sender
     /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
     /// whatever version is stored.

@@ -19,6 +19,8 @@ extension Node {
                 let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
             {
                 noteUnknown(key.packed.span, at: pauses.lastStep)
+            } else if slots.isEmpty {
+                result.absentKeys = absentKeys(of: hostname, in: app)
             }
         case .id(let query):
             let search = registry.search(for: query, in: settings.zone)
@@ -44,19 +46,38 @@ extension Node {
         return instances
     }
 
+    private mutating func absentKeys(of hostname: [UInt8], in app: AppKey) -> [InstanceKey] {
+        var keys: [InstanceKey] = []
+        for zone in cluster.zones {
+            guard let key = InstanceKey(app, zone: Array(zone.utf8), hostname: hostname) else {
+                continue
+            }
+            let isOrdered =
+                registry.drains.isOn(key)
+                || !orderLog(of: key, nil, at: pauses.lastStep).orders.isEmpty
+            keys.insert(key, at: isOrdered ? 0 : keys.count)
+        }
+        return keys
+    }
+
     private mutating func services(
         _ search: Registry.IDSearch, _ result: inout LookupResult, _ admits: (AppKey) -> Bool
     ) -> [Slot] {
         guard case .register(let address) = search.query.purpose else {
             let own = registry.ownServices(search, admits)
+            if !own.isEmpty, search.query.purpose == .other {
+                let all = registry.allServices(search, isLocal: true, admits)
+                result.hasSiblings = all.contains { !own.contains($0) }
+            }
             if !own.isEmpty { return own }
             return registry.foreignServices(
                 search, judgesDeath: !result.missesPeer, at: result.wall, admits)
         }
         let entries = checks.entries
-        let (same, others) = registry.predecessors(
+        let (same, replaced, elsewhere) = registry.predecessors(
             search, at: address, isAlive: { entries.entry(of: $0)?.mayAnswer == true }, admits)
-        for slot in others { result.replaced.append(registry[slot]) }
+        for slot in replaced { result.replaced.append(registry[slot]) }
+        for slot in elsewhere { result.elsewhere.append(registry[slot]) }
         return same
     }
 
@@ -70,15 +91,34 @@ extension Node {
         }
     }
 
+    /// Called with a peer's cancel of a key that is not here. If that is an `IDTombstone`, cancels
+    /// the services that it means.
+    mutating func applyCancelByID(_ key: InstanceKey, in step: inout Step) {
+        guard settings.isHealthAware, let query = IDTombstone.query(of: key) else { return }
+        let search = registry.search(for: query, in: settings.zone)
+        var keys: [InstanceKey] = []
+        for slot in registry.allServices(search, isLocal: false, { _ in true }) {
+            keys.append(registry[slot].key)
+        }
+        for key in keys {
+            guard let held = registry.instance(key),
+                var cancel = cancelByID(of: key, held.content, at: step.now)
+            else { continue }
+            cancel.key = key
+            if case .taken = merge(cancel, in: &step) { cluster.replicate([key], at: step.now) }
+        }
+    }
+
     /// Called when checks have turned critical. A register could not tell yet that the service had
     /// gone from its old address, or from its old zone; now that shows.
     mutating func removeIfSucceeded(_ slot: Slot, in step: inout Step) {
         guard let entry = checks.entries.entry(of: slot), entry.hasFailed, !cluster.missesPeer,
             let new = registry.successor(of: slot, inAnyZone: entry.hasTTL)
         else { return }
-        let age = step.wall - new.registered
+        let age = step.wall - registry[new].registered
         guard age < entry.detectionTime, !entry.wasHeard(within: age, leases.heartbeats, step.now)
         else { return }
+        handOverOrders(from: slot, to: new, in: &step)
         checks.removeForGood(slot, because: "its machine has registered the ID anew", in: &step)
         carryOutCheckActions(in: &step)
     }

@@ -46,6 +46,7 @@ extension Node {
         if decoded.needsReissue(of: registry[slot], cluster.gaps) {
             commit(.reissue(for: .health), to: slot, in: &step)
         }
+        if known == nil { takeCancelledOrders(for: slot, in: &step) }
         return merged
     }
 
@@ -102,6 +103,7 @@ extension Node {
             removals.addCancel(
                 record.key, version: record.version, age: age, isLasting: record.isLasting,
                 at: step.now)
+            applyCancelByID(record.key, in: &step)
             return .taken
         }
         // Versions do not show whether the client has registered here since the cancel, because the
@@ -115,7 +117,12 @@ extension Node {
             step.log(.survivedCancel(registry[slot]))
             return .stale(records.record(at: slot, step.now))
         }
-        remove(slot, cancelled: record.version, age: age, isLasting: record.isLasting, in: &step)
+        keepOrders(of: slot, cancelled: record.version, in: &step)
+        // Such a peer may hold the `set` that has missed the cancel, and would bring it back.
+        let isRaised = held.version > record.version && cluster.hasPeersWithoutAmendments
+        let version = isRaised ? held.version : record.version
+        remove(slot, cancelled: version, age: age, isLasting: record.isLasting, in: &step)
+        if isRaised { cluster.replicate([record.key], at: step.now) }
         step.log(.removed(record.key))
         step.record(
             .cancelled, record.key, version: record.version, at: step.wall - age
@@ -218,7 +225,14 @@ extension Node {
     {
         if let slot {
             guard record.state?.amendment != nil else { return nil }
-            return record.rebased(on: records.record(at: slot, now).unmarked, settings)
+            guard
+                var rebased = record.rebased(on: records.record(at: slot, now).unmarked, settings),
+                var state = rebased.state
+            else { return nil }
+            state.checkHeaders = checks.headers(
+                of: slot, keptIn: Declarations(state.content).checks)
+            rebased.kind = .instance(state)
+            return rebased
         }
         guard var last = removals.lapsedRecord(of: record.key, at: now) else { return nil }
         last.silence = record.silence
@@ -228,11 +242,8 @@ extension Node {
 
     /// Stores a register or an order that a peer has missed, and replicates it.
     private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
-        guard var state = record.state else { return nil }
+        guard let state = record.state else { return nil }
         let spec = settings.spec(of: record.key, state)
-        if let slot = registry.find(record.key), state.checkHeaders.isEmpty {
-            state.checkHeaders = checks.headers(of: slot, keptIn: spec.declared.checks)
-        }
         guard put(record, state, spec, in: &step) == nil, let slot = registry.find(record.key)
         else {
             return nil

@@ -69,11 +69,62 @@ extension Node {
 
     /// Takes the later orders of an older record.
     mutating func takeOrders(of older: Record, for slot: Slot, in step: inout Step) {
-        guard let theirs = older.state, theirs.orderVersions?.isEmpty == false else { return }
-        var log = registry.orderLog(of: slot)
-        guard log.merge(OrderLog(theirs, version: older.version, known: log)) else {
-            return registry.setOrderVersions(log.versions, of: slot)
+        guard let state = older.state, state.orderVersions?.isEmpty == false else { return }
+        take(OrderLog(state, version: older.version, known: OrderLog()), for: slot, in: &step)
+    }
+
+    /// Lets the orders and the drain of a service follow it to its new key. `registration`: the
+    /// client's, if that is being carried out: the orders then count as given with it.
+    mutating func handOverOrders(
+        from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
+    ) {
+        var held = registry.orderLog(of: old)
+        if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: 0) }
+        let version = registration.map { _ in registry[new].version }
+        handOver(held, of: registry[old].key, to: new, version: version, in: &step)
+    }
+
+    /// Called before a peer's cancel removes an instance; see `CancelledOrders`.
+    mutating func keepOrders(of slot: Slot, cancelled version: Int64, in step: inout Step) {
+        let old = registry[slot]
+        guard old.isDrained || !old.orders.isEmpty else { return }
+        removals.orders.add(
+            .init(key: old.key, orders: registry.orderLog(of: slot), version: version),
+            of: old.content)
+        if let new = registry.successor(of: slot, inAnyZone: true) {
+            takeCancelledOrders(for: new, in: &step)
         }
+    }
+
+    /// Called when a peer's record has added an instance.
+    mutating func takeCancelledOrders(for slot: Slot, in step: inout Step) {
+        guard let old = removals.orders.predecessor(of: registry[slot]) else { return }
+        handOver(old.orders, of: old.key, to: slot, version: nil, in: &step)
+    }
+
+    /// `version`: nil keeps that of each order.
+    private mutating func handOver(
+        _ held: OrderLog, of old: InstanceKey, to slot: Slot, version: Int64?, in step: inout Step
+    ) {
+        if registry.drains.isOn(old),
+            var drain = registry.drains.record(of: old.drain, at: step.now)
+        {
+            drain.key = registry[slot].key.drain
+            if case .taken = merge(drain, in: &step) {
+                cluster.replicate([drain.key], at: step.now)
+            }
+        }
+        var passed = OrderLog()
+        for kind in Orders.Kind.allCases where held.orders[kind] != nil {
+            passed.give(kind, held.orders[kind], version: version ?? held.versions[kind])
+        }
+        take(passed, for: slot, in: &step)
+    }
+
+    /// If that changes what is ordered, the instance gets the next version, and is replicated.
+    private mutating func take(_ orders: OrderLog, for slot: Slot, in step: inout Step) {
+        var log = registry.orderLog(of: slot)
+        guard log.merge(orders) else { return registry.setOrderVersions(log.versions, of: slot) }
         var record = records.record(at: slot, step.now).unmarked
         guard var state = record.state,
             state.setOrders(log, clientStatus: state.clientStatus, settings)

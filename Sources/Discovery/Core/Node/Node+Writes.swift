@@ -19,6 +19,9 @@ extension Node {
         if let rejection = putForClient(registration, in: &step) {
             return step.respond(to: id, rejection)
         }
+        if !registration.replaces.isEmpty || !registration.follows.isEmpty {
+            inheritOrders(for: registration, in: &step)
+        }
         var keys = [registration.key]
         for replaced in registration.replaces where replaced != registration.key {
             guard let slot = registry.find(replaced), slot != own.slot else { continue }
@@ -26,6 +29,15 @@ extension Node {
             keys.append(replaced)
         }
         cluster.replicate(keys, for: id, in: &step)
+    }
+
+    private mutating func inheritOrders(for registration: Registration, in step: inout Step) {
+        for key in registration.replaces + registration.follows where key != registration.key {
+            guard let old = registry.find(key), let new = registry.find(registration.key) else {
+                continue
+            }
+            handOverOrders(from: old, to: new, with: registration, in: &step)
+        }
     }
 
     /// Returns the rejection, if there is one.
@@ -51,6 +63,7 @@ extension Node {
             content: registration.content, status: registration.status, registered: step.wall,
             upSince: old?.upSince ?? step.wall)
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
+        if registration.basis != nil, let stored { amend(stored, with: &state) }
         let hasOrders = mayDeclare || (!orders.isEmpty && settings.isHealthAware)
         if hasOrders, !keepOrders(orders, in: &state, of: registration, version: version) {
             return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
@@ -84,6 +97,19 @@ extension Node {
         return nil
     }
 
+    /// A register with a basis is a `set` to other nodes: it yields to a cancel or a register that
+    /// it has missed.
+    private mutating func amend(_ slot: Slot, with state: inout Record.State) {
+        let old = registry[slot]
+        let (before, after) = (old.content.unpacked.metadata, state.content.unpacked.metadata)
+        let changed = before.filter { !after.contains($0) } + after.filter { !before.contains($0) }
+        var amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
+        amendment.add(
+            keys: changed.filter { Orders.Kind($0) == nil }.map(\.key),
+            hasStatus: state.clientStatus != old.clientStatus)
+        (state.registered, state.amendment) = (old.registered, amendment)
+    }
+
     /// Adds what checks need besides their declarations.
     private mutating func takeChecks(
         of registration: Registration, at stored: Slot?, into state: inout Record.State
@@ -111,7 +137,7 @@ extension Node {
     ) {
         step.journal.statistics.cancels += 1
         guard let key, !cancellation.sender.isClient else {
-            return cancelForClient(id, key, cancellation.idTombstones, in: &step)
+            return cancelForClient(id, key, cancellation.tombstones, in: &step)
         }
         let stored = registry.find(key)
         if step.isTooFarAhead(cancellation.version) {
@@ -127,9 +153,9 @@ extension Node {
 
     /// A cancel that finds nothing is kept by name where the instance may still come from.
     private mutating func cancelForClient(
-        _ id: RequestID, _ key: InstanceKey?, _ idTombstones: [InstanceKey], in step: inout Step
+        _ id: RequestID, _ key: InstanceKey?, _ tombstones: [InstanceKey], in step: inout Step
     ) {
-        var keys = cluster.hasPeers ? idTombstones : []
+        var keys = cluster.hasPeers ? tombstones : []
         let stored = key.flatMap { registry.find($0) }
         if let stored, stored == own.slot { return step.respond(to: id, .ownInstance) }
         if let key, stored == nil, !key.isOfNode,

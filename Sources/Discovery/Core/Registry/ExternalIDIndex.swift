@@ -25,10 +25,17 @@ struct ExternalIDIndex {
     func slots(of name: UInt64) -> [Slot] { table[name] ?? [] }
 
     /// Whether an instance has the name, or has had it.
-    func hasKnown(_ name: UInt64) -> Bool { table[name] != nil || removal(of: name) != .min }
+    func hasKnown(_ name: UInt64) -> Bool { table[name] != nil || removal(name) != .min }
 
-    func removal(of name: UInt64) -> WallTime {
-        removals.newer[name] ?? removals.older[name] ?? .min
+    /// When the name of a host last lost an instance of this key's app.
+    func removal(of name: UInt64, in key: InstanceKey) -> WallTime { removal(join(name, key)) }
+
+    private func removal(_ entry: UInt64) -> WallTime {
+        removals.newer[entry] ?? removals.older[entry] ?? .min
+    }
+
+    private func join(_ name: UInt64, _ key: InstanceKey) -> UInt64 {
+        ByteHash.join(name, hash.wide(key.packed.span.extracting(key.application.range)))
     }
 
     /// `old` is nil for a new instance, and `new` for one that goes.
@@ -46,7 +53,7 @@ struct ExternalIDIndex {
             // An instance that keeps the ID has only registered through another proxy.
             if after.contains(where: { $0.subject == subject }) { continue }
             if removals.newer.count == Self.removalsMax { removals = ([:], removals.newer) }
-            removals.newer[name] = wall
+            removals.newer[name == subject ? name : join(name, key)] = wall
         }
         entryCount += after.count - before.count
     }

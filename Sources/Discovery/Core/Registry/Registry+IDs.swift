@@ -57,7 +57,7 @@ extension Registry {
         else { return query.reach == .any && !isHeartbeat ? all : [] }
         // Otherwise a repeated cancel would remove another replica.
         let removed = [Role.address, .registrar].map {
-            externalIDs.removal(of: name(search, query.machine, $0))
+            externalIDs.removal(of: name(search, query.machine, $0), in: self[slot].key)
         }
         if removed.contains(where: { self[slot].registered <= $0 }) { return [] }
         if !ids.isDirect { return all }
@@ -68,14 +68,22 @@ extension Registry {
     /// Rule 3.
     func predecessors(
         _ search: IDSearch, at address: [UInt8], isAlive: (Slot) -> Bool, _ admits: (AppKey) -> Bool
-    ) -> (same: [Slot], others: [Slot]) {
+    ) -> (same: [Slot], replaced: [Slot], elsewhere: [Slot]) {
         let isLocal = search.query.addresses != .unique
         let same = newest(of: services(at: address, as: .address, search, isLocal, admits))
         let others = registered(by: search, isLocal, admits).filter {
             ExternalIDs(self[$0].content)?.hosts.first?.elementsEqual(address) == false
                 && !isAlive($0)
         }
-        return (same, others)
+        guard same.isEmpty, search.query.addresses == .unknown else { return (same, others, []) }
+        return (same, others, services(at: address, as: .address, search, false, admits))
+    }
+
+    /// All that the machine has with the ID. `isLocal`: only in the node's zone.
+    func allServices(_ search: IDSearch, isLocal: Bool, _ admits: (AppKey) -> Bool) -> [Slot] {
+        let machine = search.query.machine
+        return services(at: machine, as: .address, search, isLocal, admits)
+            + services(at: machine, as: .registrar, search, isLocal, admits)
     }
 
     /// The machine's service in each app, whoever may write it.
@@ -95,7 +103,7 @@ extension Registry {
     }
 
     /// The latest other service of the app that the same machine has registered with the ID.
-    func successor(of slot: Slot, inAnyZone: Bool) -> Instance? {
+    func successor(of slot: Slot, inAnyZone: Bool) -> Slot? {
         let old = self[slot]
         guard let ids = ExternalIDs(old.content), let id = ids.ids.first, let machine = ids.machine
         else { return nil }
@@ -104,7 +112,7 @@ extension Registry {
             purpose: .other)
         let zone = String(decoding: old.key.packed[old.key.zone.range], as: UTF8.self)
         let all = registered(by: search(for: query, in: zone), !inAnyZone) { $0 == old.key.app }
-        return newest(of: all).first.flatMap { $0 == slot ? nil : self[$0] }
+        return newest(of: all).first.flatMap { $0 == slot ? nil : $0 }
     }
 
     private func isDead(_ instance: Instance, at wall: WallTime) -> Bool {

@@ -16,6 +16,7 @@ struct Removals {
     private var cancels: Tombstones
     private var evictions: Tombstones
     private var lapsed = LapsedRecords()
+    var orders = CancelledOrders()
     private let overdueAfter: Int64
     private let lapsedLifetime: Int64
 

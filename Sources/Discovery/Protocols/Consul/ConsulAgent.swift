@@ -102,21 +102,20 @@ struct ConsulAgent {
                     hostname: service.hostname)
             else { throw Rejection("Invalid service name") }
             let former = found.replaced + (found.instance.map { [$0] } ?? [])
-            let inMaintenance = former.first { $0.orders.maintenance != nil }
-            var parts = service.parts
-            if let inMaintenance, inMaintenance.key != key, !replacesChecks {
-                parts.metadata.append(
-                    Orders.Kind.maintenance.entry(inMaintenance.orders.maintenance))
-            }
-            var registration = try checks.registration(of: key, serviceID: id, parts, context)
+            var registration = try checks.registration(
+                of: key, serviceID: id, service.parts, context)
             registration.replaces = former.map(\.key)
+            registration.follows = found.elsewhere.map(\.key)
             // To Consul a maintenance is one of the checks.
-            registration.endsMaintenance = replacesChecks && inMaintenance != nil
+            registration.endsMaintenance =
+                replacesChecks
+                && (former + found.elsewhere).contains { $0.orders.maintenance != nil }
             return .operation(.register(registration))
         }
     }
 
-    /// The node may not have heard of the caller's last register, so the ID gets a tombstone too.
+    /// The node may not have heard of the caller's last register, so the ID gets a tombstone too,
+    /// unless that would also hit services which stay.
     func deregister(service id: String) throws(Rejection) -> Decoded {
         let asked = try idQuery(.service(id), .other)
         return .lookup(.id(asked)) { found, batch throws(Rejection) in
@@ -124,9 +123,9 @@ struct ConsulAgent {
             let isInAnyZone =
                 rule.addresses == .unique || (rule.addresses == .unknown && found.instance == nil)
             var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
-            cancellation.idTombstones = IDTombstone.keys(
+            cancellation.tombstones = IDTombstone.keys(
                 of: asked, in: isInAnyZone ? nil : Array(context.node.zone.utf8),
-                scopes: found.scopes)
+                scopes: found.hasSiblings ? [] : found.scopes)
             return .operation(.cancel(cancellation))
         }
     }

@@ -87,6 +87,8 @@ extension EurekaRecord {
         if let secure = own.first(where: { $0.scheme == "https" }) {
             securePort = Port(number: secure.port, isEnabled: true)
         }
-        texts = ["vipAddress": facts.appid, "secureVipAddress": facts.appid]
+        // Behind a comma, the name could list the instance under another app's VIP.
+        let vip = facts.appid.replacing(",", with: "%2C")
+        texts = ["vipAddress": vip, "secureVipAddress": vip]
     }
 }

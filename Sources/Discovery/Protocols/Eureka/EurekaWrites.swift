@@ -24,7 +24,7 @@ struct EurekaWrites {
             }
             let isForcedUp = (old.map(EurekaStatus.override) ?? sent.override) == .up
             let registration = Registration(
-                key: try key(of: old, orElse: sent.id, in: app),
+                key: try Self.key(of: found),
                 content: try sent.content(override: old == nil ? sent.override : nil, context),
                 status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
@@ -49,8 +49,9 @@ struct EurekaWrites {
         return .lookup(.host(app, hostname: id)) { found, batch throws(Rejection) in
             try found.checkComplete()
             if id.isEmpty { return .text(404, "") }
-            let key = try key(of: found.instance, orElse: id, in: app)
-            return .operation(.cancel(Cancellation(key: batch.store(key.packed))))
+            var cancellation = Cancellation(key: batch.store(try Self.key(of: found).packed))
+            if found.missesPeer { cancellation.tombstones = Array(found.absentKeys.dropFirst()) }
+            return .operation(.cancel(cancellation))
         }
     }
 
@@ -88,15 +89,10 @@ struct EurekaWrites {
             status: status == instance.clientStatus ? nil : status)
     }
 
-    /// A new instance is in the node's zone.
-    private func key(of known: Instance?, orElse id: [UInt8], in app: AppKey) throws(Rejection)
-        -> InstanceKey
-    {
-        if let known { return known.key }
-        let key = InstanceKey(
-            env: Array(context.node.env.utf8), appid: Array(app.packed[app.appid.range]),
-            zone: Array(context.node.zone.utf8), hostname: id)
-        guard let key else { throw Rejection("the instanceId is too long") }
+    private static func key(of found: LookupResult) throws(Rejection) -> InstanceKey {
+        guard let key = found.instance?.key ?? found.absentKeys.first else {
+            throw Rejection("the instanceId is too long")
+        }
         return key
     }
 
