@@ -19,6 +19,8 @@ struct SourceWrite {
     /// The hosts that held the instance then. If one of them has removed it since, it knows of the
     /// cancel.
     var holders: [Int] = []
+    /// When the instance that the node held before was registered.
+    var registered: Int64?
     var isAcknowledged = false
     /// The processes that had the write when it was acknowledged.
     var witnesses: [(host: Int, incarnation: Int)] = []
@@ -42,6 +44,12 @@ struct Oracle {
 
     mutating func change(_ number: Int, _ change: (inout SourceWrite) -> Void) {
         change(&writes[number])
+    }
+
+    /// Whether the write is a `set` of a register that a cancel may have ended.
+    func mayBeCancelled(_ write: SourceWrite) -> Bool {
+        guard write.kind == .set, let registered = write.registered else { return false }
+        return writes(of: write.key).contains { $0.kind == .cancel && $0.version >= registered }
     }
 
     func writes(of key: InstanceKey) -> [SourceWrite] {

@@ -55,7 +55,8 @@ extension World {
         let write = SourceWrite(
             number: writing.number, kind: writing.kind, key: writing.key, version: version,
             signature: signature, host: writing.host.index, incarnation: writing.host.incarnation,
-            time: now, healthy: writing.peers.filter(\.isReachable), holders: writing.holders)
+            time: now, healthy: writing.peers.filter(\.isReachable), holders: writing.holders,
+            registered: writing.before?.registered.nanoseconds)
         oracle.add(write)
         trace.fold(version)
         trace.add(
