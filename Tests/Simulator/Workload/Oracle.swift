@@ -21,6 +21,8 @@ struct SourceWrite {
     var holders: [Int] = []
     /// When the instance that the node held before was registered.
     var registered: Int64?
+    /// The time of its node. A cancel without effect may be kept by name in this version.
+    var wall = Int64.min
     var isAcknowledged = false
     /// The processes that had the write when it was acknowledged.
     var witnesses: [(host: Int, incarnation: Int)] = []

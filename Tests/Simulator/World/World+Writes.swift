@@ -56,7 +56,7 @@ extension World {
             number: writing.number, kind: writing.kind, key: writing.key, version: version,
             signature: signature, host: writing.host.index, incarnation: writing.host.incarnation,
             time: now, healthy: writing.peers.filter(\.isReachable), holders: writing.holders,
-            registered: writing.before?.registered.nanoseconds)
+            registered: writing.before?.registered.nanoseconds, wall: writing.wall)
         oracle.add(write)
         trace.fold(version)
         trace.add(
