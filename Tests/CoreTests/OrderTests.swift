@@ -269,5 +269,11 @@ import Testing
         cluster.wait(2 * Duration.second)
         #expect(go.records.map { $0.state?.statusForGoNodes } == [.waiting, .waiting])
         #expect(go.records.allSatisfy { $0.state?.listeningFor != nil })
+        // The Go node has missed both, and goes on renewing its own version.
+        cluster.wait(40 * Duration.second)
+        go.forget()
+        #expect(node.renew("a", sender: .ownZone, version: 1)?.code == -409)
+        cluster.settle()
+        #expect(go.records.map(\.silence) == [0])
     }
 }

@@ -65,7 +65,7 @@ extension World {
     /// Does what a protocol would: looks the name up, and sends the write that follows.
     func carryOut(_ action: Tenant.Action, of tenant: Tenant, at host: Host) {
         guard let own = host.own, host.isListening, !host.isPaused, !host.isStopping,
-            options.goNodes.isEmpty, !options.faults.contains(.releases)
+            hasChecks, options.goNodes.isEmpty, !options.faults.contains(.releases)
         else { return }
         let (query, key) = (tenant.query(for: action), tenant.key)
         let lookup: Lookup =

@@ -17,6 +17,15 @@ extension Node {
         legacy.noteOverruled(key, at: step.now)
     }
 
+    /// Called when a Go node has renewed another version. With a drain, this node's own reissues
+    /// cause that. The client is alive all the same, and only for a living one is the drain sent.
+    mutating func noteConflictingRenewal(of slot: Slot, from sender: Sender, in step: inout Step) {
+        let key = registry[slot].key
+        guard registry.drains.holds(key.drain) else { return }
+        noteHeartbeat(of: slot, age: 0, from: sender, in: &step)
+        cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
+    }
+
     mutating func repeatOverrulings(at now: Instant) {
         while let key = legacy.nextRepeat(at: now) {
             cluster.replicate(key, toPeersLacking: .exchange, at: now)

@@ -11,6 +11,7 @@ extension Node {
             let conflict = renewal.conflict(
                 with: registry[slot], renewed: registry.slots[Int(slot)].renewed)
         {
+            noteConflictingRenewal(of: slot, from: renewal.sender, in: &step)
             return conflict
         }
         if let check = renewal.check {
