@@ -60,7 +60,7 @@ import Testing
             find(from: "10.0.0.7") == "none" && find(from: "10.0.0.7", reach: .any) == "sh001/a")
         node.wait(10 * Duration.second)
         #expect(find(from: "10.0.0.7") == "sh001/a" && find(from: "10.0.0.7", .heartbeat) == "none")
-        // It waits for its first heartbeat.
+        // The service waits for its first heartbeat.
         _ = node.register("a", status: .waiting, metadata: metadata)
         #expect(find(from: "10.0.0.7") == "none")
     }

@@ -13,7 +13,7 @@ final class OrderChecker: Checker {
     private enum Order: Equatable {
         /// `nil`: none is in effect. An order's value is the time at which it was given.
         case known([UInt8]?)
-        /// It was given at a node that had missed the service's deregister.
+        /// The order was given at a node that had missed the service's deregister.
         case unknown
     }
 

@@ -92,7 +92,7 @@ struct Cluster {
 
     func wall(at instant: Instant) -> WallTime { clock.wall(at: instant) }
 
-    /// This node's first.
+    /// The zones of all nodes, this one's first.
     var zones: [String] { [zone] + Set(peers.map(\.zone)).subtracting([zone]).sorted() }
 
     /// Whether a peer takes the higher version, whatever register that rests on.

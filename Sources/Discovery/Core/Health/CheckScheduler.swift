@@ -44,7 +44,7 @@ struct CheckScheduler {
     /// matter.
     var hidden: [UInt64: [Int]] = [:]
     var doubt = Doubt()
-    /// Of the instances that this node checks.
+    /// The instances that have just failed the checks of this node.
     var newlyFailed: [Slot] = []
 
     init(id: NodeID, settings: NodeSettings, hashSeed: UInt64, now: Instant) {

@@ -1,6 +1,6 @@
 /// Keeps a cancel by ID for a service that the node has not heard of yet.
 ///
-/// It is an ordinary cancel of a key that no instance has, so every release stores it and passes it
+/// The tombstone is an ordinary cancel of a key that no instance has, so every release passes it
 /// on. The key's hostname is the machine and the ID, and its appid the scope: the apps that the
 /// caller may write. Where it meets a service with an earlier register, that is cancelled in turn.
 package enum IDTombstone {

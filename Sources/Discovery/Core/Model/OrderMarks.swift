@@ -1,6 +1,6 @@
 /// How orders stand in a record: as metadata, and as status 2 while they keep the instance out.
 ///
-/// That is how release 1.1 stores them, so an order given at either release holds at both. This
+/// Release 1.1 stores them so, and an order given at either release therefore holds at both. This
 /// file alone makes and reads that form.
 extension Orders.Kind {
     fileprivate var key: String {

@@ -11,7 +11,7 @@ extension Registry {
         let query: IDQuery
         /// The hash of env and ID.
         let subject: UInt64
-        /// That of the node.
+        /// The node's zone.
         let zone: [UInt8]
     }
 

@@ -32,7 +32,7 @@ enum AgentList: ResponseEncoder {
         return ResponseHead(status: 200, contentType: ConsulList.contentType)
     }
 
-    /// Those of the node's zone come last, so that they win where IDs repeat.
+    /// Services of the node's zone come last, so that they win where IDs repeat.
     private static func entries(of machine: Machine, in view: CatalogView) -> [ConsulEntry] {
         let all = view.apps.flatMap(\.instances).filter { $0.isRegistered(at: machine.address) }
         let others = machine.includesOtherZones ? all.filter { $0.zone != machine.zone } : []

@@ -164,7 +164,7 @@ struct ConsulAgent {
     {
         let report = ConsulCheck.Report(state, output: output ?? query.text("note"))
         let asked = try idQuery(.ttl(id), .heartbeat)
-        // This does not wait until the node is ready: the refusal is what fills it.
+        // A heartbeat does not wait until the node is ready: the refusal is what fills it.
         return .lookup(.id(asked)) { found, batch in
             guard let instance = found.instance else {
                 return .text(

@@ -126,7 +126,7 @@ struct ConsulEntry: Encodable {
         checks = Self.checks(of: instance, own, node, service)
     }
 
-    /// Of an instance that another protocol has registered, one check stands for all.
+    /// One check stands for all those of an instance that another protocol has registered.
     private static func checks(
         of instance: Instance, _ own: ConsulChecks, _ node: Machine, _ service: Service
     ) -> [Check] {
