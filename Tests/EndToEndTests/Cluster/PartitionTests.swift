@@ -166,9 +166,9 @@ extension EndToEndTests {
                         #expect(took < 0.5, "\(took) s")
                         hosts.insert(host)
                     }
-                    if let gone = hosts.min(), try group[node].cancel(gone).code == 0 {
-                        hosts.remove(gone)
-                    }
+                    let gone = try #require(try hosts.intersection(group[node].hostnames()).min())
+                    #expect(try group[node].cancel(gone).code == 0)
+                    hosts.remove(gone)
                 }
             }
             for proxy in proxies { proxy.set(.open) }

@@ -47,17 +47,18 @@ import Testing
     private func accepts(_ decode: () throws -> Decoded) throws -> Bool {
         var batch = Batch()
         let registration: Registration
+        let now = Moment(wall: Duration.day, monotonic: 0)
+        var node = Node(settings: context.node, id: context.id, seed: 1, now: now)
         do {
-            guard case .lookup(_, let then) = try decode(),
-                case .operation(.register(let decoded), _) = try then(LookupResult(), &batch)
+            guard case .lookup(let lookup, let then) = try decode(),
+                case let found = node.lookUp(lookup, admits: { _ in true }),
+                case .operation(.register(let decoded), _) = try then(found, &batch)
             else { throw Failure("no register, \(seed)") }
             registration = decoded
         } catch let rejection as Rejection {
             #expect(!rejection.message.isEmpty)
             return false
         }
-        let now = Moment(wall: Duration.day, monotonic: 0)
-        var node = Node(settings: context.node, id: context.id, seed: 1, now: now)
         var effects: [Effect] = []
         let query = Query(.apps(batch.store(apps: [(registration.key.app, 0)]), .anyStatus))
         batch.inputs = [
