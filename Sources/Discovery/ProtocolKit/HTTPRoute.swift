@@ -68,11 +68,6 @@ extension Decoded {
         .response(Response(status: status, text: text))
     }
 
-    /// Cancels the instance.
-    package static func cancel(_ instance: Instance, in batch: inout Batch) -> Decoded {
-        .operation(.cancel(Cancellation(key: batch.store(instance.key.packed))))
-    }
-
     /// Renews the instance.
     package static func renew(_ instance: Instance, in batch: inout Batch) -> Decoded {
         .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
