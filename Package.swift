@@ -21,7 +21,7 @@ let strict: [SwiftSetting] =
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
     api("Bilibili", uses: ["OpenAPIFile"], exclude: ["Files"]),
-    api("Consul"),
+    api("Consul", uses: ["DiscoveryFilter"]),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
     api("DNS"),
     api("Envoy"),
@@ -79,6 +79,8 @@ let package = Package(
         .target(
             name: "DiscoveryWire", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
             path: "Sources/Discovery/Wire", swiftSettings: strict),
+        // The language of Consul's `?filter=`: pure, no imports.
+        .target(name: "DiscoveryFilter", path: "Sources/Discovery/Filter", swiftSettings: strict),
         // SQLite. Only DiscoveryStore may import it.
         .systemLibrary(
             name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
