@@ -195,10 +195,10 @@ tsan: deps
 fuzz: deps
 	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
-	    FOREIGN_FUZZ_SEED=$$seed \
+	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
 	    $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
 
-# Run libFuzzer on the parsers of files and of the exchange for FUZZ_SECONDS.
+# Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
 fuzz-files: deps
 	SWIFT=$(SWIFT) Tests/fuzz.sh $(FUZZ_SECONDS)
 

@@ -187,6 +187,9 @@ let package = Package(
             name: "CoreTests", dependencies: ["DiscoveryCore", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
+            name: "FilterTests", dependencies: ["DiscoveryFilter", "DiscoveryCore", "TestSupport"],
+            swiftSettings: strict),
+        .testTarget(
             name: "GoNodesTests", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
             swiftSettings: strict),
         .testTarget(
@@ -280,7 +283,10 @@ if Context.environment["DISCOVERY_FUZZ"] == "1" {
     package.targets.append(
         .executableTarget(
             name: "fuzz-files",
-            dependencies: ["DiscoveryServer", "DiscoveryShared", "DiscoveryCore", "DiscoveryWire"],
+            dependencies: [
+                "DiscoveryServer", "DiscoveryShared", "DiscoveryCore", "DiscoveryWire",
+                "DiscoveryFilter",
+            ],
             path: "Tests/Fuzz", swiftSettings: warnings,
             linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))
 }

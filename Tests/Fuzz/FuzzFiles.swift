@@ -4,8 +4,8 @@ internal import DiscoveryWire
 
 @testable internal import DiscoveryServer
 
-/// The entry point of libFuzzer. Gives the same bytes to every parser of files, and to the readers
-/// of the exchange. Errors are expected; a trap or a report of a sanitizer is a finding.
+/// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
+/// the exchange, and to filters. Errors are expected; a trap or a sanitizer's report is a finding.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -27,6 +27,7 @@ private let machine = Machine(
     cores: 2, filesMax: 10_000, hostName: "h", addresses: ["10.0.0.1"], memoryMegabytes: 1_000)
 
 private func parse(_ text: String) {
+    fuzzFilter(text)
     _ = Template(text, apps: ["a"]).filled([:], isRaw: false)
     guard
         case .success(let file) = Result(catching: { try ConfigurationFile(path: "f", text: text) })

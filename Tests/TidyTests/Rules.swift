@@ -55,6 +55,9 @@ enum Rules {
             if file.isUnder("Sources/Discovery/Core") {
                 return "Core imports nothing: pass in what \(module) would give"
             }
+            if file.isUnder("Sources/Discovery/Filter") {
+                return "Filter imports nothing: pass in what \(module) would give"
+            }
             if module == "CLibevent", !file.isUnder("Sources/Discovery/HTTP") {
                 return "only Sources/Discovery/HTTP may import CLibevent: ask HTTP for it"
             }

@@ -9,7 +9,7 @@ package struct Filter: Hashable, Sendable {
     /// Parentheses and braces within one another; also the groups of a regular expression.
     package static let depthMax = 32
     /// The compiled size of all regular expressions of a filter together.
-    package static let instructionsMax = 1_000
+    package static let instructionsMax = 512
 
     package let text: String
     private let expression: Expression
@@ -30,8 +30,8 @@ package struct Filter: Hashable, Sendable {
         return matches(value, steps: &steps)
     }
 
-    /// `steps` grows by the work done, so that tests can bound it without a clock.
-    func matches(_ value: FilterValue, steps: inout Int) -> Bool {
+    /// `steps` grows by the work done, so that a caller can bound its sum without a clock.
+    package func matches(_ value: FilterValue, steps: inout Int) -> Bool {
         var evaluator = Evaluator(value)
         defer { steps += evaluator.steps }
         return evaluator.holds(expression)

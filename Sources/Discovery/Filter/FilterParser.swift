@@ -81,18 +81,22 @@ struct FilterParser {
         scanner.take("_") ? nil : try scanner.variable()
     }
 
-    /// No word is reserved: `all in Tags` asks for the tag "all". A word is therefore a keyword only
-    /// if no whole comparison begins with it.
+    /// No word is reserved: `all in Tags` asks for the tag "all". A word is therefore a keyword
+    /// only if no whole comparison begins with it, or it is the first `not` of `not not in Tags`.
     private mutating func takeKeyword(_ word: String) -> Bool {
         var after = scanner
         guard after.take(word) else { return false }
-        var ahead = scanner
-        if case .success = Result(catching: { try Comparison(from: &ahead) }),
-            ahead.isAtEnd || ["and", "or", ")", "}"].contains(where: { ahead.take($0) })
-        {
-            return false
-        }
+        var second = after
+        guard (word == "not" && second.take("not")) || !isAtComparison else { return false }
         scanner = after
         return true
+    }
+
+    private var isAtComparison: Bool {
+        var ahead = scanner
+        guard case .success = Result(catching: { try Comparison(from: &ahead) }) else {
+            return false
+        }
+        return ahead.isAtEnd || ["and", "or", ")", "}"].contains { ahead.take($0) }
     }
 }

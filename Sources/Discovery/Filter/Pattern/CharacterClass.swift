@@ -42,21 +42,26 @@ struct CharacterClass: Sendable {
     /// A POSIX class, or with `d`, `s` or `w` one of Perl. Case is folded before the negation, so
     /// that `(?i)[[:^lower:]]` has no letter.
     static func named(_ name: String, isNegated: Bool, ignoresCase: Bool) -> Ranges? {
-        guard let ends = names[name].map({ $0.unicodeScalars.map(\.value) }) else { return nil }
-        var ranges = stride(from: 0, to: ends.count, by: 2).map { ends[$0]...ends[$0 + 1] }
-        if ignoresCase { ranges = withASCIICases(ranges) }
+        guard let ranges = (ignoresCase ? foldedNames : names)[name] else { return nil }
         guard isNegated else { return ranges }
         var gaps: Ranges = []
         var next: UInt32 = 0
-        for range in merged(ranges) {
+        for range in ranges {
             if next < range.lowerBound { gaps.append(next...range.lowerBound - 1) }
             next = range.upperBound + 1
         }
         return gaps + [next...scalarMax]
     }
 
-    /// The first and the last scalar of each range.
-    private static let names = [
+    private static let foldedNames = names.mapValues { merged(withASCIICases($0)) }
+
+    private static let names: [String: Ranges] = ends.mapValues {
+        let ends = $0.unicodeScalars.map(\.value)
+        return stride(from: 0, to: ends.count, by: 2).map { ends[$0]...ends[$0 + 1] }
+    }
+
+    /// The first and the last scalar of each range, in rising order.
+    private static let ends = [
         "d": "09", "s": "\t\n\u{C}\r  ", "w": "09AZ__az",
         "[:alnum:]": "09AZaz", "[:alpha:]": "AZaz", "[:ascii:]": "\0\u{7F}", "[:blank:]": "\t\t  ",
         "[:cntrl:]": "\0\u{1F}\u{7F}\u{7F}", "[:digit:]": "09", "[:graph:]": "!~",
