@@ -32,7 +32,9 @@ import Testing
         #expect(rig["d1"].listed == ["b"])
     }
 
-    @Test(arguments: [CheckRun.Result.status(429), .status(302), .skipped("no file is left")])
+    @Test(arguments: [
+        CheckRun.Result.status(429), .inconclusive("answers 304"), .skipped("no file is left"),
+    ])
     func `a warning is shown, and takes nobody out`(result: CheckRun.Result) {
         rig.results["a"] = result
         rig.register("a", "/ interval=1s")

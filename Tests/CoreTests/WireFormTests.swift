@@ -12,7 +12,7 @@ import Testing
         (.portRefuses(8080), "port 8080 refuses connections"),
         (.check(http, status: 503), "http://h/up answers 503"),
         (.check(http, status: 429), "http://h/up answers 429"),
-        (.check(http, status: 302), "http://h/up answers 302, and redirects are not followed"),
+        (.check(http, status: 302), "http://h/up answers 302"),
         (.check(http, "refuses connections"), "http://h/up refuses connections"),
         (.skipped(http, because: "no rule"), "http://h/up is not checked: no rule"),
         (.expired(ttl), "ttl of 90s has run out"),

@@ -119,6 +119,10 @@ import Testing
                     ProbeLimits.perTargetMax,
                     ProbeLimits.perTargetMax * times(ProbeLimits.targetWindow, in: Duration.second),
                 ],
+                "redirects": [
+                    CheckHop.redirectsMax, RedirectBudget.totalMax, RedirectBudget.tlsCost,
+                    RedirectBudget.perTargetMax,
+                ],
                 "addresses of a name": [CheckRunner.addressesMax, NameCache.threadsMax],
                 "bytes of a response": [
                     PortProbe.headBytesMax >> 10, PortProbe.bodyBytesMax >> 10,

@@ -89,8 +89,11 @@ extension SideBySideTests {
                 ("SSH-2.0-x\r\n", "critical: URL fails: the response is not HTTP/1"),
                 (
                     "HTTP/1.1 302 Found\r\nLocation: /next\r\n\r\n",
-                    "warning: URL answers 302, and redirects are not followed"
+                    "warning: URL redirects to ORIGIN, which answers 302 after 5 redirects"
                 ),
+                ("HTTP/1.1 304 X\r\n\r\n", "warning: URL answers 304"),
+                ("HTTP/1.1  503 X\n\n", "critical: URL answers 503"),
+                ("HTTP/1.1 200 OK\r\n", "critical: URL fails: the response stops within its head"),
                 ("HTTP/1.1 103 Early\r\n\r\nHTTP/1.0 500 X\r\n\r\n", "critical: URL answers 500"),
                 ("HTTP/1.1 500 X\r\nContent-Length: 99999999\r\n\r\n", "critical: URL answers 500"),
             ] as [(String?, String)])
@@ -102,10 +105,9 @@ extension SideBySideTests {
             #expect(
                 try node.register("a", at: service.url, check: "/ timeout=300ms \(quick)").code == 0
             )
-            #expect(
-                try eventually { try node.mark() == mark.replacing("URL", with: service.url + "/") }
-            )
-            #expect(!service.requests.contains { $0.contains("/next") })
+            let expected = mark.replacing("URL", with: "ORIGIN/")
+                .replacing("ORIGIN", with: service.url)
+            #expect(try eventually { try node.mark() == expected })
         }
 
         /// The service is the TLS port of a second node, which answers 200 to `nodes`.

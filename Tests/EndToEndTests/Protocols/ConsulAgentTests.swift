@@ -165,10 +165,8 @@ extension SideBySideTests {
             #expect(
                 request.hasPrefix("HEAD /up ") && request.contains("\r\nAuthorization: hush\r\n"))
             #expect(request.ranges(of: "Host: ").count == 1 && request.contains("Host: web\r\n"))
-            service.answer(status: 302)
-            #expect(try eventually { try passing() == ["127.0.0.1"] })
             service.answer(status: 200)
-            #expect(try eventually { try !node.get("/v1/health/checks/web").text.contains("302,") })
+            #expect(try eventually { try passing() == ["127.0.0.1"] })
             let added = #"{"Name":"t","ServiceID":"web","TTL":"1h","Status":"passing"}"#
             #expect(try node.agent("check/register", added).status == 200)
             #expect(
@@ -220,7 +218,7 @@ extension SideBySideTests {
                 (#""Tags":["\#(String(repeating: "a", count: 50_000))"]"#, "48000 bytes"),
                 (
                     #""Check":{"HTTP":"http://a/","Interval":"1s","Method":"POST"}"#,
-                    "Method must be"
+                    "checks.unsafe_methods"
                 ),
                 (
                     #""Check":{"HTTP":"http://a/","Interval":"1s","Header":{"A":["\r\n"]}}"#,

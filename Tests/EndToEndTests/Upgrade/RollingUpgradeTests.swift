@@ -155,6 +155,52 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try expect(group) { try $0.hostnames("web") == [] }
     }
 
+    @Test func `the release shows the state of a check that it cannot make, and keeps its secrets`()
+        throws
+    {
+        if isFromFirstRelease { return }
+        let seats = try (0..<2).map { index in
+            let port = try ReservedPort()
+            return NodeGroup.Seat(
+                name: "\(index)", zone: "sh001", port: port, address: port.address)
+        }
+        var newKey = ""
+        let group = try NodeGroup(seats, starts: false) { [folder] seat in
+            NodeGroup.settings(
+                of: seat, among: seats, NodeGroup.allowed,
+                "[store]\nfolder = \"\(folder.path(of: seat.name))\"\n"
+                    + NodeProcess.foreignProtocols + NodeProcess.allowsLoopback + newKey)
+        }
+        func start(_ index: Int, isNew: Bool) throws -> NodeProcess {
+            newKey = isNew ? "unsafe_methods = true\n" : ""
+            return try group.start(index, program: isNew ? nil : released)
+        }
+        func count(at node: NodeProcess) throws -> Int {
+            try node.get("/v1/health/service/web?passing").json.list.count
+        }
+        let (new, _) = (try start(0, isNew: true), try start(1, isNew: false))
+        try group.waitUntilMet()
+        let service = try CheckedService()
+        let checks = """
+            [{"HTTP":"\(service.url)","Method":"POST","Body":"hush","Interval":"1s"},
+            {"TTL":"1h","Status":"passing"}]
+            """
+        try new.agent("service/register", #"{"Name":"web","Port":1,"Checks":\#(checks)}"#)
+        try expect(group) { try count(at: $0) == 1 }
+        service.answer(status: 503)
+        try expect(group) { try count(at: $0) == 0 }
+        // Back at the release, the node takes itself for the owner, and runs the stand-in.
+        #expect(try group[0].stop() == .exited(0) && group[1].stop() == .exited(0))
+        let old = try start(0, isNew: false)
+        #expect(try eventually { try old.metric("discovery_check_runs_total") > 0 })
+        #expect(try count(at: old) == 0 && old.hostnames("web").count == 1)
+        #expect(old.stop() == .exited(0))
+        service.answer(status: 200)
+        _ = (try start(0, isNew: true), try start(1, isNew: false))
+        try expect(group) { try count(at: $0) == 1 }
+        #expect(service.requests.allSatisfy { $0.hasPrefix("POST ") && $0.hasSuffix("hush") })
+    }
+
     /// Without peers, only the store can bring anything back.
     @Test func `a single node goes there and back, and keeps what both releases took`() throws {
         let group = try startGroup(["sh001"])

@@ -88,6 +88,26 @@ import Testing
         #expect(expected.map { objection?.contains($0) == true } ?? (objection == nil))
     }
 
+    @Test(
+        arguments: [
+            ("192.0.2.7", "192.0.2.0/24", false, "checks.unsafe_methods"),
+            ("name.example", "", false, "checks.unsafe_methods"),
+            ("127.0.0.1", "", true, "checks.allow must have 192.0.2.7"),
+            ("127.0.0.1", "192.0.2.0/24", true, nil),
+        ] as [(String, String, Bool, String?)], [false, true])
+    func `a POST or a body needs the setting and an allowed network`(
+        row: (host: String, allow: String, isOn: Bool, cause: String?), hasBody: Bool
+    ) throws {
+        let policy = ProbePolicy(
+            allow: [AddressRange(row.allow)].compactMap(\.self), ownAddresses: [], ownPorts: [],
+            allowsUnsafeMethods: row.isOn)
+        var check = try Check(foreignURL: Array("http://\(row.host)/".utf8))
+        (check.method, check.hasBody) = (hasBody ? "GET" : "POST", hasBody)
+        let source = [UInt8](repeating: 0, count: 10) + [255, 255, 192, 0, 2, 7]
+        let objection = policy.objection(to: check, source: source)
+        #expect(row.cause.map { objection?.contains($0) == true } ?? (objection == nil))
+    }
+
     @Test func `another machine may use the node's port numbers`() throws {
         #expect(try permits("192.0.2.7:7171", from: "192.0.2.7"))
     }

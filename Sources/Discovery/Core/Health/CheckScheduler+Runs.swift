@@ -69,7 +69,7 @@ extension CheckScheduler {
         table.update(run.index, run.check) { $0.due = now }
         let entry = table[run.index]
         let check = entry.checks[run.check]
-        runs.charge(check.kind == .https ? ProbeLimits.tlsCost : 1, to: lane)
+        runs.charge(check.usesTLS ? ProbeLimits.tlsCost : 1, to: lane)
         step.effects.append(
             .check(
                 CheckRun(
@@ -230,7 +230,7 @@ extension CheckRun.Result {
     var outcome: CheckOutcome {
         switch self {
         case .connected, .status(200..<300): .passed
-        case .status(429), .status(300..<400): .warned
+        case .status(429), .inconclusive: .warned
         case .status, .failed: .failed
         case .silent: .silent
         case .skipped: .skipped
@@ -241,7 +241,8 @@ extension CheckRun.Result {
         switch self {
         case .connected, .status(200..<300): .none
         case .status(let code): .check(check, status: code)
-        case .failed(let problem), .silent(let problem): .check(check, problem)
+        case .inconclusive(let problem), .failed(let problem), .silent(let problem):
+            .check(check, problem)
         case .skipped(let obstacle): .skipped(check, because: obstacle)
         }
     }

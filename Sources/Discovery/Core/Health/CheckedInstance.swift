@@ -106,6 +106,8 @@ struct CheckedInstance {
     /// Whether the only check is the probe of crash detection.
     var isImplicit: Bool { checks[0].isImplicit }
 
+    var hasStandIn: Bool { checks.contains(where: \.hasStandIn) }
+
     var hasFailed: Bool { state == .critical && health?.reason != .awaitingFirstPass }
     var hasTTL: Bool { checks.contains { $0.kind == .ttl } }
 

@@ -29,6 +29,8 @@ struct Roster {
         /// Members that are no seeds, and were evicted while they were unreachable. They may be
         /// behind a partition, which must not make a majority of the rest.
         var forgotten = 0
+        /// Whether all nodes are reachable, and none is a witness.
+        var lacksWitness = false
     }
 
     /// The reachable nodes that can make checks, and this node while it serves.
@@ -56,15 +58,18 @@ struct Roster {
                 changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
                 majoritySince: members.count * 2 > max(size, peak)
                     ? old?.majoritySince ?? now : nil,
-                peak: peak, forgotten: max(0, peak - size))
+                peak: peak, forgotten: max(0, peak - size),
+                lacksWitness: witnesses.isEmpty && members.count >= max(size, peak))
         }
         if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
+        let lacked = zones.mapValues(\.lacksWitness)
         members = new
         all = updated(all, new, size: sizes.values.reduce(0, +))
         zones = Dictionary(
             uniqueKeysWithValues: sizes.map { zone, size in
                 (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
             })
+        if zones.contains(where: { $1.lacksWitness != lacked[$0] }) { hasNewMembers = true }
     }
 
     /// Called when an unreachable node is forgotten, before the next `update`.
@@ -73,10 +78,11 @@ struct Roster {
         zones[zone]?.forgotten += 1
     }
 
-    /// Other zones step in only for a zone without nodes: if one is cut off, they could not reach
-    /// its instances either.
+    /// Other zones step in only for a zone without nodes that can make the declared checks: if one
+    /// is cut off, they could not reach its instances either.
     private func serves(_ member: Member, _ entry: CheckedInstance) -> Bool {
-        member.zone == entry.zone || zones[entry.zone] == nil
+        guard member.zone != entry.zone, let zone = zones[entry.zone] else { return true }
+        return zone.lacksWitness && entry.hasStandIn
     }
 
     /// The node that the source names, in any zone: only it can call that address.
@@ -90,13 +96,14 @@ struct Roster {
     func owner(
         of entry: CheckedInstance, among admits: (Member) -> Bool = { _ in true }
     ) -> Member? {
-        if let host = host(of: entry), admits(host) { return host }
+        let hasStandIn = entry.hasStandIn
+        if let host = host(of: entry), admits(host), host.isWitness || !hasStandIn { return host }
         let hash = ByteHash.common.wide(entry.key.packed.span)
         var best: (member: Member, rank: UInt64)?
-        // Only witnesses make implicit checks.
+        // Only witnesses make implicit checks, and those behind a stand-in.
         for member in members
         where serves(member, entry) && member.callsThisNode && admits(member)
-            && (member.isWitness || !entry.isImplicit)
+            && (member.isWitness || !(entry.isImplicit || hasStandIn))
         {
             let rank = ByteHash.join(hash, member.id.rawValue)
             if rank >= best?.rank ?? 0 { best = (member, rank) }

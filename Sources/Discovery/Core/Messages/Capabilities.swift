@@ -5,7 +5,8 @@ package struct Capabilities: OptionSet, Sendable {
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// The node responds an `Inquiry`, and makes the implicit checks of permanent instances.
+    /// The node responds to an `Inquiry`, and makes the checks that release 1.1 cannot: the
+    /// implicit ones of permanent instances, and those behind a stand-in.
     package static let witness = Capabilities(rawValue: 1)
 
     /// The capabilities of this release.

@@ -5,6 +5,8 @@ package struct CheckRun: Sendable {
     package enum Result: Equatable, Sendable {
         case connected
         case status(Int)
+        /// The service has answered with a redirect that says nothing of its health.
+        case inconclusive(String)
         /// The host has answered, but not as a service does.
         case failed(String)
         /// Nothing has answered, which may be the fault of this node's network.

@@ -6,6 +6,16 @@ package struct Check: Equatable, Sendable {
         case ttl
     }
 
+    /// What a status from 300 to 399 means.
+    package enum Redirects: String, Sendable {
+        /// A redirect is followed. One that leads to no final status is a warning.
+        case lenient
+        /// A redirect is followed, and whatever happens there counts, as in Consul.
+        case strict
+        /// A redirect is a failure.
+        case off
+    }
+
     package var kind: Kind
     /// A name or an IP address, in lower case.
     package var host = ""
@@ -21,18 +31,38 @@ package struct Check: Equatable, Sendable {
     package var method = "GET"
     /// Whether a new instance is critical until its checks have passed.
     package var startsCritical = false
+    package var redirects = Redirects.lenient
+    /// One of `callerAliases`, which the client has written in place of `localhost`.
+    package var alias: String?
+    /// The name that the certificate must have, if not that of the host.
+    package var serverName: String?
+    /// Whether a TCP check makes a TLS handshake.
+    package var shakesHands = false
+    /// Whether the request has a body; see `CheckHeader.bodyName`.
+    package var hasBody = false
+    /// Whether release 1.1 reads a stand-in in place of the check; see `Check+Envelope.swift`.
+    var hasStandIn = false
     /// Whether crash detection has added the check; see `CheckScheduler+Ports.swift`.
     var isImplicit = false
 
-    /// Only methods that change nothing: a client could otherwise use a node to stop other
-    /// services.
-    package static let methods = ["GET", "HEAD", "OPTIONS"]
+    package static let safeMethods = ["GET", "HEAD", "OPTIONS"]
+    /// To a program, these addresses are its own machine.
+    static let callerAliases = ["127.0.0.1", "::1", "0.0.0.0", "::"]
 
-    package var sendsBytes: Bool { kind == .http || kind == .https }
+    package var isHTTP: Bool { kind == .http || kind == .https }
+    package var usesTLS: Bool { kind == .https || shakesHands }
+    package var sendsBytes: Bool { isHTTP || shakesHands }
+    /// Whether the check could change something, so that a client could use a node to stop other
+    /// services. To a server of a protocol with lines, a body is any command.
+    package var isUnsafe: Bool { hasBody || !Self.safeMethods.contains(method) }
     /// 0 for a probe.
     var ttl: Int64 { kind == .ttl ? interval : 0 }
-    /// The value of a `Host` header.
-    package var authority: String {
+    /// The host as the client has written it.
+    package var writtenHost: String { alias ?? host }
+    package var authority: String { authority(of: host) }
+    package var hostHeader: String { authority(of: writtenHost) }
+
+    private func authority(of host: String) -> String {
         let name = host.contains(":") ? "[\(host)]" : host
         return (kind, port) == (.http, 80) || (kind, port) == (.https, 443)
             ? name : "\(name):\(port)"
@@ -63,8 +93,8 @@ extension Check {
 }
 
 /// Why a declaration is malformed.
-struct Malformed: Error {
-    let message: String
+package struct Malformed: Error {
+    package let message: String
 
     init(_ message: String) { self.message = message }
 
@@ -99,6 +129,10 @@ extension Check {
         if text.count > Self.bytesMax { throw Malformed("more than \(Self.bytesMax) bytes") }
         let words = text.split { $0 == 0x20 || (0x09...0x0D).contains($0) }
         let target = Array(words.first ?? [])
+        if let check = try Self.behindStandIn(target) {
+            self = check
+            return
+        }
         if target.starts(with: "ttl=".utf8) {
             if words.count > 1 { throw Malformed("a ttl check has no options") }
             self.init(kind: .ttl, failures: 1)
@@ -107,9 +141,10 @@ extension Check {
         }
         self = try Self.read(target, addresses)
         for word in words.dropFirst() { try set(word) }
+        try readFragment(of: target)
     }
 
-    private static func read(_ target: [UInt8], _ addresses: [[UInt8]]) throws(Malformed) -> Check {
+    static func read(_ target: [UInt8], _ addresses: [[UInt8]]) throws(Malformed) -> Check {
         if target.elementsEqual("tcp".utf8) {
             guard let url = addresses.lazy.compactMap(URLParts.init).first else {
                 throw Malformed("tcp needs an address with a port in addrs")
@@ -142,10 +177,7 @@ extension Check {
     private static func check(
         _ kind: Kind, at url: URLParts, path: ArraySlice<UInt8>
     ) throws(Malformed) -> Check {
-        let host = String(decoding: url.host, as: UTF8.self).lowercased()
-        guard (1...253).contains(url.host.count), url.host.allSatisfy({ $0 < 0x80 }),
-            host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:".contains($0) })
-        else { throw Malformed("\(Malformed.quote(url.host)) is no host name or IP address") }
+        let host = try host(url.host)
         guard path.allSatisfy({ (0x21..<0x7F).contains($0) }) else {
             throw Malformed("the path must be percent-encoded, got \(Malformed.quote(path))")
         }
@@ -155,7 +187,16 @@ extension Check {
             path: kind == .tcp ? "" : slash + String(decoding: path, as: UTF8.self))
     }
 
-    private mutating func set(_ option: ArraySlice<UInt8>) throws(Malformed) {
+    /// Returns the host in lower case.
+    package static func host(_ text: some Collection<UInt8>) throws(Malformed) -> String {
+        let host = String(decoding: text, as: UTF8.self).lowercased()
+        guard (1...253).contains(text.count), text.allSatisfy({ $0 < 0x80 }),
+            host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:".contains($0) })
+        else { throw Malformed("\(Malformed.quote(text)) is no host name or IP address") }
+        return host
+    }
+
+    mutating func set(_ option: ArraySlice<UInt8>) throws(Malformed) {
         let name = String(decoding: option.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
         let value = option.drop { $0 != UInt8(ascii: "=") }.dropFirst()
         let text = String(decoding: value, as: UTF8.self)
@@ -173,7 +214,7 @@ extension Check {
             }
             verifiesCertificate = flag
         case "method":
-            guard sendsBytes, Self.methods.contains(text) else {
+            guard isHTTP, Self.safeMethods.contains(text) else {
                 throw Malformed("method must be GET, HEAD or OPTIONS, and is not for tcp")
             }
             method = text
@@ -188,5 +229,34 @@ extension Check {
                 "\(Malformed.quote(option)) is no option; there are interval, timeout, failures, "
                     + "successes, verify, method and initial")
         }
+    }
+}
+
+/// Reads URLs that were written for other programs: a check of Consul's, or a redirect.
+extension Check {
+    /// Leaves out user and password, escapes what a path may not have, and takes the addresses
+    /// of a program's own machine for the caller's.
+    package init(foreignURL text: [UInt8]) throws(Malformed) {
+        // The text may have a password, so no message quotes it.
+        guard let url = URLParts(text), let kind = Self.kind(of: url) else {
+            throw Malformed("the scheme or the port is wrong, or missing")
+        }
+        let written = url.host.isEmpty ? "localhost" : try Self.host(url.host)
+        let isAlias = Self.callerAliases.contains(written)
+        self.init(kind: kind, host: isAlias ? "localhost" : written, port: url.port)
+        alias = isAlias ? written : nil
+        if kind == .tcp, url.path.count > 1 { throw Malformed("a tcp check has no path") }
+        if kind == .tcp { return }
+        let slash = url.path.first == UInt8(ascii: "/") ? "" : "/"
+        path = slash + Self.escaping(url.path) { !(0x21..<0x7F).contains($0) }
+    }
+
+    /// Percent-encoding. The bytes that stay must be UTF-8.
+    static func escaping(_ text: some Sequence<UInt8>, where escapes: (UInt8) -> Bool) -> String {
+        let digits = Array("0123456789ABCDEF".utf8)
+        let bytes = text.flatMap {
+            escapes($0) ? [UInt8(ascii: "%"), digits[Int($0 >> 4)], digits[Int($0 & 15)]] : [$0]
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }

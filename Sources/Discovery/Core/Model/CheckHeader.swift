@@ -9,7 +9,14 @@ package struct CheckHeader: Equatable, Sendable {
     /// For all headers of an instance together.
     package static let bytesMax = 8 * 1024
     /// These would change how the request is framed.
-    private static let reserved = ["connection", "content-length", "transfer-encoding", "upgrade"]
+    package static let reserved = ["connection", "content-length", "transfer-encoding", "upgrade"]
+    /// A body may be a secret too. For a check with `hasBody`, it travels percent-encoded as the
+    /// last header of this name, which nodes of release 1.1 pass on like any other.
+    package static let bodyName = "Discovery-Body"
+
+    package static func value(ofBody body: String) -> String {
+        Check.escaping(body.utf8) { $0 < 0x20 || $0 == 0x7F || $0 == UInt8(ascii: "%") }
+    }
 
     /// Nil if the header could break a request apart.
     package init?(check: Int, name: String, value: String) {

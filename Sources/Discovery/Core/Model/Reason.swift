@@ -26,8 +26,7 @@ package struct Reason: Equatable, Sendable {
     }
 
     package static func check(_ check: Check, status: Int) -> Reason {
-        let redirect = (300..<400).contains(status) ? ", and redirects are not followed" : ""
-        return .check(check, "answers \(status)\(redirect)")
+        .check(check, "answers \(status)")
     }
 
     package static func skipped(_ check: Check, because obstacle: String) -> Reason {

@@ -127,7 +127,7 @@ extension Node {
 
     private mutating func rejection(of declared: Declarations, _ state: Record.State) -> Outcome? {
         state.checkHeaders.byteCount > CheckHeader.bytesMax
-            ? .refused(.invalid, "the headers of an instance's checks may have 8 KB together")
+            ? .refused(.invalid, "headers and bodies of an instance's checks may have 8 KB in all")
             : checks.rejection(of: declared, from: Source(bytes: state.source))
     }
 

@@ -8,6 +8,8 @@ package enum NameLookup {
     private static let threadCount = Atomic(0)
     /// A cluster has fewer names than that. More threads mean that no name server answers.
     private static let threadsMax = 64
+    /// EAI_NODATA, which the module map of glibc leaves out.
+    private static let noData: Int32 = -5
 
     /// Tells the loop's connections to that host the outcome. False if there is no thread for it.
     static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
@@ -19,16 +21,18 @@ package enum NameLookup {
     }
 
     /// Calls `completion` on another thread with the IP addresses of the host: none if the name
-    /// server says that there is no such name. False if there is no thread for it.
+    /// server says that there is no such name, or that it has no address. False if there is no
+    /// thread for it.
     package static func addresses(
         of host: String, completion: @escaping @Sendable (Result<[String], CallFailure>) -> Void
     ) -> Bool {
-        let unknown = CallFailure.cannotResolve(
-            reason: unsafe String(cString: gai_strerror(EAI_NONAME)))
+        let empty = [EAI_NONAME, noData].map {
+            CallFailure.cannotResolve(reason: unsafe String(cString: gai_strerror($0)))
+        }
         return start(host, port: 0) { outcome in
             completion(
                 outcome.map { $0.map(\.host) }.flatMapError {
-                    $0 == unknown ? .success([]) : .failure($0)
+                    empty.contains($0) ? .success([]) : .failure($0)
                 })
         }
     }

@@ -2,9 +2,10 @@ internal import Glibc
 
 /// What an attempt to connect, and perhaps one request, says of a port.
 package enum ProbeOutcome: Equatable, Sendable {
-    /// A connection without a request was accepted.
+    /// A connection without a request was accepted, with its TLS handshake if there is one.
     case open
-    case status(Int)
+    /// `location`: the value of that header.
+    case status(Int, location: [UInt8]? = nil)
     /// The host has answered with a reset, as it does if nothing listens.
     case refused
     /// What accepts connections fails at TLS or HTTP.
@@ -16,25 +17,25 @@ package enum ProbeOutcome: Equatable, Sendable {
     case notTried(reason: String)
 }
 
-/// A request of which only the status matters.
+/// A request of which only the head of the response matters.
 package struct ProbeRequest: Sendable {
     let bytes: [UInt8]
-    let tls: (authorities: TrustedAuthorities, host: String)?
+    let isHEAD: Bool
 
-    /// Traps if a text would break the request apart. `tls`: nil for plain HTTP.
+    /// Traps if a text would break the request apart. `body`: nil for no `Content-Length`.
     package init(
-        method: String = "GET", target: String, headers: [(name: String, value: String)],
-        tls: (authorities: TrustedAuthorities, host: String)?
+        method: String, target: String, headers: [(name: String, value: String)], body: [UInt8]?
     ) {
-        var text = "\(method) \(target) HTTP/1.1\r\n"
-        for header in headers { text += "\(header.name): \(header.value)\r\n" }
-        bytes = Array((text + "Connection: close\r\n\r\n").utf8)
-        let controls = bytes.count { $0 < 0x20 || $0 == 0x7F }
-        precondition(
-            controls == 2 * (headers.count + 3) && !target.utf8.contains(0x20), "a broken request")
-        self.tls = tls
+        precondition(!(method + target).utf8.contains(0x20), "a broken request")
+        let framing = body.map { [("Content-Length", "\($0.count)")] } ?? []
+        let head = headLines(
+            "\(method) \(target) HTTP/1.1", headers + framing + [("Connection", "close")])
+        (bytes, isHEAD) = (head + "\r\n".utf8 + (body ?? []), method == "HEAD")
     }
 }
+
+/// Whose certificates a probe accepts, and the name or IP address that they must have.
+package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
 
 /// Connects to a port, sends nothing or one request, and closes. Loop thread only. Owned by
 /// `EventLoop.probes` until it has its result.
@@ -44,16 +45,24 @@ package struct ProbeRequest: Sendable {
     static let headBytesMax = 16_384
     static let bodyBytesMax = 32_768
 
+    /// How long the body of a redirect may delay the next request.
+    private static let redirectBodyNanoseconds: UInt64 = 20_000_000
+
     private let request: ProbeRequest?
+    private let security: ProbeTLS?
     private let completion: (ProbeOutcome) -> Void
     private var stage = Stage.dialing
     /// Read to its end if it is short: a close before that would reset the connection.
-    private var reply = CallReply(headBytesMax: headBytesMax, bodyBytesMax: bodyBytesMax)
+    private var reply: ProbeReply
 
     fileprivate init(
-        _ loop: EventLoop, _ request: ProbeRequest?, completion: @escaping (ProbeOutcome) -> Void
+        _ loop: EventLoop, _ request: ProbeRequest?, _ security: ProbeTLS?,
+        completion: @escaping (ProbeOutcome) -> Void
     ) {
-        (self.request, self.completion) = (request, completion)
+        (self.request, self.security, self.completion) = (request, security, completion)
+        reply = ProbeReply(
+            headBytesMax: Self.headBytesMax,
+            bodyBytesMax: request?.isHEAD == true ? 0 : Self.bodyBytesMax)
         super.init(loop)
     }
 
@@ -81,7 +90,7 @@ package struct ProbeRequest: Sendable {
         }
     }
 
-    override func timedOut() { finish(status ?? .timedOut) }
+    override func timedOut() { finish(reply.outcome ?? .timedOut) }
 
     private func dialed(_ code: Int32) {
         switch code {
@@ -93,8 +102,7 @@ package struct ProbeRequest: Sendable {
             return finish(.notTried(reason: String(errno: code)))
         default: return finish(.unreachable(reason: String(errno: code)))
         }
-        guard let request else { return finish(.open) }
-        guard let (authorities, host) = request.tls else { return sendRequest() }
+        guard let (authorities, host) = security else { return sendRequest() }
         tls = TLSSession(authorities, for: host, on: descriptor)
         if tls == nil { return finish(.notTried(reason: "out of memory")) }
         stage = .shakingHands
@@ -112,7 +120,7 @@ package struct ProbeRequest: Sendable {
     }
 
     private func sendRequest() {
-        guard let bytes = request?.bytes else { return }
+        guard let bytes = request?.bytes else { return finish(.open) }
         stage = .reading
         wake(when: send(bytes.span) == .part ? [.readable, .writable] : .readable)
     }
@@ -121,20 +129,18 @@ package struct ProbeRequest: Sendable {
         if sendUnsent() == .all { wake(when: .readable) }
         switch receive() {
         case .nothing: break
-        case .end: finish(status ?? .broken(reason: "the connection ends without a response"))
+        case .end:
+            finish(reply.outcome ?? .broken(reason: "the connection ends without a response"))
         case .bytes(let count):
             let inbox = unsafe loop.inbox
-            do throws(Violation) {
-                _ = try reply.read(unsafe inbox.span.extracting(..<count))
-                if reply.isComplete { finish(.status(reply.status)) }
-            } catch {
-                finish(status ?? .broken(reason: "the response is not HTTP/1"))
+            reply.read(unsafe inbox.span.extracting(..<count))
+            if reply.isComplete, let outcome = reply.outcome { return finish(outcome) }
+            if case .status(300..<400, .some)? = reply.outcome, case .until(let end) = timeLimit {
+                timeLimit = .until(
+                    min(end, loop.monotonicNanoseconds + Self.redirectBodyNanoseconds))
             }
         }
     }
-
-    /// A final status counts, whatever is wrong behind it.
-    private var status: ProbeOutcome? { reply.status >= 200 ? .status(reply.status) : nil }
 
     func finish(_ outcome: ProbeOutcome) {
         release()
@@ -149,15 +155,15 @@ extension EventLoop {
     ///
     /// `completion` is called once, in this thread, and never before `probe` has returned.
     package func probe(
-        _ host: String, port: UInt16, request: ProbeRequest? = nil, timeoutMilliseconds: Int,
-        completion: @escaping (ProbeOutcome) -> Void
+        _ host: String, port: UInt16, request: ProbeRequest? = nil, tls: ProbeTLS? = nil,
+        timeoutMilliseconds: Int, completion: @escaping (ProbeOutcome) -> Void
     ) {
         preconditionOnLoop()
         guard !hasStopped, let address = SocketAddress.literal(host, port: port) else {
             let reason = hasStopped ? "the node stops" : "no IP address"
             return later { completion(.notTried(reason: reason)) }
         }
-        let probe = PortProbe(self, request, completion: completion)
+        let probe = PortProbe(self, request, tls, completion: completion)
         probes[ObjectIdentifier(probe)] = probe
         probe.start(address, timeoutMilliseconds: timeoutMilliseconds)
     }

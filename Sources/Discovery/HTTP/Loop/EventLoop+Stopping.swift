@@ -9,6 +9,7 @@ extension EventLoop {
         (listeners, messagePorts) = ([], [])
         for connection in callPool.values.joined() { connection.fail(.stopped) }
         for probe in probes.values { probe.finish(.notTried(reason: "the node stops")) }
+        for delay in delays.values { delay.cancel() }
         runDeferred()
         for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)

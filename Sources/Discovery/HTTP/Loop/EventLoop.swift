@@ -42,6 +42,7 @@ internal import Glibc
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
     var probes: [ObjectIdentifier: PortProbe] = [:]
+    var delays: [ObjectIdentifier: Delay] = [:]
     /// Counts the connections that the delegate has asked to watch; wraps.
     var watchCount: UInt32 = 0
     /// See `later`.

@@ -61,7 +61,7 @@ struct ConsulCheck: Codable {
 extension ConsulCheck {
     private static let unsupported = [
         "Args", "ScriptArgs", "Script", "DockerContainerID", "GRPC", "H2PING", "UDP", "OSService",
-        "AliasService", "AliasNode", "Body", "TLSServerName", "TCPUseTLS",
+        "AliasService", "AliasNode",
     ]
 
     init(_ object: ConsulObject, id: String) throws(Rejection) {
@@ -77,62 +77,63 @@ extension ConsulCheck {
             removeAfter: try object.milliseconds("DeregisterCriticalServiceAfter"))
         let (ttl, interval) = (try object.milliseconds("TTL"), try object.milliseconds("Interval"))
         if let ttl, interval == nil, !object.has("HTTP"), !object.has("TCP") {
-            declaration = "ttl=\(Self.duration(ttl, in: 1_000...86_400_000))"
+            let length = DurationText.text(milliseconds: min(max(ttl, 1_000), 86_400_000))
+            declaration = "ttl=\(length)"
             report = start == .passing ? nil : Report(start, output: nil)
             return
         }
         guard let interval, ttl == nil, object.has("HTTP") != object.has("TCP") else {
             throw Rejection("Invalid check: it needs either TTL, or Interval with HTTP or TCP")
         }
+        var probe = try ConsulProbe(object)
         let timeout = try object.milliseconds("Timeout") ?? 10_000
-        let options = [
-            "interval=\(Self.duration(interval, in: 1_000...3_600_000))",
-            "timeout=\(Self.duration(timeout, in: 100...30_000))",
-            "failures=\(max(1, try object.integer("FailuresBeforeCritical", in: 0...100) ?? 1))",
-            "successes=\(max(1, try object.integer("SuccessBeforePassing", in: 0...100) ?? 1))",
-        ]
-        declaration =
-            (try Self.target(object) + options + (start == .critical ? ["initial=critical"] : []))
-            .joined(separator: " ")
-        for member in object.has("HTTP") ? try object.map("Header") : [] where member.value != .null
-        {
-            guard let values = ConsulObject.texts(member.value) else {
-                throw Rejection("Invalid check: each value of Header must be a list of strings")
-            }
-            headers? += values.map { (member.name, $0) }
-        }
+        probe.check.interval = Self.duration(interval, in: 1_000...3_600_000)
+        probe.check.timeout = Self.duration(timeout, in: 100...30_000)
+        probe.check.failures = try Self.count("FailuresBeforeCritical", in: object)
+        probe.check.successes = try Self.count("SuccessBeforePassing", in: object)
+        probe.check.startsCritical = start == .critical
+        (declaration, headers) = (probe.check.declaration, probe.headers)
     }
 
-    private static func duration(_ milliseconds: Int, in range: ClosedRange<Int>) -> String {
-        DurationText.text(milliseconds: min(max(milliseconds, range.lowerBound), range.upperBound))
+    private static func duration(_ milliseconds: Int, in range: ClosedRange<Int>) -> Int64 {
+        Int64(min(max(milliseconds, range.lowerBound), range.upperBound)) * Duration.millisecond
     }
 
-    /// The target, and the options that only HTTP has.
-    private static func target(_ object: ConsulObject) throws(Rejection) -> [String] {
-        let (http, tcp) = (try object.text("HTTP"), try object.text("TCP"))
-        let url = http ?? "tcp://\(tcp ?? "")"
-        guard !url.contains(where: \.isWhitespace), let parts = URLParts(Array(url.utf8)),
-            object.has("TCP") || url.lowercased().hasPrefix("http")
-        else { throw Rejection("Invalid check: HTTP must be a URL, and TCP like host:port") }
-        var (bytes, words) = (Array(url.utf8), [String]())
-        // To Consul's client, loopback is its own machine, where the agent runs.
-        let host = String(decoding: parts.host, as: UTF8.self)
-        if ["", "127.0.0.1", "::1"].contains(host) {
-            let brackets = host == "::1" ? 1 : 0
-            bytes.replaceSubrange(
-                parts.host.startIndex - brackets..<parts.host.endIndex + brackets,
-                with: "localhost".utf8)
-        }
-        if try object.flag("TLSSkipVerify"), url.lowercased().hasPrefix("https:") {
-            words.append("verify=false")
-        }
-        if object.has("HTTP"), let method = try object.text("Method")?.uppercased(), method != "GET"
-        {
-            guard Check.methods.contains(method) else {
-                throw Rejection("Invalid check: Method must be GET, HEAD or OPTIONS")
-            }
-            words.append("method=\(method)")
-        }
-        return [String(decoding: bytes, as: UTF8.self)] + words
+    private static func count(_ key: String, in object: ConsulObject) throws(Rejection) -> Int {
+        Int(max(1, try object.integer(key, in: 0...100) ?? 1))
+    }
+}
+
+/// What entries show of the definition.
+extension ConsulCheck {
+    /// "ttl", "http" or "tcp"; empty without a declaration.
+    var type: String {
+        if isTTL { return "ttl" }
+        return probe.map { $0.isHTTP ? "http" : "tcp" } ?? ""
+    }
+
+    /// As Go prints durations; empty for a TTL.
+    var interval: String { probe.map { Self.text(of: $0.interval) } ?? "" }
+    var timeout: String { probe.map { Self.text(of: $0.timeout) } ?? "" }
+
+    private var probe: Check? {
+        if isTTL { return nil }
+        // A `set` can declare a target that refers to the instance's address. Any will do here.
+        return Declarations(
+            metadata: [
+                .init(key: Array(Declarations.checkKey.utf8), value: Array(declaration.utf8))
+            ],
+            addresses: [Array("http://localhost".utf8)]
+        ).checks.first
+    }
+
+    private static func text(of duration: Int64) -> String {
+        let milliseconds = duration / Duration.millisecond
+        if milliseconds < 1_000 { return "\(milliseconds)ms" }
+        var fraction = "." + String(1_000 + milliseconds % 1_000).dropFirst()
+        while fraction.last == "0" || fraction.last == "." { fraction.removeLast() }
+        let (minutes, seconds) = (milliseconds / 1_000).quotientAndRemainder(dividingBy: 60)
+        return (minutes < 60 ? "" : "\(minutes / 60)h") + (minutes < 1 ? "" : "\(minutes % 60)m")
+            + "\(seconds)\(fraction)s"
     }
 }

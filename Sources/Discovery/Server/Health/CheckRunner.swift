@@ -5,11 +5,20 @@ internal import DiscoveryShared
 /// Carries out the node's TCP and HTTP checks, which Core bounds in number and rate. Used on the
 /// first loop's thread only.
 final class CheckRunner {
+    /// A run on its way.
+    private struct Flight {
+        let run: CheckRun
+        var hop: CheckHop
+        /// The end of the time-out, monotonic; nil until the first request has been answered.
+        var deadline: UInt64?
+    }
+
     let names: NameCache
     private unowned let loop: EventLoop
     private let policy: ProbePolicy
     /// By whether they verify. Made at first use, because reading the system's takes a while.
     private var authorities: [Bool: TrustedAuthorities] = [:]
+    private var budget = RedirectBudget()
     /// Until the next turn takes them.
     private var results: [Input] = []
 
@@ -26,85 +35,115 @@ final class CheckRunner {
     func takeResults() -> [Input] { exchange(&results, with: []) }
 
     func start(_ run: CheckRun) {
-        if let address = ProbePolicy.address(of: run.check, source: run.source) {
-            return start(run, at: [address])
+        guard let hop = CheckHop(run.check, headers: run.headers) else {
+            return results.append(.checked(run.id, .skipped("its body has not reached this node")))
+        }
+        locate(Flight(run: run, hop: hop))
+    }
+
+    private func locate(_ flight: Flight) {
+        let check = flight.hop.check
+        if let address = policy.address(of: check, source: flight.run.source) {
+            return admit(flight, at: [address])
         }
         // Without a source, the name would mean this node's machine.
-        if run.check.host == "localhost" {
-            return finish(run, .skipped("this node does not know where the register came from"))
+        if check.host == "localhost" {
+            return finish(flight, .skipped("this node does not know where the register came from"))
         }
-        names.resolve(run.check.host) { [self] found in
+        var isWaiting = true
+        names.resolve(check.host) { [self] found in
+            guard exchange(&isWaiting, with: false) else { return }
             switch found {
-            case .success([]): finish(run, .silent("is not reached: the name has no address"))
-            case .success(let addresses): start(run, at: addresses)
-            case .failure(let failure): finish(run, .skipped("\(failure)"))
+            case .success([]): finish(flight, .silent("is not reached: the name has no address"))
+            case .success(let addresses): admit(flight, at: addresses)
+            case .failure(let failure): finish(flight, .skipped("\(failure)"))
             }
+        }
+        guard isWaiting, let deadline = flight.deadline else { return }
+        loop.at(deadline) { [self] in
+            guard exchange(&isWaiting, with: false) else { return }
+            finish(flight, .skipped("the name is not resolved in time"))
         }
     }
 
     /// The addresses that are judged are those that are called: nothing resolves the name again.
-    private func start(_ run: CheckRun, at addresses: [IPAddress]) {
+    private func admit(_ flight: Flight, at addresses: [IPAddress]) {
+        let check = flight.hop.check
         let objections = addresses.map {
-            policy.objection(to: $0, of: run.check, source: run.source)
+            policy.objection(to: $0, of: check, source: flight.run.source)
         }
         let allowed = zip(addresses, objections).filter { $1 == nil }.map(\.0)
-        if allowed.isEmpty {
-            return finish(run, .skipped(objections.compactMap(\.self).first ?? "it has no address"))
+        guard let first = allowed.first else {
+            let objection = objections.compactMap(\.self).first
+            return finish(flight, .skipped(objection ?? "it has no address"))
+        }
+        if flight.hop.count > 0,
+            !budget.admits(
+                "\(first) \(check.port)", overTLS: check.usesTLS, at: loop.monotonicNanoseconds)
+        {
+            return finish(flight, .skipped("the node follows too many redirects a second"))
         }
         do throws(TLSProblem) {
-            call(allowed.prefix(Self.addressesMax), run, try request(of: run.check, run.headers))
+            call(allowed.prefix(Self.addressesMax), flight, try tls(of: check))
         } catch {
-            finish(run, .skipped("the node cannot set up TLS"))
+            finish(flight, .skipped("the node cannot set up TLS"))
         }
     }
 
-    private func request(of check: Check, _ given: [CheckHeader]) throws(TLSProblem)
-        -> ProbeRequest?
-    {
-        guard check.sendsBytes else { return nil }
+    private func tls(of check: Check) throws(TLSProblem) -> ProbeTLS? {
+        guard check.usesTLS else { return nil }
         let verifies = check.verifiesCertificate
-        if check.kind == .https, authorities[verifies] == nil {
+        if authorities[verifies] == nil {
             authorities[verifies] = verifies ? try TrustedAuthorities(file: nil) : try .anyone()
         }
-        let usual = [
-            ("Host", check.authority), ("User-Agent", "discovery-check"), ("Accept", "*/*"),
-        ]
-        let names = Set(given.map { $0.name.lowercased() })
-        return ProbeRequest(
-            method: check.method, target: check.path,
-            headers: usual.filter { !names.contains($0.0.lowercased()) }
-                + given.map { ($0.name, $0.value) },
-            tls: check.kind == .https ? authorities[verifies].map { ($0, check.host) } : nil)
+        return authorities[verifies].map { ($0, check.serverName ?? check.writtenHost) }
     }
 
-    /// Tries one address after the other, until something accepts.
-    private func call(_ addresses: ArraySlice<IPAddress>, _ run: CheckRun, _ request: ProbeRequest?)
-    {
-        let (timeout, rest) = (Int(run.check.timeout / Duration.millisecond), addresses.dropFirst())
+    /// Tries one address after the other, until something accepts. Each address of the first
+    /// request has the whole time-out, and redirects have what that request has left of it.
+    private func call(_ addresses: ArraySlice<IPAddress>, _ flight: Flight, _ tls: ProbeTLS?) {
+        let (check, rest, now) = (
+            flight.hop.check, addresses.dropFirst(), loop.monotonicNanoseconds
+        )
+        let deadline = flight.deadline ?? now + UInt64(check.timeout)
         let address = "\(addresses[addresses.startIndex])"
         // On the instance's machine the same URL may well work: its port is bound to loopback.
-        let place = run.check.host == "localhost" ? " at \(address)" : ""
+        let place = check.host == "localhost" ? " at \(address)" : ""
         loop.probe(
-            address, port: run.check.port, request: request,
-            timeoutMilliseconds: timeout
+            address, port: check.port, request: flight.hop.request, tls: tls,
+            timeoutMilliseconds: Int((max(deadline, now) - now) / 1_000_000)
         ) { [self] outcome in
             switch outcome {
-            case .open: finish(run, .connected)
-            case .status(let code): finish(run, .status(code))
-            case .broken(let reason): finish(run, .failed("fails: \(reason)"))
-            case _ where !rest.isEmpty: call(rest, run, request)
-            case .refused: finish(run, .failed("refuses connections\(place)"))
+            case .open: finish(flight, .connected)
+            case .status(let code, let location) where (300..<400).contains(code):
+                follow(code, to: location, flight, until: deadline)
+            case .status(let code, _): finish(flight, .status(code))
+            case .broken(let reason): finish(flight, .failed("fails: \(reason)"))
+            case _ where !rest.isEmpty && (outcome != .timedOut || flight.deadline == nil):
+                call(rest, flight, tls)
+            case .refused: finish(flight, .failed("refuses connections\(place)"))
             case .timedOut:
-                finish(
-                    run,
-                    .silent("does not answer within \(DurationText.text(milliseconds: timeout))"))
-            case .unreachable(let reason): finish(run, .silent("is not reached: \(reason)"))
-            case .notTried(let reason): finish(run, .skipped(reason))
+                let time = DurationText.text(
+                    milliseconds: Int(check.timeout / Duration.millisecond))
+                finish(flight, .silent("does not answer within \(time)"))
+            case .unreachable(let reason): finish(flight, .silent("is not reached: \(reason)"))
+            case .notTried(let reason): finish(flight, .skipped(reason))
             }
         }
     }
 
-    private func finish(_ run: CheckRun, _ result: CheckRun.Result) {
-        results.append(.checked(run.id, result))
+    private func follow(_ status: Int, to location: [UInt8]?, _ flight: Flight, until end: UInt64) {
+        do throws(CheckHop.DeadEnd) {
+            let hop = try flight.hop.following(status, to: location)
+            locate(Flight(run: flight.run, hop: hop, deadline: end))
+        } catch {
+            let text = "answers \(status)\(error.text)"
+            let isLenient = flight.run.check.redirects == .lenient
+            finish(flight, isLenient ? .inconclusive(text) : .failed(text))
+        }
+    }
+
+    private func finish(_ flight: Flight, _ result: CheckRun.Result) {
+        results.append(.checked(flight.run.id, flight.hop.conclusion(from: result)))
     }
 }

@@ -22,6 +22,7 @@ struct ProbePolicy: Sendable {
     /// The addresses of this machine besides loopback, and the ports that the node listens on.
     let ownAddresses: [IPAddress]
     let ownPorts: [UInt16]
+    var allowsUnsafeMethods = false
 
     /// Whether crash detection may connect. `source`: the address that the client calls from.
     func permits(_ address: [UInt8], from source: IPAddress) -> Bool {
@@ -31,7 +32,9 @@ struct ProbePolicy: Sendable {
 
     /// A `CheckRule`. The addresses of a name are judged when the check runs.
     func objection(to check: Check, source: [UInt8]) -> String? {
-        guard let host = Self.address(of: check, source: source) else { return nil }
+        guard let host = address(of: check, source: source) else {
+            return objection(toMethodOf: check, at: nil)
+        }
         return objection(to: host, of: check, source: source)
     }
 
@@ -39,7 +42,7 @@ struct ProbePolicy: Sendable {
         let objection = objection(
             to: host, port: check.port, from: Self.address(source), sendsBytes: check.sendsBytes)
         return switch objection {
-        case nil: nil
+        case nil: self.objection(toMethodOf: check, at: host)
         case .unspecified: "\(host) is not the address of a host"
         case .ownPort: "port \(check.port) is one of the node's own"
         case .local:
@@ -52,9 +55,27 @@ struct ProbePolicy: Sendable {
         }
     }
 
+    /// The caller's own address is not enough here: it may be that of a proxy, or of a machine
+    /// with the services of many teams.
+    private func objection(toMethodOf check: Check, at host: IPAddress?) -> String? {
+        guard check.isUnsafe else { return nil }
+        let what = check.hasBody ? "a body" : "the method \(check.method)"
+        guard allowsUnsafeMethods else { return "\(what) needs checks.unsafe_methods = true" }
+        guard let host, !allow.contains(where: { $0.contains(host) }) else { return nil }
+        return "checks.allow must have \(host), because of \(what)"
+    }
+
     /// Nil for a name that has to be resolved. To a client, `localhost` is its own machine.
-    static func address(of check: Check, source: [UInt8]) -> IPAddress? {
-        check.host == "localhost" ? address(source) : IPAddress(check.host)
+    func address(of check: Check, source: [UInt8]) -> IPAddress? {
+        guard check.host == "localhost" else { return IPAddress(check.host) }
+        guard let caller = Self.address(source) else { return nil }
+        // A client on this machine may call over IPv4 and listen on ::1, or the other way round.
+        guard caller.isLoopback, let alias = check.alias.flatMap(IPAddress.init),
+            alias.width != caller.width,
+            let loopback = IPAddress(alias.width == 32 ? "127.0.0.1" : "::1"),
+            objection(to: loopback, of: check, source: source) == nil
+        else { return caller }
+        return loopback
     }
 
     private static func address(_ source: [UInt8]) -> IPAddress? {

@@ -150,8 +150,8 @@ struct Daemon {
     private func allowProbes(ownPorts: [UInt16], _ context: LoopDriver.Context) {
         let policy = ProbePolicy(
             allow: configuration.checks.allow,
-            ownAddresses: Machine.current().addresses.compactMap(IPAddress.init), ownPorts: ownPorts
-        )
+            ownAddresses: Machine.current().addresses.compactMap(IPAddress.init),
+            ownPorts: ownPorts, allowsUnsafeMethods: configuration.checks.allowsUnsafeMethods)
         context.loops[LoopDriver.callingLoop].tell { $0.allowChecks(policy) }
         tellNode(.checksAllowed { policy.objection(to: $0, source: $1) }, context)
         guard configuration.checks.detectsCrashes else { return }
