@@ -1,13 +1,13 @@
 internal import DiscoveryFilter
 
-private let type = FilterType.record([
-    "Name": .text, "Port": .integer, "Tags": .list(.text), "Meta": .map(.text),
-    "Checks": .list(.record(["Up": .boolean, "Tags": .list(.text)])),
-])
-
 /// Reads the text as a filter, and as a regular expression. Beyond not trapping, a filter must
 /// give the opposite of its negation.
 func fuzzFilter(_ text: String) {
+    // LeakSanitizer cannot follow the tagged pointers of a global indirect enum.
+    let type = FilterType.record([
+        "Name": .text, "Port": .integer, "Tags": .list(.text), "Meta": .map(.text),
+        "Checks": .list(.record(["Up": .boolean, "Tags": .list(.text)])),
+    ])
     let tags = FilterValue.list([.text("a"), .text("É\n\u{212A}"), .null])
     let value = FilterValue.record([
         "Name": .text(String(text.suffix(64))), "Port": .integer(80), "Tags": tags,
