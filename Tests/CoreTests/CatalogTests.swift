@@ -70,6 +70,31 @@ import Testing
         #expect(test.take(last)?.code == -503 && test.take(ask(since: latest))?.code == -503)
     }
 
+    /// Spring's own health page reads the catalog, from the one address that it has.
+    @Test(arguments: [false, true])
+    func `a stopping node gives lists to clients that need no wait`(isApp: Bool) throws {
+        _ = test.register("h1")
+        test.send { _, _ in .stopping }
+        func read(since latest: Int64) -> Outcome? {
+            let wait = Query.Wait(hold: Duration.second, options: [.emptyIsChange, .endsWithList])
+            let id = test.send { id, batch in
+                let scope: Query.Scope =
+                    isApp
+                    ? .apps(batch.store(apps: [(key("h1").app, latest)]))
+                    : .catalog(env: Array("dev".utf8), latest: latest)
+                return .requested(id, .query(Query(scope, wait: wait)))
+            }
+            return test.take(id)
+        }
+        let latest: Int64? =
+            switch read(since: 0) {
+            case .catalog(let view): view.latest
+            case .apps(let views, _): views.first?.latest
+            default: nil
+            }
+        #expect(read(since: try #require(latest))?.code == -503)
+    }
+
     @Test func `a client that moves to a node with the same catalog goes on waiting`() throws {
         let other = TestNode(id: 2)
         for app in ["a", "b"] { _ = test.register("h1", app: app) }

@@ -64,6 +64,24 @@ import Testing
         }
     }
 
+    @Test func `the maintenance of a machine reaches a service that it has not met`() {
+        let record = key("down", app: "discovery.machines")
+        let content = content(
+            addrs: ["10.0.0.1"], metadata: ids + [(Declarations.leaseKey, Declarations.permanent)])
+        rig.split(["d1"], ["d2"])
+        send(.register(Registration(key: record, content: content, status: .waiting)), at: "d1")
+        register(at: "d2")
+        rig.register("b", zone: "sh002", at: "d1", more: ids)
+        heal()
+        #expect(causes == [[.machine], [.machine]])
+        #expect(rig["d2"].node.held(key("b", zone: "sh002"))?.status == .up)
+        rig["d2"].send { id, batch in
+            .requested(id, .cancel(Cancellation(key: batch.store(record.packed))))
+        }
+        heal()
+        #expect(causes == [[], []])
+    }
+
     @Test func `orders of two kinds on two sides both hold, and hide no status of the client`() {
         register(at: "d1")
         report(.waiting, at: "d1")

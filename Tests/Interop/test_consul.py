@@ -4,6 +4,8 @@ import json
 import subprocess
 import threading
 import time
+import urllib.parse
+from functools import partial
 
 import consul
 import pytest
@@ -67,8 +69,12 @@ def registry(request, programs, tmp_path):
     return request.param(programs, tmp_path)
 
 
+def client_of(registry):
+    return consul.Consul(port=int(registry.address.split(":")[1]))
+
+
 def test_py_consul_reads_and_blocks(registry):
-    client = consul.Consul(port=int(registry.address.split(":")[1]))
+    client = client_of(registry)
     index, entries = client.health.service("web")
     assert entries == []
     threading.Timer(0.2, registry.add, ["web", "a", 81, {"color": "blue"}]).start()
@@ -103,7 +109,7 @@ def states(client, name="web"):
 
 
 def test_py_consul_registers_with_checks(registry):
-    client = consul.Consul(port=int(registry.address.split(":")[1]))
+    client = client_of(registry)
     agent, backend = client.agent, start_backend("")
     port = int(backend.split(":")[2])
     sent = {"Tags": ["b", "a=1", "b"], "Meta": {"a": "2"}, "Weights": {"Passing": 3, "Warning": 1}}
@@ -173,6 +179,11 @@ def test_the_command_registers_and_maintains(registry):
     eventually(lambda: addresses() == [])
     run("maint", "-disable", "-service=web")
     eventually(addresses)
+    run("maint", "-enable", "-reason=new kernel")
+    assert "new kernel" in run("maint")
+    eventually(lambda: addresses() == [])
+    run("maint", "-disable")
+    eventually(addresses)
     run("services deregister", "-id=web")
     eventually(lambda: "web" not in run("catalog services"))
 
@@ -187,8 +198,19 @@ def test_the_command_lists_and_watches(registry):
     assert ["web", "color=blue"] in map(str.split, run("catalog", "services", "-tags").split("\n"))
     assert "127.0.0.1" in run("catalog", "nodes", "-service=web")
     assert "sh001" in run("catalog", "nodes")
+    assert "alive" in run("members") and "leader_addr" in run("info")
     assert json.loads(run("watch", "-type=service", "-service=web"))[0]["Service"]["Port"] == 81
     assert "web" in json.loads(run("watch", "-type=services"))
+
+
+def start_traefik(programs, registry):
+    front, provider = f"127.0.0.1:{free_port()}", "--providers.consulcatalog"
+    programs.start(
+        "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false",
+        f"--entrypoints.web.address={front}", "--providers.providersthrottleduration=100ms",
+        f"{provider}.endpoint.address={registry.address}", f"{provider}.watch=true",
+        f"{provider}.exposedbydefault=false")
+    return front
 
 
 @needs("traefik")
@@ -196,12 +218,7 @@ def test_traefik_carries_traffic(registry, programs):
     meta = {"traefik.enable": "true", "traefik.http.routers.web.rule": "PathPrefix(`/`)"}
     for host in "ab":
         registry.add("web", host, int(start_backend(host).split(":")[2]), meta)
-    front, provider = f"127.0.0.1:{free_port()}", "--providers.consulcatalog"
-    programs.start(
-        "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false",
-        f"--entrypoints.web.address={front}", "--providers.providersthrottleduration=100ms",
-        f"{provider}.endpoint.address={registry.address}", f"{provider}.watch=true",
-        f"{provider}.exposedbydefault=false")
+    front = start_traefik(programs, registry)
 
     def served():
         return {get(f"http://{front}/") for _ in range(4)}
@@ -217,19 +234,120 @@ def test_traefik_carries_traffic(registry, programs):
     eventually(has_dropped_a, seconds=30)
 
 
+@needs("traefik")
+def test_traefik_notices_a_service_without_a_check(programs, tmp_path):
+    """Consul itself shows a watcher no change if the machine has such a service already."""
+    node, port = Node(programs, tmp_path), int(start_backend("new").split(":")[2])
+    tags = ["traefik.enable=true", "traefik.http.routers.web.rule=PathPrefix(`/`)"]
+    register_web = partial(client_of(node).agent.service.register, "web", tags=tags)
+    register_web("old", port=int(start_backend("old").split(":")[2]))
+    front, numbers = start_traefik(programs, node), itertools.count()
+    eventually(lambda: get(f"http://{front}/") == "old", seconds=30)
+
+    def has_new():
+        register_web(f"new{next(numbers)}", port=port)
+        return get(f"http://{front}/") == "new"
+
+    eventually(has_new, seconds=30)
+
+
 @needs("prometheus")
 def test_prometheus_finds_targets(registry, programs, tmp_path):
     registry.add("web", "a", 81, {"color": "blue"})
     (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
         "job_name": "web", "consul_sd_configs": [
-            {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"}]}]}))
+            {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"},
+            {"server": registry.address, "node_meta": {"os": "bsd"}, "refresh_interval": "1s"}]}]}))
+    client_of(registry).catalog.register(
+        "n1", "127.0.0.2", {"service": "db", "port": 82}, node_meta={"os": "bsd"})
     address = f"127.0.0.1:{free_port()}"
     programs.start(
         "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",
         f"--storage.tsdb.path={tmp_path}/data")
-    targets = eventually(
-        lambda: json.loads(get(f"http://{address}/api/v1/targets"))["data"]["activeTargets"], 30)
-    labels = targets[0]["discoveredLabels"]
+
+    def targets():
+        found = json.loads(get(f"http://{address}/api/v1/targets"))["data"]["activeTargets"]
+        return {each["labels"]["instance"]: each["discoveredLabels"] for each in found}
+
+    eventually(lambda: set(targets()) == {"127.0.0.1:81", "127.0.0.2:82"}, 30)
+    assert targets()["127.0.0.2:82"]["__meta_consul_metadata_os"] == "bsd"
+    labels = targets()["127.0.0.1:81"]
     names = ["service", "dc", "health", "service_port", "service_metadata_color"]
     assert [labels[f"__meta_consul_{name}"] for name in names] == [
         "web", "sh001", "passing", "81", "blue"]
+
+
+def test_a_machine_has_checks_and_a_maintenance(registry):
+    client = client_of(registry)
+    agent, name = client.agent, client.agent.self()["Config"]["NodeName"]
+
+    def checks():
+        return {each["CheckID"]: each["Status"] for each in client.health.node(name)[1]}
+
+    def status():
+        return status_of("GET", f"http://{registry.address}/v1/agent/health/service/name/web")
+
+    def serves():
+        return (len(client.health.service("web", passing=True)[1]),
+                dig(registry.dns, "web.service.consul"), status())
+
+    eventually(lambda: checks() == {"serfHealth": "passing"})
+    assert [each["Node"] for each in client.catalog.nodes()[1]] == [name]
+    assert agent.self()["Member"] in agent.members()
+    assert client.catalog.service("consul")[1][0]["Node"] == name
+    assert status() == 404
+    agent.service.register("web", port=81)
+    agent.check.register("disk", consul.Check.ttl("1h"))
+    eventually(lambda: checks().get("disk") == "critical" and serves() == (0, [], 503))
+    agent.check.ttl_pass("disk")
+    eventually(lambda: serves() == (1, ["127.0.0.1"], 200))
+    assert client.catalog.node(name)[1]["Services"]["web"]["Port"] == 81
+    assert agent.services()["web"]["Address"] == ""
+    agent.maintenance(True, "new disk")
+    eventually(lambda: serves() == (0, [], 503))
+    assert agent.checks()["_node_maintenance"]["Notes"] == "new disk"
+    agent.maintenance(False)
+    agent.service.maintenance("web", True)
+    agent.check.deregister("_service_maintenance:web")
+    agent.check.deregister("disk")
+    eventually(lambda: agent.checks() == {} and serves()[0] == 1)
+
+
+def test_the_catalog_takes_nodes_and_filters(registry):
+    catalog = client_of(registry).catalog
+    for node, os, tags in [("n2", "bsd", ["old"]), ("n1", "linux", ["new", "v=2"])]:
+        assert catalog.register(
+            node, f"192.0.2.{node[1]}", {"service": "db", "tags": tags, "port": 5432},
+            {"name": "up", "status": "passing" if os == "linux" else "warning"},
+            node_meta={"os": os})
+
+    def nodes(path, **query):
+        url = f"http://{registry.address}/v1/{path}?{urllib.parse.urlencode(query)}"
+        return [each["Node"]["Node"] if "Checks" in each else each["Node"]
+                for each in json.loads(get(url))]
+
+    assert nodes("health/service/db") == ["n1", "n2"]
+    assert nodes("health/service/db", passing=1) == ["n1"]
+    assert nodes("catalog/nodes", **{"node-meta": "os:bsd"}) == ["n2"]
+    for path, expression in [
+            ("health/service/db", '"v=2" in Service.Tags and Node.Meta.os matches "^li"'),
+            ("health/service/db", 'Checks.Status == passing and Service.Kind != "connect-proxy"'),
+            ("catalog/service/db", "not (old in ServiceTags) and ServicePort == 5432"),
+            ("health/state/any", "CheckID == up and Status != warning"),
+            ("catalog/nodes", "Address == `192.0.2.1`")]:
+        assert nodes(path, filter=expression) == ["n1"], expression
+    assert status_of("GET", f"http://{registry.address}/v1/catalog/nodes?dc=none") == 500
+    assert catalog.deregister("n1", service_id="db") and catalog.deregister("n2")
+    assert catalog.node("n1")[1]["Services"] == {} and catalog.node("n2")[1] is None
+
+
+@needs("luajit")
+def test_an_index_survives_luajit(registry):
+    """APISIX keeps the index as a number, and sends it back as LuaJIT prints it."""
+    registry.add("web", "a", 81, {})
+    client = client_of(registry)
+    index = client.health.service("web")[0]
+    printed = subprocess.check_output(["luajit", "-e", f"print(tonumber('{index}'))"], text=True)
+    began = time.monotonic()
+    assert client.health.service("web", index=printed.strip(), wait="200ms")[0] == index
+    assert time.monotonic() - began >= 0.2

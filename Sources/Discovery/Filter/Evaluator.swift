@@ -10,11 +10,13 @@ struct Evaluator {
     private var scopes: [Binding]
     private var invariants: [Int: (serial: Int, result: Bool)] = [:]
     private(set) var steps = 0
+    var stepsMax = Int.max
 
     init(_ value: FilterValue) { scopes = [Binding(key: .null, value: value, serial: 0)] }
 
     mutating func holds(_ expression: Expression) -> Bool {
         steps += 1
+        if steps > stepsMax { return false }
         switch expression {
         case .and(let operands): return operands.allSatisfy { holds($0) }
         case .or(let operands): return operands.contains { holds($0) }
@@ -81,7 +83,8 @@ struct Evaluator {
             return value.elements.contains(where: literal.equals)
         case .hasKey(let key): return key.value(in: value.members) != nil
         case .hasSubstring(let needle): return needle.occurs(in: value.text, steps: &steps)
-        case .matches(let pattern): return pattern.occurs(in: value.text, steps: &steps)
+        case .matches(let pattern):
+            return pattern.occurs(in: value.text, steps: &steps, stepsMax: stepsMax)
         case .isEmpty: return value.text.isEmpty && value.elements.isEmpty && value.members.isEmpty
         case .isNil: if case .null = value { return true } else { return false }
         }

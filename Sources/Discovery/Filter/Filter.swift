@@ -30,9 +30,11 @@ package struct Filter: Hashable, Sendable {
         return matches(value, steps: &steps)
     }
 
-    /// `steps` grows by the work done, so that a caller can bound its sum without a clock.
-    package func matches(_ value: FilterValue, steps: inout Int) -> Bool {
+    /// `steps` grows by the work done, so that a caller can bound its sum without a clock. The
+    /// result means nothing if that has passed `stepsMax`.
+    package func matches(_ value: FilterValue, steps: inout Int, stepsMax: Int = .max) -> Bool {
         var evaluator = Evaluator(value)
+        evaluator.stepsMax = stepsMax - steps
         defer { steps += evaluator.steps }
         return evaluator.holds(expression)
     }

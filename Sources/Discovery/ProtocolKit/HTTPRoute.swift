@@ -56,11 +56,33 @@ package enum Decoded {
     case lookup(Lookup, then: (LookupResult, inout Batch) throws(Rejection) -> Decoded)
     /// The same as the other, after these heartbeats, which need no right and get no response.
     indirect case renewing([Renewal], Decoded)
+    /// Carried out in order, until one is refused. None is unless the caller may ask for all.
+    case writes(Write, then: [Write])
+    indirect case blocking(Watched, any BlockingQuery, AnyEncoder)
+    /// The same as the other, with a warning in the log.
+    indirect case logging(String, Decoded)
     /// A response that shows nothing of the registry, such as a file.
     case response(Response)
     /// The protocol's refusal of what this registry does not do. Clients may swallow it, so the
     /// message is logged. It holds nothing that a client has chosen.
     case unsupported(String, Response)
+}
+
+/// One of several writes of a request.
+package enum Write {
+    case register(Registration)
+    /// As in `Cancellation`.
+    case cancel(InstanceKey?, tombstones: [InstanceKey] = [])
+
+    package func operation(in batch: inout Batch) -> Operation {
+        switch self {
+        case .register(let registration): return .register(registration)
+        case .cancel(let key, let tombstones):
+            var cancellation = Cancellation(key: batch.store(key?.packed ?? []))
+            cancellation.tombstones = tombstones
+            return .cancel(cancellation)
+        }
+    }
 }
 
 extension Decoded {

@@ -89,6 +89,7 @@ package struct ProtocolContext: Sendable {
     package var wire: WireSettings
     /// The name or address at which other machines reach this one; nil if it has only loopback.
     package let host: String?
+    package let versions = ListVersions()
 
     package init(id: NodeID, node: NodeSettings, wire: WireSettings, host: String? = nil) {
         self.host = host

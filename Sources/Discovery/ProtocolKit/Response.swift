@@ -46,12 +46,17 @@ package enum ResponseCode: Hashable, Sendable, CustomStringConvertible {
 package final class ResponseHead: Sendable {
     package let http: ReplyHead
     package let code: ResponseCode
+    /// For a `BlockingQuery`.
+    package let version: ListVersion?
+    private let isGzipped: Bool
 
     /// `code`: only if the status does not tell the outcome. `headers`: see `ReplyHead`. A control
     /// character in a value becomes `?`, so a client's text cannot break the head.
     package init(
-        status: Int, contentType: String, headers: [HTTPHeader] = [], code: ResponseCode? = nil
+        status: Int, contentType: String, headers: [HTTPHeader] = [], code: ResponseCode? = nil,
+        version: ListVersion? = nil
     ) {
+        (self.version, isGzipped) = (version, false)
         http = ReplyHead(
             status: status, reason: Self.reasons[status] ?? "", contentType: contentType,
             headers: headers.map { ($0.name, Message.shown($0.value)) })
@@ -60,6 +65,12 @@ package final class ResponseHead: Sendable {
 
     fileprivate init(gzipped plain: ResponseHead) {
         (http, code) = (ReplyHead(gzipped: plain.http), plain.code)
+        (version, isGzipped) = (plain.version, true)
+    }
+
+    /// Another head for the same body, which may be compressed.
+    package func replaced(by other: ResponseHead) -> ResponseHead {
+        isGzipped ? ResponseHead(gzipped: other) : other
     }
 
     package static let json = "application/json; charset=utf-8"

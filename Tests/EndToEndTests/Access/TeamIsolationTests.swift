@@ -52,10 +52,24 @@ extension SideBySideTests {
             case "eureka/status": return [Attempt(query: "?value=DOWN")]
             case "eureka/metadata": return [Attempt(query: "?db=changed")]
             case "consul/agent/service/register": return [Attempt(body: service)]
-            case "consul/agent/service/maintenance": return [Attempt(query: "?enable=true")]
+            case "consul/catalog/register":
+                let service = #""Service":{"ID":"api","Service":"pay.api"}"#
+                let checks = [#"{"Name":"down"}"#, #"{"Name":"down","ServiceID":"api"}"#]
+                return ([service, #""NodeMeta":{"a":"b"}"#] + checks.map { #""Check":\#($0)"# }).map
+                {
+                    Attempt(body: #"{"Node":"192.0.2.1","Address":"192.0.2.1",\#($0)}"#)
+                }
+            case "consul/catalog/deregister":
+                return ["", #","ServiceID":"api""#, #","CheckID":"beat""#].map {
+                    Attempt(body: #"{"Node":"192.0.2.1"\#($0)}"#)
+                }
+            case "consul/agent/service/maintenance", "consul/agent/maintenance":
+                return [Attempt(query: "?enable=true")]
             case "consul/agent/check/update": return [Attempt(body: #"{"Status":"critical"}"#)]
             case "consul/agent/check/register":
-                return [Attempt(body: #"{"Name":"more","ServiceID":"api","TTL":"1h"}"#)]
+                return ["api", ""].map {
+                    Attempt(body: #"{"Name":"more","ServiceID":"\#($0)","TTL":"1h"}"#)
+                }
             case "consul/agent/check/pass": return [Attempt(), Attempt(query: "?note=changed")]
             default: return plain.contains(route) ? [Attempt()] : nil
             }
@@ -68,7 +82,9 @@ extension SideBySideTests {
                 "catalog/services", "catalog/nodes", "catalog/datacenters", "kv", "status/leader",
                 "status/peers", "agent/self", "agent/services", "agent/checks", "agent/service",
                 "agent/service/deregister", "agent/check/warn", "agent/check/fail",
-                "agent/check/deregister", "unsupported",
+                "agent/check/deregister", "agent/members", "agent/host", "agent/health/service/id",
+                "agent/health/service/name", "health/node", "catalog/node", "catalog/node-services",
+                "unsupported",
             ].map { "consul/" + $0 }
             + ["heartbeat", "cancel", "apps", "delta", "vips", "instance", "app", "unsupported"]
             .map { "eureka/" + $0 }
@@ -76,7 +92,8 @@ extension SideBySideTests {
         private static func path(of route: HTTPRoute) -> String {
             let id = route.name.contains("/check/") ? "beat" : "api"
             let values = [
-                "{name...}": "pay.api", "{state}": "any", "{key...}": "k", "{rest...}": "other",
+                "{name...}": route.name.contains("/node") ? "192.0.2.1" : "pay.api",
+                "{state}": "any", "{key...}": "k", "{rest...}": "other",
                 "{id...}": id, "{app}": "PAY.API", "{id}": "eureka", "{vip}": "pay.api",
             ]
             return values.reduce(route.path) { $0.replacing($1.key, with: $1.value) }

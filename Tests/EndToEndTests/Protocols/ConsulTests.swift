@@ -97,7 +97,7 @@ extension SideBySideTests {
         @Test(arguments: [
             ("?index=-1", "Invalid index"), ("?wait=5", "Invalid wait"),
             ("?wait=1..s", "Invalid wait"),
-            ("?passing=maybe", "Invalid value"), ("?filter=a", "filter is not supported"),
+            ("?passing=maybe", "Invalid value"), ("?filter=a", "Invalid filter at byte"),
             ("?partition=a", "not supported"), ("?dc=%01", "control characters"),
         ])
         func `a wrong parameter is named`(query: String, cause: String) throws {

@@ -81,7 +81,7 @@ import Testing
                 ).body.text)
         }
         let consul = ConsulList(
-            kind: .health, zone: bytes("sh001"), isOnlyZone: false, tags: [], state: nil)
+            kind: .health, versions: ListVersions(), zone: bytes("sh001"), isOnlyZone: false)
         for json in [try text(consul), try text(EurekaList(kind: .app, format: .json))] {
             _ = try JSONSerialization.jsonObject(with: Data(json))
         }
@@ -102,9 +102,11 @@ import Testing
             "Header":{"A":["b"]},"DeregisterCriticalServiceAfter":"9h"},{"TCP":":1",
             "Interval":"1s"}]}
             """
-        let agent = ConsulAgent(caller: "10.0.0.1", query: Parameters(), ConsulIDRule(), context)
+        let agent = ConsulAgent(
+            caller: ConsulCaller(address: "10.0.0.1", query: Parameters(), context),
+            rule: ConsulIDRule())
         try fuzz([bytes(sample)]) { input in
-            try accepts { try agent.register(ConsulObject(body: input.span)) }
+            try accepts { try agent.register(ConsulObject(ConsulObject.tree(input.span), at: "")) }
         }
     }
 

@@ -1,8 +1,8 @@
 import DiscoveryCore
 
 /// "Orders hold": in the end every node has the last deregister, maintenance and override of each
-/// tenant, and no node that has shown the last order drops it. No tenant's request reaches the
-/// service of another.
+/// tenant and the last maintenance of its machine, and no node that has shown the last order drops
+/// it. No tenant's request reaches the service of another.
 final class OrderChecker: Checker {
     let name = "orders"
     let seesSteps = true
@@ -19,6 +19,7 @@ final class OrderChecker: Checker {
 
     private struct Expectation {
         var isRegistered = false
+        var isMachineOut = false
         var orders: [Orders.Kind: Order] = [:]
         /// The last deregister, by the wall clock of its node.
         var deregistered = Int64.min
@@ -73,6 +74,8 @@ final class OrderChecker: Checker {
         case .beginMaintenance, .endMaintenance:
             give(.maintenance, isOn: action == .beginMaintenance)
         case .beginOverride, .endOverride: give(.override, isOn: action == .beginOverride)
+        case .beginMachineMaintenance, .endMachineMaintenance:
+            tenant.isMachineOut = action == .beginMachineMaintenance
         }
     }
 
@@ -107,9 +110,8 @@ final class OrderChecker: Checker {
                     else { continue }
                     return "\(host.name) has not the last \(kind) of \(Names.text(key))"
                 }
-                if (held.status == .up)
-                    != Orders.Kind.allCases.allSatisfy({ held.orders[$0] == nil })
-                {
+                let isFree = Orders.Kind.allCases.allSatisfy { held.orders[$0] == nil }
+                if (held.status == .up) != (isFree && !tenant.isMachineOut) {
                     return "\(host.name) shows \(Names.text(key)) as \(held.status)"
                 }
             }

@@ -10,10 +10,13 @@ struct Tenant {
         /// A register with a basis.
         case changeChecks
         case beginMaintenance, endMaintenance, beginOverride, endOverride
+        /// A register and a cancel of a machine record.
+        case beginMachineMaintenance, endMachineMaintenance
 
         static let drawn: [Action] = [
             .register, .register, .register, .deregister, .report, .changeChecks, .beginMaintenance,
-            .endMaintenance, .beginOverride, .endOverride,
+            .endMaintenance, .beginOverride, .endOverride, .beginMachineMaintenance,
+            .endMachineMaintenance,
         ]
     }
 
@@ -34,15 +37,33 @@ struct Tenant {
         Names.instance(app: Self.appNumber, zone: Host.zoneName(zone), provider: index)
     }
 
+    var recordKey: InstanceKey {
+        let key = InstanceKey(
+            env: Names.env, appid: MachineRecords.appID, zone: Array(Host.zoneName(zone).utf8),
+            hostname: Array(address.utf8))
+        guard let key else { preconditionFailure("the names are short") }
+        return key
+    }
+
     /// The TTL outlasts the world.
     var content: InstanceContent {
-        let metadata = [
-            (ExternalIDs.idsKey, "\(Self.ids.service)\n\(Self.ids.check)"),
-            (ExternalIDs.hostsKey, address), (Declarations.checkKey, "ttl=24h"),
-            (Declarations.leaseKey, Declarations.permanent),
-        ]
+        content(
+            at: "http://\(address):80",
+            [
+                (ExternalIDs.idsKey, "\(Self.ids.service)\n\(Self.ids.check)"),
+                (Declarations.checkKey, "ttl=24h"),
+            ])
+    }
+
+    var record: InstanceContent { content(at: address, [(ExternalIDs.idsKey, "check/machine")]) }
+
+    private func content(at url: String, _ own: [(String, String)]) -> InstanceContent {
+        let metadata =
+            own + [
+                (ExternalIDs.hostsKey, address), (Declarations.leaseKey, Declarations.permanent),
+            ]
         let content = InstanceContent(
-            region: [], version: [], addrs: [Array("http://\(address):80".utf8)],
+            region: [], version: [], addrs: [Array(url.utf8)],
             metadata: metadata.map { .init(key: Array($0.utf8), value: Array($1.utf8)) })
         guard let content else { preconditionFailure("the content is short") }
         return content
@@ -69,8 +90,13 @@ extension World {
         else { return }
         let (query, key) = (tenant.query(for: action), tenant.key)
         let lookup: Lookup =
-            [.beginOverride, .endOverride].contains(action)
-            ? .host(key.app, hostname: Array(key.packed[key.hostname.range])) : .id(query)
+            switch action {
+            case .beginOverride, .endOverride:
+                .host(key.app, hostname: Array(key.packed[key.hostname.range]))
+            case .beginMachineMaintenance, .endMachineMaintenance:
+                .machine(query.machine, env: query.env)
+            default: .id(query)
+            }
         let found = own.node.lookUp(lookup) { _ in true }
         var batch = Batch()
         guard found.isComplete,
@@ -121,6 +147,15 @@ extension World {
         case .endMaintenance: return set(Orders.Kind.maintenance.entry(nil))
         case .beginOverride: return set(Orders.Kind.override.entry(mark))
         case .endOverride: return set(Orders.Kind.override.entry(nil))
+        case .beginMachineMaintenance:
+            return .register(
+                Registration(key: tenant.recordKey, content: tenant.record, status: .waiting))
+        case .endMachineMaintenance:
+            let key = tenant.recordKey
+            let isHeld = found.instances.contains { $0.key == key }
+            var cancellation = Cancellation(key: batch.store(isHeld ? key.packed : []))
+            cancellation.tombstones = isHeld ? [] : [key]
+            return .cancel(cancellation)
         }
     }
 }

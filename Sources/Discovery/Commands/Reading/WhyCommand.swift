@@ -193,6 +193,10 @@ struct InstanceStory {
         if let status = instance["override"].textIfAny, status != "UP" {
             return "\(hostname) takes no traffic: an operator has set its status to \(status)."
         }
+        if let record = instance["machine"].textIfAny {
+            return "\(hostname) takes no traffic: its machine is in maintenance or fails a check. "
+                + "discovery why discovery.machines \(record) has more."
+        }
         if instance["overdue"] == .boolean(true) {
             return "\(hostname) has not renewed for \(silent) s, "
                 + (isSelfPreserving

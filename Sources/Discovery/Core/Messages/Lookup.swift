@@ -6,6 +6,10 @@ package enum Lookup: Sendable {
     /// The instance with this hostname, in whatever zone.
     case host(AppKey, hostname: [UInt8])
     case id(IDQuery)
+    /// The services and the records of a `MachineRecords`, in all zones.
+    case machine([UInt8], env: [UInt8])
+    /// Only what holds for the node: its zones, and whether it is ready.
+    case node
 }
 
 /// Asks which instance a machine means by one of its `ExternalIDs`. `Registry+IDs.swift` has the
@@ -64,6 +68,11 @@ package struct LookupResult: Sendable {
     package var absentKeys: [InstanceKey] = []
     /// For a heartbeat of nobody in particular: the machine's services with the ID in other apps.
     package var namesakes: [Instance] = []
+    /// For a machine: the host by which instances name it, and those instances.
+    package var machine: [UInt8] = []
+    package var instances: [Instance] = []
+    /// For a machine or the node: the zones that have nodes.
+    package var zones: [String] = []
     /// Whether the caller may write `instance`.
     package var isWritable = true
     /// The apps that the caller may write, each a name or a prefix with a star behind it.

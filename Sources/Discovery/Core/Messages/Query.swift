@@ -56,6 +56,7 @@ package struct Query: Sendable {
             /// The response will be compressed, so it costs less; see `WatchThrottle`.
             package static var isCompressed: Options { Options(rawValue: 8) }
             /// The deadline gives the list again instead of `.unchanged`. For a catalog or one app.
+            /// Such clients have one address, so a stopping node refuses only what it would hold.
             package static var endsWithList: Options { Options(rawValue: 16) }
         }
 

@@ -8,12 +8,13 @@ package struct Conditions: Equatable, Sendable {
     package var check: Health?
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
+    package var machine: MachineRecords?
 
     package init() {}
 
     @inline(__always)
     var isEmpty: Bool {
-        guard case nil = crash, case nil = check else { return false }
+        guard case nil = crash, case nil = check, case nil = machine else { return false }
         return !isDrained && !isHidden
     }
 
@@ -32,6 +33,8 @@ package enum Cause: Equatable, Sendable {
     case crash(Health)
     case check(Health)
     case drain
+    /// The machine of the instance is in maintenance, or fails a check.
+    case machine
 }
 
 /// Whether an instance takes traffic. Nothing else decides that.
@@ -48,6 +51,7 @@ package struct Availability: Equatable, Sendable {
         if let crash = conditions.crash { causes.append(.crash(crash)) }
         if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
         if conditions.isDrained { causes.append(.drain) }
+        if conditions.machine?.obstacle != nil { causes.append(.machine) }
         if conditions.health?.state == .warning { warning = conditions.health }
     }
 

@@ -116,6 +116,8 @@ package struct EventReport: Equatable, Sendable {
         /// host:port of the node that makes the checks of the instance.
         package var checker: String?
         package var orders = Orders()
+        /// The record of its `MachineRecords` that keeps the instance out.
+        package var machineRecord: InstanceKey?
     }
 
     package static let rowsMax = 100

@@ -8,7 +8,7 @@ package struct ExternalIDs {
     private static let idsMax = 1 + Declarations.checksMax
 
     /// The ID of the instance, then one for each of its checks.
-    let ids: ArraySlice<ArraySlice<UInt8>>
+    package let ids: ArraySlice<ArraySlice<UInt8>>
     /// The instance's address, then the machine that has registered it, if that is another.
     package let hosts: ArraySlice<ArraySlice<UInt8>>
 

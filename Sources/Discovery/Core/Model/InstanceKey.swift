@@ -179,5 +179,5 @@ extension InstanceKey {
     }
 
     /// Whether the instance is a node. Nodes are not stored: each registers itself at its start.
-    var isOfNode: Bool { AppKey.namesNodes(packed.span) }
+    package var isOfNode: Bool { AppKey.namesNodes(packed.span) }
 }

@@ -8,6 +8,7 @@ extension Node {
         case drain(isOn: Bool)
         case crash(Health?)
         case check(Health?, isHidden: Bool)
+        case machine(MachineRecords?)
         /// The same write in another version.
         case version(Int64)
         /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
@@ -24,6 +25,7 @@ extension Node {
             (draft.registered, draft.upSince) = (state.registered, state.upSince)
             draft.origin = registry.internOrigin(record.origin)
             draft.conditions.isDrained = registry.drains.isOn(record.key)
+            draft.conditions.machine = registry.machine(of: record.key, spec.content)
             draft.projection.isOut =
                 old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
             renewed = max(
@@ -35,6 +37,7 @@ extension Node {
         case .check(let health, let isHidden):
             (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
             draft.projection.isOut = false
+        case .machine(let machine): draft.conditions.machine = machine
         case .version(let version): draft.version = version
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
@@ -68,7 +71,12 @@ extension Node {
         case .reissue(let gap):
             cluster.replicate(new.key, toPeersLacking: gap, at: step.now)
             registry.dropViews(app)
-        case .write, .version: registry.dropViews(app)
+        case .machine where new.contentHash != old.contentHash:
+            publish(app, version: step.version, in: &step)
+        case .write, .version, .machine: registry.dropViews(app)
+        }
+        if old.key.isOfMachine {
+            applyMachineRecord(old.key, old.content, new.content, in: &step)
         }
     }
 
@@ -81,12 +89,14 @@ extension Node {
             key: record.key, spec: spec, origin: registry.internOrigin(record.origin),
             registered: state.registered, upSince: state.upSince, version: record.version)
         draft.conditions.isDrained = registry.drains.isOn(record.key)
+        draft.conditions.machine = registry.machine(of: record.key, spec.content)
         legacy.annotate(&draft, registry.drains)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
+        if record.key.isOfMachine { applyMachineRecord(record.key, spec.content, in: &step) }
         return slot
     }
 
@@ -113,6 +123,7 @@ extension Node {
         }
         publish(app, version: cancelled, in: &step)
         watches.prune(app, &registry)
+        if old.key.isOfMachine { applyMachineRecord(old.key, old.content, in: &step) }
     }
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if

@@ -22,6 +22,10 @@ extension Node {
             } else if slots.isEmpty {
                 result.absentKeys = absentKeys(of: hostname, in: app)
             }
+        case .machine(let name, let env):
+            result.zones = cluster.zones
+            lookUp(machine: name, env: env, &result, admits)
+        case .node: result.zones = cluster.zones
         case .id(let query):
             let search = registry.search(for: query, in: settings.zone)
             slots = services(search, &result, admits)

@@ -100,7 +100,7 @@ extension Node {
     mutating func rejectForMemory(in step: inout Step) -> Outcome? {
         let byteCount =
             registry.byteCount + registry.populatedCount * App.byteCount + checks.declaredBytes
-            + registry.externalIDs.byteCount
+            + registry.externalIDs.byteCount + registry.machines.byteCount
         if byteCount < settings.instanceBytesMax { return nil }
         step.journal.statistics.refusedForMemory += 1
         let message =

@@ -141,7 +141,8 @@ extension Node {
                 key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
                 isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
                 isPermanent: leases.isPermanent(slot), isHidden: instance.isHidden,
-                checker: checks.owner(of: slot), orders: instance.orders)
+                checker: checks.owner(of: slot), orders: instance.orders,
+                machineRecord: instance.conditions.machine?.obstacle?.key)
         }
     }
 
@@ -151,7 +152,9 @@ extension Node {
             let (conditions, entry) = (registry[slot].conditions, checks.entries.entry(of: slot))
             precondition(
                 conditions.crash == crashes.verdicts[slot]?.evidence
-                    && conditions.check?.state ?? .passing == entry?.state ?? .passing,
+                    && conditions.check?.state ?? .passing == entry?.state ?? .passing
+                    && conditions.machine
+                        == registry.machine(of: registry[slot].key, registry[slot].content),
                 "a condition is not committed")
         }
         leases.checkInvariants()

@@ -35,7 +35,7 @@ package struct ByteHash {
     }
 
     /// One hash of two values, whose order matters.
-    static func join(_ first: UInt64, _ second: UInt64) -> UInt64 {
+    package static func join(_ first: UInt64, _ second: UInt64) -> UInt64 {
         mix(mix(first) &+ second &* 0x9E37_79B9_7F4A_7C15)
     }
 

@@ -15,13 +15,15 @@ package final class CatalogView: Sendable {
     package let attachment: (any ViewAttachment)?
     /// Only for `Query.Scope.changes`.
     package let changes: RecentChanges?
+    /// Tells the views apart that `filter` makes for different readers; 0 for the whole.
+    package let audience: Int
     private let unsorted: [App]
 
     init(
-        _ apps: [App], latest: Int64, changes: RecentChanges? = nil,
+        _ apps: [App], latest: Int64, changes: RecentChanges? = nil, audience: Int = 0,
         attachment: (any ViewAttachment)?
     ) {
-        self.changes = changes
+        (self.changes, self.audience) = (changes, audience)
         unsorted = apps
         self.latest = latest
         self.attachment = attachment
@@ -37,12 +39,12 @@ package final class CatalogView: Sendable {
     }
 
     /// The same view with some of its apps.
-    package func filter(_ isIncluded: (AppKey) -> Bool) -> CatalogView {
+    package func filter(for audience: Int = 0, _ isIncluded: (AppKey) -> Bool) -> CatalogView {
         var changes = changes
         changes?.all.removeAll { !isIncluded($0.key.app) }
         return CatalogView(
             unsorted.filter { isIncluded($0.key) }, latest: latest, changes: changes,
-            attachment: nil)
+            audience: audience, attachment: nil)
     }
 
     func adding(_ changes: RecentChanges, attachment: (any ViewAttachment)?) -> CatalogView {

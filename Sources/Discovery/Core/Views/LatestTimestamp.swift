@@ -41,8 +41,16 @@ package struct LatestTimestamp {
     }
 
     /// Compares the times alone, which are the same under every filter.
-    static func isEarlier(_ one: Int64, than other: Int64) -> Bool {
+    package static func isEarlier(_ one: Int64, than other: Int64) -> Bool {
         one >> hashBits < other >> hashBits
+    }
+
+    /// A timestamp for a client's list of which only the time is known, and that it is not the list
+    /// of `present`. The time is moved as far as needed to lie before or behind that one.
+    package static func standIn(at wall: Int64, isOlder: Bool, than present: Int64) -> Int64 {
+        let (time, own) = (wall >> hashBits, present >> hashBits)
+        let moved = isOlder ? min(time, own - 1) : min(max(time, own + 1), lastChangeMax)
+        return moved < 0 ? 0 : moved << hashBits | (present & hashMask == 1 ? 2 : 1)
     }
 
     /// Whether a client whose list has the timestamp `known` is answered at once with the present

@@ -7,7 +7,7 @@ extension Watches {
         _ id: RequestID, of env: [UInt8], since known: Int64, _ wait: Query.Wait?,
         _ registry: Registry, in step: inout Step
     ) -> Outcome? {
-        if wait != nil, isStopping { return .stopping }
+        if isStopping, wait?.options.contains(.endsWithList) == false { return .stopping }
         if readiness.isProtected { return .notReady }
         let (index, now) = (catalogs.ensure(env), step.now)
         defer { catalogs.tidy(index) }
@@ -28,6 +28,7 @@ extension Watches {
             step.journal.statistics.answeredAtOnce += 1
             return catalog(index, registry, at: now)
         }
+        if isStopping { return .stopping }
         if let rejection = rejectWait(newApps: 0, registry, in: &step) { return rejection }
         let deadline = now.addingSaturated(max(0, min(wait.hold, settings.pollHold)))
         let subscription = CatalogWait(

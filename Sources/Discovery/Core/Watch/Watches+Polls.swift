@@ -25,7 +25,7 @@ extension Watches {
         _ id: RequestID, _ apps: Range<Int>, _ filter: Query.Filter, _ wait: Query.Wait,
         _ batch: borrowing Batch, _ registry: inout Registry, in step: inout Step
     ) -> Outcome? {
-        if isStopping { return .stopping }
+        if isStopping, !wait.options.contains(.endsWithList) { return .stopping }
         let now = step.now
         var polledApps: [PolledApp] = []
         polledApps.reserveCapacity(apps.count)
@@ -60,6 +60,7 @@ extension Watches {
             step.journal.statistics.answeredAtOnce += 1
             return outcome
         }
+        if isStopping { return .stopping }
         let newApps = polledApps.count { $0.app == nil && !$0.isHidden }
         if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
         park(waiter, polledApps, consumer: wait.consumer, batch, &registry, at: now)

@@ -45,7 +45,7 @@ struct Pattern: Sendable {
 
     var size: Int { program.count }
 
-    func occurs(in text: String, steps: inout Int) -> Bool {
+    func occurs(in text: String, steps: inout Int, stepsMax: Int = .max) -> Bool {
         let isAnchored = program.first == .assert(.textStart)
         var visitedAt = [Int](repeating: -1, count: program.count)
         var threads = [0]
@@ -53,7 +53,7 @@ struct Pattern: Sendable {
         var scalars = text.unicodeScalars.makeIterator()
         var before: Unicode.Scalar?
         var position = 0
-        while !threads.isEmpty {
+        while !threads.isEmpty, steps <= stepsMax {
             let scalar = scalars.next()
             var cases: [UInt32] = []
             if ignoresCase, let scalar, !scalar.isASCII { cases = CaseFolding.cases(of: scalar) }

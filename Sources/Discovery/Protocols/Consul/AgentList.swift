@@ -1,55 +1,134 @@
 internal import DiscoveryCore
+internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
 /// The agent's view of the services that were registered through it.
 enum AgentList: ResponseEncoder {
     case service(InstanceKey)
-    case services(of: Machine)
-    case checks(of: Machine)
+    case services(of: Scope, Filter?)
+    case checks(of: Scope, Filter?)
+    case health(ofService: InstanceKey, Scope, isText: Bool)
+    case healthOfName(Scope, isText: Bool)
 
-    struct Machine: Hashable {
-        let address: String
+    struct Scope: Hashable {
+        let node: ConsulNode
         let zone: [UInt8]
         let includesOtherZones: Bool
+
+        /// Those of the node's zone come last, so that they win where IDs repeat.
+        fileprivate func own(among instances: [Instance]) -> [Instance] {
+            let all = instances.filter { $0.isRegistered(at: node.address) }
+            return (includesOtherZones ? all.filter { $0.zone != zone } : [])
+                + all.filter { $0.zone == zone }
+        }
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        switch (self, outcome) {
-        case (.service(let key), .apps(let views, _)):
-            let instances = views.flatMap(\.zones).flatMap(\.rows).map(\.instance)
-            guard let entry = Self.entries(instances.filter { $0.key == key }).first else {
-                return StatusEncoder().encode(.notFound(), into: &body)
-            }
-            body.append(json: entry.service)
-        case (.services(let host), .catalog(let view)):
-            let services = Self.entries(of: host, in: view).map(\.service)
-            body.append(json: Dictionary(services.map { ($0.id, $0) }) { $1 })
-        case (.checks(let host), .catalog(let view)):
-            let checks = Self.entries(of: host, in: view).flatMap(\.checks)
-            body.append(json: Dictionary(checks.map { ($0.id, $0) }) { $1 })
+        let (instances, latest): ([Instance], Int64)
+        switch outcome {
+        case .apps(let views, _):
+            instances = views.flatMap(\.zones).flatMap(\.rows).map(\.instance)
+            latest = views.first?.latest ?? 0
+        case .catalog(let view): (instances, latest) = (view.apps.flatMap(\.instances), view.latest)
         default: return StatusEncoder().encode(outcome, into: &body)
         }
-        return ResponseHead(status: 200, contentType: ConsulList.contentType)
-    }
-
-    /// Services of the node's zone come last, so that they win where IDs repeat.
-    private static func entries(of machine: Machine, in view: CatalogView) -> [ConsulEntry] {
-        let all = view.apps.flatMap(\.instances).filter { $0.isRegistered(at: machine.address) }
-        let others = machine.includesOtherZones ? all.filter { $0.zone != machine.zone } : []
-        return entries(others + all.filter { $0.zone == machine.zone })
-    }
-
-    private static func entries(_ instances: [Instance]) -> [ConsulEntry] {
-        instances.compactMap { instance in
-            let weight = instance.weight / ConsulWeights.divisor(of: [instance.weight])
-            return ConsulEntry(instance, InstanceFacts(instance), weight: weight)
+        switch self {
+        case .service(let key):
+            return Self.write(service: instances.first { $0.key == key }, latest, to: &body)
+        case .services(let scope, let filter):
+            let services = scope.own(among: instances).compactMap { ConsulEntry($0)?.service }
+            return Self.write(map: services.map { ($0.id, $0.agentValue) }, filter, to: &body)
+        case .checks(let scope, let filter):
+            let checks = scope.own(among: instances).flatMap { Self.checks($0, scope) }
+            return Self.write(map: checks, filter, to: &body)
+        case .health(let key, let scope, let isText):
+            let all = instances.filter { $0.key == key }.compactMap { ServiceHealth($0, scope) }
+            return ServiceHealth.write(
+                all, all.first?.value ?? ServiceHealth.unknown, isText, &body)
+        case .healthOfName(let scope, let isText):
+            let all = scope.own(among: instances).compactMap { ServiceHealth($0, scope) }
+            return ServiceHealth.write(all, .list(all.map(\.value)), isText, &body)
         }
+    }
+
+    private static func write(
+        map pairs: [(String, ConsulValue)], _ filter: Filter?, to body: inout ResponseBody
+    ) -> ResponseHead {
+        let sieve = Sieve(filter, instanceCount: pairs.count)
+        body.append(.map(Dictionary(pairs) { $1 }.filter { sieve.admits($0.value) }))
+        return sieve.refusal(replacing: &body)
+            ?? ResponseHead(status: 200, contentType: ConsulList.contentType)
+    }
+
+    private static func checks(_ instance: Instance, _ scope: Scope) -> [(String, ConsulValue)] {
+        let entry = ConsulEntry(instance)
+        let isOwnRecord = instance.key.isOfMachine && ConsulNode(of: instance)?.isExternal != true
+        return (isOwnRecord ? HealthCheck.all(ofRecord: instance) : entry?.checks ?? []).map {
+            ($0.id, $0.value(on: scope.node.name, of: entry?.service))
+        }
+    }
+
+    private static func write(service: Instance?, _ latest: Int64, to body: inout ResponseBody)
+        -> ResponseHead
+    {
+        guard let value = service.flatMap({ ConsulEntry($0) })?.service.agentValue else {
+            return StatusEncoder().encode(.notFound(), into: &body)
+        }
+        let hash = String(value.digest, radix: 16)
+        body.append(value.adding(["ContentHash": .text(hash)]))
+        return ResponseHead(
+            status: 200, contentType: ConsulList.contentType,
+            headers: [("X-Consul-Contenthash", hash)],
+            version: ListVersion(latest: latest, digest: value.digest, index: 0))
     }
 }
 
-extension Instance {
-    /// Whether a client of Consul has registered it for this host, or from it.
-    func isRegistered(at host: String) -> Bool {
-        ExternalIDs(content)?.hosts.contains { $0.elementsEqual(host.utf8) } ?? false
+/// `agent/health/service`, which load balancers judge by its status.
+struct ServiceHealth {
+    private enum Status: Int { case passing, warning, critical, maintenance }
+
+    static let unknown = ConsulValue.record([
+        "AggregatedStatus": .text("critical"), "Service": .null, "Checks": .null,
+    ])
+
+    private let status: Status
+    fileprivate let value: ConsulValue
+
+    fileprivate init?(_ instance: Instance, _ scope: AgentList.Scope) {
+        guard let entry = ConsulEntry(instance) else { return nil }
+        let checks = entry.checks + entry.machineChecks
+        let worst = checks.map(\.state).max() ?? .passing
+        // A drain takes the service out too, and has no check.
+        status =
+            checks.contains(where: \.isMaintenance)
+            ? .maintenance
+            : worst == .critical || instance.status != .up
+                ? .critical : worst == .warning ? .warning : .passing
+        let name = scope.node.name
+        value = .record([
+            "AggregatedStatus": .text("\(status)"), "Service": entry.service.agentValue,
+            "Checks": .list(
+                entry.checks.map { $0.value(on: name, of: entry.service) }
+                    + entry.machineChecks.map { $0.value(on: name, of: nil) }),
+        ])
+    }
+
+    fileprivate static func write(
+        _ all: [ServiceHealth], _ value: ConsulValue, _ isText: Bool, _ body: inout ResponseBody
+    ) -> ResponseHead {
+        let worst = all.map(\.status).max { $0.rawValue < $1.rawValue }
+        let status =
+            switch worst {
+            case nil: 404
+            case .passing: 200
+            case .warning: 429
+            case .critical, .maintenance: 503
+            }
+        guard isText else {
+            body.append(value)
+            return ResponseHead(status: status, contentType: ConsulList.contentType)
+        }
+        body.bytes += (worst.map { "\($0)" } ?? "the service is not found").utf8
+        return ResponseHead(status: status, contentType: ResponseHead.text)
     }
 }

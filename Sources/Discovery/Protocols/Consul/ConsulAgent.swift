@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
@@ -12,48 +11,36 @@ struct ConsulIDRule: Equatable {
 /// Decodes one request to Consul's agent. A node is the agent of every machine, so it asks Core
 /// which service the caller means by an ID.
 struct ConsulAgent {
-    private let context: ProtocolContext
-    private let rule: ConsulIDRule
-    private let caller: String
-    private let query: Parameters
+    let caller: ConsulCaller
+    let rule: ConsulIDRule
 
-    init(_ request: borrowing Request, _ rule: ConsulIDRule, _ context: ProtocolContext) {
-        self.init(caller: request.clientAddress, query: Parameters(queryOf: request), rule, context)
-    }
+    typealias Step = (Instance, inout Batch) throws(Rejection) -> Decoded
 
-    init(
-        caller: String, query: Parameters, _ rule: ConsulIDRule,
-        _ context: ProtocolContext
-    ) {
-        // With a node on each host, every client calls from loopback.
-        let isLocal = context.host != nil && (caller.hasPrefix("127.") || caller == "::1")
-        self.caller = isLocal ? context.host ?? caller : caller
-        (self.query, self.rule, self.context) = (query, rule, context)
-    }
-
-    private typealias Step = (Instance, inout Batch) throws(Rejection) -> Decoded
-
-    private func env(_ namespace: String? = nil) throws(Rejection) -> [UInt8] {
-        let asked = try query.name("ns")
-        return try ConsulRead.env(namespace.map { Array($0.utf8) } ?? asked, context.node)
-    }
+    private var context: ProtocolContext { caller.context }
+    private var query: Parameters { caller.query }
 
     private func idQuery(_ id: ConsulID, _ purpose: IDQuery.Purpose, namespace: String? = nil)
         throws(Rejection) -> IDQuery
     {
         var asked = IDQuery(
-            env: try env(namespace), id: Array(id.text.utf8), machine: Array(caller.utf8),
+            env: try caller.env(namespace), id: Array(id.text.utf8),
+            machine: Array(caller.address.utf8),
             purpose: purpose)
         (asked.reach, asked.addresses) = (rule.reach, rule.addresses)
         return asked
     }
 
-    private func find(
+    func find(
         _ id: ConsulID, orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
         .lookup(.id(try idQuery(id, .other))) { found, batch throws(Rejection) in
-            if let instance = found.instance { return try step(instance, &batch) }
+            // No machine reaches the checks of another, dead or not.
+            if let instance = found.instance,
+                !instance.key.isOfMachine || instance.isRegistered(at: caller.address)
+            {
+                return try step(instance, &batch)
+            }
             try Self.checkAbsent(id, found)
             return try missing(found)
         }
@@ -77,14 +64,14 @@ struct ConsulAgent {
         }
     }
 
-    private static func unknown(service id: String) -> String {
+    static func unknown(service id: String) -> String {
         "Unknown service \"\(Message.quote(id))\""
     }
 
     // MARK: Services
 
     func register(_ body: ConsulObject) throws(Rejection) -> Decoded {
-        let service = try ConsulService(body, from: caller)
+        let service = try ConsulService(body, from: caller.node)
         let (id, address) = (service.record.id, Array(service.record.address.utf8))
         let asked = try idQuery(
             .service(id), .register(address: address), namespace: service.namespace)
@@ -93,17 +80,13 @@ struct ConsulAgent {
             var checks = found.instance.map(ConsulChecks.init) ?? ConsulChecks()
             if replacesChecks {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
+                checks.fixed = []
             }
             for check in service.checks { checks.add(check) }
-            guard
-                let key = InstanceKey(
-                    env: asked.env, appid: Array(service.name.utf8),
-                    zone: found.instance?.zone ?? Array(context.node.zone.utf8),
-                    hostname: service.hostname)
-            else { throw Rejection("Invalid service name") }
+            let key = try service.key(env: asked.env, zone: found.instance?.zone ?? caller.zone)
             let former = found.replaced + (found.instance.map { [$0] } ?? [])
             var registration = try checks.registration(
-                of: key, serviceID: id, service.parts, context)
+                of: key, as: .service(id), service.parts, context)
             registration.replaces = former.map(\.key)
             registration.follows = found.elsewhere.map(\.key)
             // To Consul a maintenance is one of the checks.
@@ -124,42 +107,34 @@ struct ConsulAgent {
                 rule.addresses == .unique || (rule.addresses == .unknown && found.instance == nil)
             var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
             cancellation.tombstones = IDTombstone.keys(
-                of: asked, in: isInAnyZone ? nil : Array(context.node.zone.utf8),
+                of: asked, in: isInAnyZone ? nil : caller.zone,
                 scopes: found.hasSiblings ? [] : found.scopes)
             return .operation(.cancel(cancellation))
         }
     }
 
     func setMaintenance(of id: String) throws(Rejection) -> Decoded {
+        try setMaintenance(of: id, reason: try maintenanceReason(), ifUnknown: 404)
+    }
+
+    /// Nil if the maintenance is to end.
+    func maintenanceReason() throws(Rejection) -> String? {
         guard query.text("enable") != nil else { throw Rejection("Missing value for enable") }
         let reason = query.text("reason") ?? "Maintenance mode is enabled, without a reason"
-        let maintenance = try query.flag("enable") ? ConsulCheck.shortened(reason) : nil
-        return try find(.service(id), orElse: Self.missed(404, Self.unknown(service: id))) {
-            instance, _ in .order(.maintenance, maintenance, for: instance)
-        }
+        return try query.flag("enable") ? ConsulCheck.shortened(reason) : nil
     }
 
-    func read(service id: String) throws(Rejection) -> Decoded {
-        try find(.service(id), orElse: { _ in .text(404, Self.unknown(service: id)) }) {
-            instance, batch in
-            let apps = batch.store(apps: [(instance.key.app, 0)])
-            return .operation(
-                .query(Query(.apps(apps, .anyStatus))), AnyEncoder(AgentList.service(instance.key)))
+    private func setMaintenance(of id: String, reason: String?, ifUnknown status: Int)
+        throws(Rejection) -> Decoded
+    {
+        try find(.service(id), orElse: Self.missed(status, Self.unknown(service: id))) {
+            instance, _ in .order(.maintenance, reason, for: instance)
         }
-    }
-
-    /// Only the caller's own, because scripts remove all that an agent lists.
-    func list(_ encoder: (AgentList.Machine) -> AgentList) throws(Rejection) -> Decoded {
-        try ConsulRead.refuseFilters(query)
-        let machine = AgentList.Machine(
-            address: caller, zone: Array(context.node.zone.utf8),
-            includesOtherZones: rule.addresses != .overlapping)
-        return .operation(.query(Query(.catalog(env: try env()))), AnyEncoder(encoder(machine)))
     }
 
     // MARK: Checks
 
-    /// Consul 1.7 answers 500 for an unknown check, on which every client registers again.
+    /// Consul 1.8 answers 500 for an unknown check. Clients that register again at all do so then.
     func report(_ state: Health.State, of id: String, output: String?) throws(Rejection) -> Decoded
     {
         let report = ConsulCheck.Report(state, output: output ?? query.text("note"))
@@ -226,54 +201,37 @@ struct ConsulAgent {
 
     func register(check body: ConsulObject) throws(Rejection) -> Decoded {
         guard let name = try body.name("Name") else { throw Rejection("Missing check name") }
-        guard let service = try body.name("ServiceID") else {
-            throw Rejection("a check needs a ServiceID: checks of nodes are not supported")
-        }
         let id = try body.name(body.has("ID") ? "ID" : "CheckID")
         let check = try ConsulCheck(body, id: id ?? name)
+        guard let service = try body.name("ServiceID") else {
+            return try register(ofMachine: check)
+        }
         return try find(
             .service(service),
-            orElse: Self.missed(500, "ServiceID \"\(Message.quote(service))\" does not exist"),
-            then: changing { $0.add(check) })
+            orElse: Self.missed(500, "ServiceID \"\(Message.quote(service))\" does not exist")
+        ) { instance, _ throws(Rejection) in
+            var checks = ConsulChecks(of: instance)
+            checks.add(check)
+            return .operation(.register(try checks.amendment(of: instance, context)))
+        }
     }
 
+    /// To Consul a maintenance is one of the checks.
     func deregister(check id: String) throws(Rejection) -> Decoded {
-        let removal = changing { $0.all.removeAll { $0.id == id } }
+        if id.hasPrefix(HealthCheck.serviceMaintenancePrefix) {
+            let service = id.dropFirst(HealthCheck.serviceMaintenancePrefix.count)
+            return try setMaintenance(of: String(service), reason: nil, ifUnknown: 200)
+        }
+        let removal: Step = { instance, _ throws(Rejection) in
+            if instance.key.isOfMachine { return .writes(.cancel(instance.key), then: []) }
+            var checks = ConsulChecks(of: instance)
+            checks.remove(id)
+            return .operation(.register(try checks.amendment(of: instance, context)))
+        }
         return try find(
             .ttl(id),
             orElse: { _ throws(Rejection) in
                 try find(.check(id), orElse: Self.missed(200, ""), then: removal)
             }, then: removal)
-    }
-
-    /// Registers an instance again with other checks.
-    private func changing(_ change: @escaping (inout ConsulChecks) -> Void) -> Step {
-        { instance, _ throws(Rejection) in
-            guard let record = ConsulRecord.of(instance) else {
-                throw Rejection("the instance was not registered through Consul's API")
-            }
-            var checks = ConsulChecks(of: instance)
-            change(&checks)
-            let parts = instance.content.unpacked
-            var registration = try checks.registration(
-                of: instance.key, serviceID: record.id,
-                (parts.version, parts.addrs, parts.metadata),
-                context)
-            registration.basis = instance.version
-            return .operation(.register(registration))
-        }
-    }
-}
-
-/// Consul answers a write with 200 and no body.
-struct ConsulWriteEncoder: ResponseEncoder {
-    private static let done = ResponseHead(status: 200, contentType: ResponseHead.text)
-
-    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        switch outcome {
-        // The instance has gone since its lookup. The next heartbeat says so.
-        case .done, .renewed, .notFound: Self.done
-        default: StatusEncoder().encode(outcome, into: &body)
-        }
     }
 }

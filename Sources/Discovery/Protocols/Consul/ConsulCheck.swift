@@ -23,7 +23,7 @@ struct ConsulCheck: Codable {
         /// Until when changes of the output alone have been paid for, seconds since 1970.
         var paidUntil: Int64?
 
-        /// Each change is a write that all nodes and consumers get. So after three in a row, the
+        /// Each change is a write that all nodes and consumers get. So after twenty in a row, the
         /// output changes once in this many seconds.
         private static let outputCost: Int64 = 10
 
@@ -39,7 +39,7 @@ struct ConsulCheck: Codable {
             // A later time is that of a wrong clock.
             let paid = old.paidUntil.flatMap { $0 > second + 3_600 ? nil : $0 }
             let start = max(paid ?? second, second)
-            guard output != old.output, start - second <= 2 * Self.outputCost else { return nil }
+            guard output != old.output, start - second < 20 * Self.outputCost else { return nil }
             var next = self
             next.paidUntil = start + Self.outputCost
             return next
@@ -66,11 +66,10 @@ extension ConsulCheck {
 
     init(_ object: ConsulObject, id: String) throws(Rejection) {
         if let key = Self.unsupported.first(where: object.has) {
-            throw Rejection("Invalid check: \(key) is not supported; TTL, HTTP and TCP checks are")
+            throw .unsupported(
+                "Invalid check: \(key) is not supported; TTL, HTTP and TCP checks are")
         }
-        guard let start = Self.state(named: try object.text("Status") ?? "critical") else {
-            throw Rejection("Invalid check: Status must be passing, warning or critical")
-        }
+        let start = try object.status("Status") ?? .critical
         self.init(
             id: id, name: try object.text("Name").map(Self.shortened),
             notes: try object.text("Notes").map(Self.shortened),

@@ -8,8 +8,10 @@ internal import DiscoveryWire
 /// instance status 2, which every node and protocol understands.
 struct ConsulChecks {
     var all: [ConsulCheck] = []
+    var fixed: [FixedCheck] = []
 
     private static let checksKey = "discovery.consul.checks"
+    private static let fixedKey = "discovery.consul.fixed"
     static let reportsKey = Orders.reportsKey
     /// Consul removes nothing sooner.
     private static let removalMillisecondsMin = 60_000
@@ -17,10 +19,11 @@ struct ConsulChecks {
     private static let removalMillisecondsUsual = 86_400_000
     private static let removalMillisecondsMax = 30 * 86_400_000
 
-    init() {}
+    init(fixed: FixedCheck...) { self.fixed = fixed }
 
     init(of instance: Instance) {
         let content = instance.shown
+        fixed = content.decoded([FixedCheck].self, for: Self.fixedKey) ?? []
         let reports = content.decoded([String: ConsulCheck.Report].self, for: Self.reportsKey)
         let stored = content.decoded([ConsulCheck].self, for: Self.checksKey) ?? []
         for (index, var check) in stored.prefix(Declarations.checksMax).enumerated() {
@@ -34,16 +37,51 @@ struct ConsulChecks {
     }
 
     var status: InstanceStatus {
-        all.contains { $0.report?.status == Health.State.critical.name } ? .waiting : .up
+        let statuses = all.compactMap(\.report?.status) + fixed.map(\.status)
+        return statuses.contains(Health.State.critical.name) ? .waiting : .up
     }
 
     /// A TTL check that is there already keeps its state.
     mutating func add(_ check: ConsulCheck) {
+        fixed.removeAll { $0.id == check.id }
         guard let index = all.firstIndex(where: { $0.id == check.id }) else {
             return all.append(check)
         }
         let old = exchange(&all[index], with: check)
         if old.isTTL, check.isTTL { all[index].report = old.report }
+    }
+
+    /// Throws if the nodes run a check with that ID: a fixed status would hide its failures.
+    mutating func add(_ check: FixedCheck) throws(Rejection) {
+        if all.contains(where: { $0.id == check.id }) {
+            throw .unsupported(
+                "the check \(Message.quote(check.id)) is an agent's, and has no fixed status")
+        }
+        fixed = (fixed.filter { $0.id != check.id } + [check]).sorted { $0.id < $1.id }
+    }
+
+    /// Returns whether there was such a check.
+    @discardableResult
+    mutating func remove(_ id: String) -> Bool {
+        let count = all.count + fixed.count
+        all.removeAll { $0.id == id }
+        fixed.removeAll { $0.id == id }
+        return all.count + fixed.count < count
+    }
+
+    /// Registers a service again with these checks.
+    func amendment(of instance: Instance, _ context: ProtocolContext) throws(Rejection)
+        -> Registration
+    {
+        guard let record = ConsulRecord.of(instance) else {
+            throw Rejection("the instance was not registered through Consul's API")
+        }
+        let parts = instance.content.unpacked
+        var registration = try registration(
+            of: instance.key, as: .service(record.id), (parts.version, parts.addrs, parts.metadata),
+            context)
+        registration.basis = instance.version
+        return registration
     }
 
     /// Empty if all TTL checks pass without an output, so that a heartbeat need not read it.
@@ -56,12 +94,12 @@ struct ConsulChecks {
 
     /// The register of a service with these checks. They replace those in the metadata of `parts`.
     func registration(
-        of key: InstanceKey, serviceID: String, _ parts: ConsulParts, _ context: ProtocolContext
+        of key: InstanceKey, as id: ConsulID, _ parts: ConsulParts, _ context: ProtocolContext
     ) throws(Rejection) -> Registration {
-        guard all.count <= Declarations.checksMax else {
+        guard max(all.count, fixed.count) <= Declarations.checksMax else {
             throw Rejection("a service may have at most \(Declarations.checksMax) checks")
         }
-        let own = entries(serviceID: serviceID)
+        let own = entries(id, isRemovable: !key.isOfMachine)
         let others = parts.metadata.filter { entry in
             !entry.key.starts(with: Declarations.checkKey.utf8)
                 && !own.contains { $0.key == entry.key }
@@ -78,8 +116,9 @@ struct ConsulChecks {
         return registration
     }
 
-    private func entries(serviceID: String) -> [InstanceContent.Entry] {
-        let ids = [ConsulID.service(serviceID)] + all.map { $0.isTTL ? .ttl($0.id) : .check($0.id) }
+    /// `isRemovable`: false for a check of a machine, whose services would get traffic again.
+    private func entries(_ id: ConsulID, isRemovable: Bool) -> [InstanceContent.Entry] {
+        let ids = [id] + all.map { $0.isTTL ? .ttl($0.id) : .check($0.id) }
         // The node has one time for all checks, and must not remove sooner than any allows.
         let asked = all.map { $0.removeAfter ?? Self.removalMillisecondsUsual }.max() ?? 0
         let removal = min(max(asked, Self.removalMillisecondsMin), Self.removalMillisecondsMax)
@@ -88,8 +127,9 @@ struct ConsulChecks {
             .init(Declarations.leaseKey, Declarations.permanent),
             .init(
                 Declarations.removeAfterKey,
-                all.isEmpty ? "" : DurationText.text(milliseconds: removal)),
+                all.isEmpty || !isRemovable ? "" : DurationText.text(milliseconds: removal)),
             all.isEmpty ? .init(Self.checksKey, "") : .init(Self.checksKey, json: all),
+            fixed.isEmpty ? .init(Self.fixedKey, "") : .init(Self.fixedKey, json: fixed),
             reportsEntry,
         ]
     }
@@ -106,6 +146,28 @@ struct ConsulChecks {
             }
         }
         return headers
+    }
+}
+
+/// A check that nobody runs. It has the status that `catalog/register` has given it.
+struct FixedCheck: Codable {
+    let id: String
+    let name: String
+    var status = Health.State.critical.name
+    var notes = ""
+    var output = ""
+}
+
+extension FixedCheck {
+    init(_ object: ConsulObject) throws(Rejection) {
+        let name = try object.name("Name")
+        guard let id = try object.name("CheckID") ?? name else {
+            throw Rejection("\(object.path) needs a CheckID or a Name")
+        }
+        self.init(id: id, name: name ?? id)
+        status = try object.status("Status")?.name ?? status
+        notes = ConsulCheck.shortened(try object.text("Notes") ?? "")
+        output = ConsulCheck.shortened(try object.text("Output") ?? "")
     }
 }
 

@@ -1,26 +1,9 @@
 internal import DiscoveryCore
+internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
-/// An instance as `health/service` lists it: a node, a service on it, and its checks.
-struct ConsulEntry: Encodable {
-    struct Machine: Encodable {
-        let id: String
-        let name: String
-        let address: String
-        let datacenter: String
-        let taggedAddresses: [String: String] = [:]
-        let meta: [String: String] = [:]
-
-        enum CodingKeys: String, CodingKey {
-            case id = "ID"
-            case name = "Node"
-            case address = "Address"
-            case datacenter = "Datacenter"
-            case taggedAddresses = "TaggedAddresses"
-            case meta = "Meta"
-        }
-    }
-
+/// An instance as Consul lists it: a node, a service on it, and the checks of both.
+struct ConsulEntry {
     struct TaggedAddress: Codable {
         let address: String
         let port: UInt16
@@ -31,181 +14,163 @@ struct ConsulEntry: Encodable {
         }
     }
 
-    struct Service: Encodable {
-        let id: String
-        let name: String
-        let tags: [String]
-        let address: String
-        let port: UInt16
-        let meta: [String: String]
-        let weights: [String: Int64]
+    struct Service {
+        var id: String
+        var name: String
+        var tags: [String] = []
+        var address = ""
+        var port: UInt16 = 0
+        var meta: [String: String] = [:]
+        var weights: (passing: Int64, warning: Int64) = (1, 1)
         /// Each address under its scheme, which is where kratos looks for endpoints.
-        let taggedAddresses: [String: TaggedAddress]
-        let enableTagOverride: Bool
-
-        enum CodingKeys: String, CodingKey {
-            case id = "ID"
-            case name = "Service"
-            case tags = "Tags"
-            case address = "Address"
-            case port = "Port"
-            case meta = "Meta"
-            case weights = "Weights"
-            case taggedAddresses = "TaggedAddresses"
-            case enableTagOverride = "EnableTagOverride"
-        }
+        var taggedAddresses: [String: TaggedAddress] = [:]
+        var enableTagOverride = false
+        var isAddressImplied = false
+        var isConnectNative = false
+        var index: Int64 = 1
     }
 
-    struct Check: Encodable {
-        let node: String
-        let id: String
-        let name: String
-        let status: String
-        let notes: String
-        let output: String
-        let serviceID: String
-        let serviceName: String
-        let serviceTags: [String]
+    var node: ConsulNode
+    let zone: String
+    var service: Service
+    var checks: [HealthCheck] = []
+    /// The checks of the machine that registered the service, or that has its address.
+    var machineChecks: [HealthCheck] = []
+    /// False for a service of the catalog, or of another protocol.
+    var hasAgent = false
 
-        enum CodingKeys: String, CodingKey {
-            case node = "Node"
-            case id = "CheckID"
-            case name = "Name"
-            case status = "Status"
-            case notes = "Notes"
-            case output = "Output"
-            case serviceID = "ServiceID"
-            case serviceName = "ServiceName"
-            case serviceTags = "ServiceTags"
-        }
-    }
+    var isPassing: Bool { (checks + machineChecks).allSatisfy { $0.state == .passing } }
+}
 
-    let node: Machine
-    let service: Service
-    let checks: [Check]
-
-    enum CodingKeys: String, CodingKey {
-        case node = "Node"
-        case service = "Service"
-        case checks = "Checks"
-    }
-
-    var isPassing: Bool { checks.allSatisfy { $0.status == Health.State.passing.name } }
-
+extension ConsulEntry {
     /// Nil for an instance without host and port, unless Consul's client has registered it so.
     init?(_ instance: Instance, _ facts: InstanceFacts, weight: Int64) {
-        var meta = Dictionary(facts.metadata) { $1 }
         if let record = ConsulRecord.of(instance) {
-            if record.addsWeight == true { meta["weight"] = nil }
-            node = Self.machine(record.address, at: record.address, in: facts.zone)
-            service = Service(
+            self.init(instance, facts, record, weight: weight)
+        } else if let first = facts.addresses.first {
+            self.init(instance, facts, at: first, weight: weight)
+        } else {
+            return nil
+        }
+        service.index = ConsulIndex(at: instance.upSince.nanoseconds).value
+        if instance.key.isOfNode {
+            (service.id, service.name, service.tags) = (Self.ownName, Self.ownName, [])
+            hasAgent = true
+        } else {
+            checks = HealthCheck.all(of: instance, ConsulChecks(of: instance), service: service)
+        }
+    }
+
+    /// The service as which the nodes are found.
+    static let ownName = "consul"
+
+    private init(
+        _ instance: Instance, _ facts: InstanceFacts, _ record: ConsulRecord, weight: Int64
+    ) {
+        var meta = Dictionary(facts.metadata) { $1 }
+        if record.addsWeight == true { meta["weight"] = record.metaWeight }
+        self.init(
+            node: record.node ?? ConsulNode(name: record.address, address: record.address),
+            zone: facts.zone,
+            service: Service(
                 id: record.id, name: facts.appid, tags: facts.tags, address: record.address,
                 port: record.port, meta: meta,
-                weights: [
-                    "Passing": weight,
-                    "Warning": record.warningWeight(of: instance, shownAs: weight),
-                ],
+                weights: (weight, record.warningWeight(of: instance, shownAs: weight)),
                 taggedAddresses: record.taggedAddresses ?? [:],
-                enableTagOverride: record.enableTagOverride ?? false)
-            checks = Self.checks(of: instance, ConsulChecks(of: instance), node, service)
-            return
+                enableTagOverride: record.enableTagOverride ?? false,
+                isAddressImplied: record.isAddressImplied ?? false,
+                isConnectNative: record.isConnectNative ?? false))
+        hasAgent = node.isExternal != true
+        let host = hasAgent ? record.address : node.name
+        for other in instance.conditions.machine?.records ?? [] {
+            machineChecks += HealthCheck.all(ofRecord: other)
+            guard other.describesMachine, let described = ConsulNode(of: other) else { continue }
+            if other.isRegistered(at: host) || described.name == node.name {
+                node = described
+            } else if node.meta == nil {
+                node.meta = described.meta
+            }
         }
-        guard let first = facts.addresses.first else { return nil }
+    }
+
+    private init(
+        _ instance: Instance, _ facts: InstanceFacts, at first: InstanceFacts.Address, weight: Int64
+    ) {
+        var meta = Dictionary(facts.metadata) { $1 }
         // Spring calls an instance over TLS if it has this key.
         if first.scheme == "https", meta["secure"] == nil { meta["secure"] = "true" }
         let tagged = facts.addresses.filter { !$0.scheme.isEmpty }
             .map { ($0.scheme, TaggedAddress(address: $0.url, port: $0.port)) }
-        node = Self.machine(facts.hostname, at: first.host, in: facts.zone)
-        service = Service(
-            id: "\(facts.appid):\(facts.hostname)", name: facts.appid, tags: facts.tags,
-            address: first.host, port: first.port, meta: meta,
-            weights: ["Passing": weight, "Warning": weight],
-            taggedAddresses: Dictionary(tagged) { first, _ in first }, enableTagOverride: false)
-        var own = ConsulChecks()
-        own.all = [ConsulCheck(id: "service:\(service.id)")]
-        checks = Self.checks(of: instance, own, node, service)
+        self.init(
+            node: ConsulNode(name: facts.hostname, address: first.host), zone: facts.zone,
+            service: Service(
+                id: "\(facts.appid):\(facts.hostname)", name: facts.appid, tags: facts.tags,
+                address: first.host, port: first.port, meta: meta, weights: (weight, weight),
+                taggedAddresses: Dictionary(tagged) { first, _ in first }))
     }
 
-    /// One check stands for all those of an instance that another protocol has registered.
-    private static func checks(
-        of instance: Instance, _ own: ConsulChecks, _ node: Machine, _ service: Service
-    ) -> [Check] {
-        func check(_ check: ConsulCheck, _ status: String, _ output: String) -> Check {
-            Check(
-                node: node.name, id: check.id,
-                name: check.name ?? "Service '\(service.name)' check",
-                status: status, notes: check.notes ?? "", output: output, serviceID: service.id,
-                serviceName: service.name, serviceTags: service.tags)
-        }
-        let health = instance.conditions.health
-        let all =
-            own.all.isEmpty && health != nil ? [ConsulCheck(id: "service:\(service.id)")] : own.all
-        var checks = all.map { each in
-            let found = health?.narrowed(to: each.position)
-            // `?passing` leaves warnings out, but the node warns so as to take nobody out. To
-            // Consul only status 429 is a warning.
-            let isDoubt = found?.state == .warning && found?.reason.isOverload != true
-            let state = isDoubt ? .passing : found?.state ?? .passing
-            if let report = each.report,
-                report.status == Health.State.critical.name || state != .critical
-            {
-                return check(each, report.status, report.output)
-            }
-            return check(each, state.name, String(decoding: found?.markText ?? [], as: UTF8.self))
-        }
-        if let reason = instance.orders.maintenance {
-            let maintenance = ConsulCheck(
-                id: "_service_maintenance:\(service.id)", name: "Service Maintenance Mode",
-                notes: String(decoding: reason, as: UTF8.self))
-            checks.append(check(maintenance, Health.State.critical.name, ""))
-        }
-        return checks
+    /// With the weight that its client has sent.
+    init?(_ instance: Instance) {
+        let weight = instance.weight / ConsulWeights.divisor(of: [instance.weight])
+        self.init(instance, InstanceFacts(instance), weight: weight)
     }
 
-    private static func machine(_ name: String, at address: String, in zone: String) -> Machine {
-        Machine(id: uuid(of: "\(zone)\n\(name)"), name: name, address: address, datacenter: zone)
+    // MARK: Forms
+
+    var checkValues: [ConsulValue] { checks.map { $0.value(on: node.name, of: service) } }
+
+    /// For `health/service`.
+    var healthValue: ConsulValue {
+        let ofMachine = machineChecks + (hasAgent ? [.agent] : [])
+        return .record([
+            "Node": node.value(in: zone), "Service": service.value,
+            "Checks": .list(ofMachine.map { $0.value(on: node.name, of: nil) } + checkValues),
+        ])
     }
 
-    /// The same on all nodes.
-    private static func uuid(of text: String) -> String {
-        var digits = ["a", "b"].flatMap { salt in
-            let hex = String(ByteHash.common.wide((salt + text).utf8.span), radix: 16)
-            return repeatElement("0", count: 16 - hex.count) + Array(hex)
+    /// For `catalog/service`: the fields of the node, and those of the service with a prefix.
+    var catalogValue: ConsulValue {
+        guard case .record(var fields) = node.value(in: zone) else { return .null }
+        fields["NodeMeta"] = fields.removeValue(forKey: "Meta")
+        for (key, value) in service.fields {
+            fields[key == "Service" ? "ServiceName" : "Service" + key] = value
         }
-        for position in [20, 16, 12, 8] { digits.insert("-", at: position) }
-        return String(digits)
+        return ConsulValue.record(fields).adding(service.indexes).adding([
+            "ServiceProxy": .record([:]), "ServiceConnect": service.connect,
+        ])
     }
 }
 
-/// An instance as `catalog/service` lists it: the keys of its node, and those of its service with a
-/// prefix.
-struct ConsulCatalogEntry: Encodable {
-    private enum Key: String, CodingKey {
-        case node = "NodeMeta"
-        case id = "ServiceID"
-        case name = "ServiceName"
-        case tags = "ServiceTags"
-        case address = "ServiceAddress"
-        case port = "ServicePort"
-        case meta = "ServiceMeta"
-        case weights = "ServiceWeights"
-        case taggedAddresses = "ServiceTaggedAddresses"
+extension ConsulEntry.Service {
+    fileprivate var fields: [String: ConsulValue] {
+        let tagged = taggedAddresses.mapValues {
+            ConsulValue.record(["Address": .text($0.address), "Port": .integer(Int64($0.port))])
+        }
+        return [
+            "Kind": .text(""), "ID": .text(id), "Service": .text(name), "Tags": .texts(tags),
+            "Address": .text(address), "Port": .integer(Int64(port)), "Meta": .texts(meta),
+            "Weights": .record([
+                "Passing": .integer(weights.passing), "Warning": .integer(weights.warning),
+            ]), "TaggedAddresses": .map(tagged), "EnableTagOverride": .boolean(enableTagOverride),
+        ]
     }
 
-    let entry: ConsulEntry
+    fileprivate var connect: ConsulValue {
+        .record(isConnectNative ? ["Native": .boolean(true)] : [:])
+    }
 
-    func encode(to encoder: any Encoder) throws {
-        try entry.node.encode(to: encoder)
-        var keys = encoder.container(keyedBy: Key.self)
-        let service = entry.service
-        try keys.encode(entry.node.meta, forKey: .node)
-        try keys.encode(service.id, forKey: .id)
-        try keys.encode(service.name, forKey: .name)
-        try keys.encode(service.tags, forKey: .tags)
-        try keys.encode(service.address, forKey: .address)
-        try keys.encode(service.port, forKey: .port)
-        try keys.encode(service.meta, forKey: .meta)
-        try keys.encode(service.weights, forKey: .weights)
-        try keys.encode(service.taggedAddresses, forKey: .taggedAddresses)
+    fileprivate var indexes: [String: ConsulValue] {
+        ["CreateIndex": .integer(index), "ModifyIndex": .integer(index)]
+    }
+
+    var value: ConsulValue {
+        ConsulValue.record(fields).adding(indexes).adding([
+            "Proxy": .record([:]), "Connect": connect,
+        ])
+    }
+
+    /// As it was sent: Nomad registers a service again as long as its agent shows another.
+    var agentValue: ConsulValue {
+        ConsulValue.record(fields).adding(isAddressImplied ? ["Address": .text("")] : [:])
     }
 }

@@ -1,37 +1,77 @@
 internal import DiscoveryCore
+internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
 /// Chooses the instances of a view that a Consul client asks for, and writes them.
 struct ConsulList: ResponseEncoder {
-    enum Kind { case health, checks, catalog, state, services, nodes, keys }
+    enum Kind: Hashable {
+        /// Of one service.
+        case health, checks, catalog
+        case state, services, nodes, keys
+        /// Of one node.
+        case nodeChecks, nodeMap, nodeList
+    }
+
+    /// What was written.
+    struct Summary {
+        var digest: UInt64 = 0
+        /// Whether it has no service, and no machine but those of the registry.
+        var isBlank = true
+    }
 
     static let contentType = "application/json"
+    static let unknownZone = "No path to datacenter"
 
     let kind: Kind
+    let versions: ListVersions
     /// The data centre asked for, or else the node's.
     let zone: [UInt8]
     /// False if no data centre is named. Then schedules and the fallback to other zones apply.
     let isOnlyZone: Bool
+    /// Whether the data centre has no node. It may have instances all the same.
+    var isZoneUnknown = false
     /// In lower case. An instance needs all of them.
-    let tags: Set<String>
+    var tags: Set<String> = []
     /// Nil: any. For `health`, only passing.
-    let state: String?
+    var state: String?
+    var filter: Filter?
+    /// A node needs all of these pairs.
+    var nodeMeta: [[String]] = []
+    /// Whether the query is for the services of a cluster peering, of which there are none.
+    var isForPeer = false
+    var env: [UInt8] = []
+    /// The service or the node.
+    var name = ""
+    /// The caller's machine, if that is the node asked for.
+    var agent: ConsulNode?
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
+        let (instances, latest, audience): ([(Instance, Int64)], Int64, Int)
         switch outcome {
         case .apps(let views, _) where views.count == 1:
-            if kind == .keys { return head(status: 404, index: views[0].latest) }
-            try write(chosen(from: views[0]), to: &body)
-            return head(status: 200, index: views[0].latest)
+            (instances, latest, audience) = (chosen(from: views[0]), views[0].latest, 0)
         case .catalog(let view):
-            let instances = view.apps.filter { !Node.isNodesApp($0.key.packed.span) }
-                .flatMap(\.instances).filter { !isOnlyZone || $0.zone == zone }
-            try write(instances.map { ($0, $0.weight) }, to: &body)
-            return head(status: 200, index: view.latest)
+            let all = view.apps.flatMap(\.instances).filter { !isOnlyZone || $0.zone == zone }
+            (instances, latest, audience) = (
+                all.map { ($0, $0.weight) }, view.latest, view.audience
+            )
         default: return StatusEncoder().encode(outcome, into: &body)
         }
+        if isZoneUnknown, instances.isEmpty {
+            body.bytes += Self.unknownZone.utf8
+            return ResponseHead(status: 500, contentType: ResponseHead.text)
+        }
+        let sieve = Sieve(filter, instanceCount: instances.count)
+        let summary = try write(isForPeer ? [] : instances, sieve, to: &body)
+        if let refusal = sieve.refusal(replacing: &body) { return refusal }
+        // Equal lists of two data centres differ in their index; see `ConsulWait.grace`.
+        let digest = ByteHash.join(summary.digest, isOnlyZone ? ByteHash.common.wide(zone.span) : 0)
+        let version = versions.update([hashValue, audience]) {
+            ConsulIndex.version(latest: latest, digest: digest, isBlank: summary.isBlank, after: $0)
+        }
+        return ResponseHead(consul: kind == .keys ? 404 : 200, version)
     }
 
     /// Critical instances are listed with the zones in use, as Consul lists them with its own.
@@ -47,38 +87,74 @@ struct ConsulList: ResponseEncoder {
             + all.filter { $0.status != .up && zones.contains($0.zone) }.map { ($0, $0.weight) }
     }
 
-    private func write(_ instances: [(Instance, Int64)], to body: inout ResponseBody)
-        throws(MemoryShortage)
+    private func write(
+        _ instances: [(Instance, Int64)], _ sieve: Sieve, to body: inout ResponseBody
+    )
+        throws(MemoryShortage) -> Summary
     {
-        let divisor = ConsulWeights.divisor(of: instances.lazy.map(\.1))
-        // Unlike a lazy collection, a lazy sequence makes each entry only once.
-        let entries = AnySequence(instances).lazy.compactMap { entry($0, $1 / divisor) }
         switch kind {
-        case .health: try body.append(jsonList: entries.filter { state == nil || $0.isPassing })
-        case .checks, .state:
-            try body.append(
-                jsonList: entries.flatMap(\.checks).filter { $0.status == state ?? $0.status })
-        case .catalog: try body.append(jsonList: entries.map(ConsulCatalogEntry.init))
-        case .nodes:
-            let nodes = Dictionary(entries.map { ($0.node.id, $0.node) }) { first, _ in first }
-            try body.append(jsonList: nodes.values.sorted { ($0.name, $0.id) < ($1.name, $1.id) })
-        case .services:
-            var tags: [String: Set<String>] = [:]
-            for (instance, _) in instances {
-                let facts = InstanceFacts(instance)
-                if isListed(instance, facts) {
-                    tags[facts.appid, default: []].formUnion(facts.tags)
-                }
-            }
-            body.append(json: tags.mapValues { $0.sorted() })
-        case .keys: break
+        case .health, .checks, .catalog: try writeService(instances, sieve, to: &body)
+        case .state, .nodes: try writeMachines(instances.map(\.0), sieve, to: &body)
+        case .services: writeNames(instances.map(\.0), sieve, to: &body)
+        case .nodeChecks, .nodeMap, .nodeList: writeNode(instances.map(\.0), sieve, to: &body)
+        case .keys: Summary()
         }
     }
 
-    private func entry(_ instance: Instance, _ weight: Int64) -> ConsulEntry? {
-        let facts = InstanceFacts(instance)
-        return isListed(instance, facts) ? ConsulEntry(instance, facts, weight: weight) : nil
+    private func writeService(
+        _ instances: [(Instance, Int64)], _ sieve: Sieve, to body: inout ResponseBody
+    )
+        throws(MemoryShortage) -> Summary
+    {
+        let divisor = ConsulWeights.divisor(of: instances.lazy.map(\.1))
+        let entries = instances.compactMap { entry($0, weight: $1 / divisor) }
+            .filter { admits($0.node) && (state == nil || $0.isPassing) }
+            .sorted {
+                ($0.node.name, $0.service.id, $0.zone) < ($1.node.name, $1.service.id, $1.zone)
+            }
+        var summary = Summary()
+        let digest = try body.append { add throws(MemoryShortage) in
+            for entry in entries {
+                let values =
+                    kind == .checks
+                    ? entry.checkValues : [kind == .health ? entry.healthValue : entry.catalogValue]
+                for value in values where sieve.admits(value) {
+                    summary.isBlank = false
+                    try add(value)
+                }
+            }
+        }
+        summary.digest = digest
+        return summary
     }
+
+    private func writeNames(_ instances: [Instance], _ sieve: Sieve, to body: inout ResponseBody)
+        -> Summary
+    {
+        var tags: [String: Set<String>] = [:]
+        for instance in instances where !instance.key.isOfNode {
+            let facts = InstanceFacts(instance)
+            guard isListed(instance, facts) else { continue }
+            if filter != nil || !nodeMeta.isEmpty {
+                guard let entry = ConsulEntry(instance), admits(entry.node),
+                    sieve.admits(entry.catalogValue)
+                else { continue }
+            }
+            tags[facts.appid, default: []].formUnion(facts.tags)
+        }
+        let digest = body.append(.map(tags.mapValues { .texts($0.sorted()) }))
+        return Summary(digest: digest, isBlank: tags.isEmpty)
+    }
+
+    /// `weight`: nil for the one that the client has sent.
+    func entry(_ instance: Instance, weight: Int64? = nil) -> ConsulEntry? {
+        let facts = InstanceFacts(instance)
+        guard isListed(instance, facts) else { return nil }
+        let own = instance.weight / ConsulWeights.divisor(of: [instance.weight])
+        return ConsulEntry(instance, facts, weight: weight ?? own)
+    }
+
+    func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }
 
     /// Drained instances never are, and waiting ones only where Consul's own state makes them wait:
     /// some clients call critical instances.
@@ -86,26 +162,11 @@ struct ConsulList: ResponseEncoder {
         let isShown = instance.availability.causes.allSatisfy { cause in
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
-            case .maintenance, .crash, .check: true
+            case .maintenance, .crash, .check, .machine: true
             case .drain, .override: false
             }
         }
         guard isShown, instance.isFromConsul || !facts.addresses.isEmpty else { return false }
         return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
-
-    /// Go's client reads the index only if the other two headers are there.
-    private func head(status: Int, index: Int64) -> ResponseHead {
-        ResponseHead(
-            status: status, contentType: Self.contentType,
-            headers: [
-                ("X-Consul-Index", "\(index)"), ("X-Consul-Knownleader", "true"),
-                ("X-Consul-Lastcontact", "0"),
-            ])
-    }
-}
-
-extension Instance {
-    var zone: [UInt8] { Array(key.packed[key.zone.range]) }
-    fileprivate var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 }

@@ -2,34 +2,40 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A JSON object as Consul reads it: keys match in any case and with or without underscores, and
-/// null is absent. Unknown keys are ignored, because newer clients have more.
+/// null is absent.
 struct ConsulObject {
     private let members: [String: JSONTree]
+    /// Where the object is in the body, such as `Checks[1]`; empty for the body itself.
+    let path: String
 
     /// go-micro has a tag for each endpoint, and still stays far below.
     static let valuesMax = 5_000
 
-    init(body: Span<UInt8>) throws(Rejection) {
-        try self.init(try JSONTree.read(body, "the body", valuesMax: Self.valuesMax), "the body")
+    static func tree(_ body: Span<UInt8>) throws(Rejection) -> JSONTree {
+        try JSONTree.read(body, "the body", valuesMax: valuesMax)
     }
 
-    init(_ tree: JSONTree, _ name: String) throws(Rejection) {
-        guard let all = tree.membersIfAny else { throw Self.wrong(name, "an object") }
+    init(_ tree: JSONTree, at path: String) throws(Rejection) {
+        guard let all = tree.membersIfAny else {
+            throw Self.wrong(path.isEmpty ? "the body" : path, "an object", tree)
+        }
         let pairs = all.filter { $0.value != .null }.map { (Self.folded($0.name), $0.value) }
-        members = Dictionary(pairs) { $1 }
+        (members, self.path) = (Dictionary(pairs) { $1 }, path)
     }
 
-    private static func folded(_ key: String) -> String { key.lowercased().filter { $0 != "_" } }
+    static func folded(_ key: String) -> String { key.lowercased().filter { $0 != "_" } }
 
-    private static func wrong(_ key: String, _ kind: String) -> Rejection {
-        Rejection("Request decode failed: \(key) must be \(kind)")
+    func path(of key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+
+    private static func wrong(_ place: String, _ kind: String, _ found: JSONTree) -> Rejection {
+        Rejection("Request decode failed: \(place) must be \(kind), got \(found.found)")
     }
 
     private func read<Value>(_ key: String, _ kind: String, _ convert: (JSONTree) -> Value?)
         throws(Rejection) -> Value?
     {
         guard let tree = members[Self.folded(key)] else { return nil }
-        guard let value = convert(tree) else { throw Self.wrong(key, kind) }
+        guard let value = convert(tree) else { throw Self.wrong(path(of: key), kind, tree) }
         return value
     }
 
@@ -40,10 +46,14 @@ struct ConsulObject {
 
     var isEmpty: Bool { !members.values.contains(where: Self.isSet) }
 
-    private static func isSet(_ tree: JSONTree) -> Bool {
+    static func isSet(_ tree: JSONTree) -> Bool {
         switch tree {
         case .null, .boolean(false), .integer(0), .text(""), .list([]): false
-        case .object(let members): members.contains { isSet($0.value) }
+        // `Connect` asks for a sidecar with an empty object.
+        case .object(let members):
+            members.contains {
+                isSet($0.value) || (folded($0.name) == "sidecarservice" && $0.value != .null)
+            }
         default: true
         }
     }
@@ -57,7 +67,8 @@ struct ConsulObject {
     func name(_ key: String) throws(Rejection) -> String? {
         guard let text = try text(key) else { return nil }
         guard text.utf8.count <= PackedKey.fieldBytesMax, KeyField.isSound(text.utf8.span) else {
-            throw Self.wrong(key, "at most 255 bytes, without control characters")
+            throw Self.wrong(
+                path(of: key), "at most 255 bytes, without control characters", .text(text))
         }
         return text
     }
@@ -75,15 +86,25 @@ struct ConsulObject {
 
     /// Nil for zero too.
     func milliseconds(_ key: String) throws(Rejection) -> Int? {
-        let nanoseconds = try read(key, "a duration like \"10s\"") { tree -> Int64? in
+        // Clients look for Go's words in the message.
+        let nanoseconds = try read(key, "like \"10s\" (invalid duration)") { tree -> Int64? in
             if let text = tree.textIfAny { return text.isEmpty ? 0 : GoDuration.nanoseconds(text) }
             return tree.integerIfAny.flatMap { $0 < 0 ? nil : $0 }
         }
         return nanoseconds.flatMap { $0 == 0 ? nil : Int($0 / Duration.millisecond) }
     }
 
+    func status(_ key: String) throws(Rejection) -> Health.State? {
+        guard has(key) else { return nil }
+        return try read(key, "passing, warning or critical") { ConsulCheck.state(named: $0.text) }
+    }
+
     func texts(_ key: String) throws(Rejection) -> [String] {
-        try read(key, "a list of strings", Self.texts) ?? []
+        let items = try read(key, "a list of strings", \.itemsIfAny) ?? []
+        guard let index = items.firstIndex(where: { $0.textIfAny == nil }) else {
+            return items.map(\.text)
+        }
+        throw Self.wrong("\(path(of: key))[\(index)]", "a string", items[index])
     }
 
     static func texts(_ tree: JSONTree) -> [String]? {
@@ -92,16 +113,42 @@ struct ConsulObject {
     }
 
     func object(_ key: String) throws(Rejection) -> ConsulObject? {
-        try members[Self.folded(key)].map { tree throws(Rejection) in try ConsulObject(tree, key) }
+        try members[Self.folded(key)].map { tree throws(Rejection) in
+            try ConsulObject(tree, at: path(of: key))
+        }
     }
 
     func objects(_ key: String) throws(Rejection) -> [ConsulObject] {
         let items = try read(key, "a list", \.itemsIfAny) ?? []
-        return try items.map { tree throws(Rejection) in try ConsulObject(tree, "each of \(key)") }
+        return try items.indices.map { index throws(Rejection) in
+            try ConsulObject(items[index], at: "\(path(of: key))[\(index)]")
+        }
     }
 
     /// The members of an object whose keys are the client's own.
     func map(_ key: String) throws(Rejection) -> [JSONTree.Member] {
         try read(key, "an object", \.membersIfAny) ?? []
+    }
+
+    /// Within Consul's limits. Keys have no dot, so none can be one of the node's.
+    func meta(_ key: String) throws(Rejection) -> [String: String] {
+        var meta: [String: String] = [:]
+        for member in try map(key) {
+            let place = "\(path(of: key)) at \"\(Message.quote(member.name))\""
+            let isKey = member.name.allSatisfy {
+                $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-")
+            }
+            guard meta.count < 64, isKey, (1...128).contains(member.name.count) else {
+                throw Rejection(
+                    "Invalid \(place): it may have 64 keys, each of at most 128 letters, "
+                        + "digits, _ and -"
+                )
+            }
+            guard let value = member.value == .null ? "" : member.value.textIfAny,
+                value.utf8.count <= 512
+            else { throw Self.wrong(place, "a string of at most 512 bytes", member.value) }
+            meta[member.name] = value
+        }
+        return meta
     }
 }

@@ -1,105 +1,102 @@
 internal import DiscoveryCore
+internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// A blocking query: what it asks the node, and how the outcome is to be listed.
+/// A query for a list: what it asks the node, and how the outcome is to be listed.
 struct ConsulRead {
-    let list: ConsulList
-    private let env: [UInt8]
+    private var list: ConsulList
     /// Nil: the whole catalog.
     private let app: AppKey?
     private let index: Int64
     private let hold: Int64
+    private let isOwnZone: Bool
 
-    /// Each would narrow a list. Left out in silence, it would send callers to the wrong instances.
-    private static let refused = ["filter", "node-meta", "peer", "sameness-group"]
     static let tagsMax = 32
 
-    init(_ kind: ConsulList.Kind, _ path: Parameters, _ query: Parameters, _ node: NodeSettings)
-        throws(Rejection)
-    {
-        try Self.refuseFilters(query)
-        let datacenter = try query.name("dc")
-        env = try Self.env(try query.name("ns"), node)
-        let name = try path.name("name")
+    init(_ kind: ConsulList.Kind, _ path: Parameters, _ caller: ConsulCaller) throws(Rejection) {
+        let (query, context) = (caller.query, caller.context)
+        let (datacenter, name) = (try query.name("dc"), try path.name("name"))
+        list = ConsulList(
+            kind: kind, versions: context.versions,
+            zone: datacenter.isEmpty ? caller.zone : datacenter,
+            isOnlyZone: !datacenter.isEmpty)
+        (list.env, list.name) = (try caller.env(), path.text("name") ?? "")
         switch kind {
         case .state, .services, .nodes: app = nil
+        case .nodeChecks, .nodeMap, .nodeList:
+            if name.isEmpty { throw Rejection("Missing node name") }
+            app = nil
         // No key ever exists. The wait is on the nodes, which everybody may read.
-        case .keys: app = AppKey(env: env, appid: Node.nodesAppID)
+        case .keys: app = AppKey(env: list.env, appid: Node.nodesAppID)
         case .health, .checks, .catalog:
             if name.isEmpty { throw Rejection("Missing service name") }
-            app = AppKey(env: env, appid: name)
+            app = AppKey(env: list.env, appid: name)
         }
-        let tags = query.texts("tag").map { $0.lowercased() }
-        if tags.count > Self.tagsMax { throw Rejection("at most \(Self.tagsMax) tags are allowed") }
-        list = ConsulList(
-            kind: kind, zone: datacenter.isEmpty ? Array(node.zone.utf8) : datacenter,
-            isOnlyZone: !datacenter.isEmpty, tags: Set(tags),
-            state: try Self.state(kind, path, query))
-        (index, hold) = (try Self.index(query), try Self.hold(query))
+        (index, hold) = (try Self.index(query), try caller.hold)
+        isOwnZone = list.zone == caller.zone
+        if app == nil, isOwnZone, list.name == caller.node.name { list.agent = caller.node }
+        try narrow(by: query, state: path.text("state"))
     }
 
-    static func refuseFilters(_ query: Parameters) throws(Rejection) {
-        if let name = refused.first(where: { query.text($0) != nil }) {
-            throw Rejection("the parameter \(name) is not supported; tag and passing are")
+    private mutating func narrow(by query: Parameters, state: String?) throws(Rejection) {
+        let (tags, pairs) = (query.texts("tag"), query.texts("node-meta"))
+        guard max(tags.count, pairs.count) <= Self.tagsMax else {
+            throw Rejection("tag and node-meta may each be given at most \(Self.tagsMax) times")
         }
-        guard query.text("partition") ?? "default" == "default" else {
-            throw Rejection("partitions are not supported")
+        list.tags = Set(tags.map { $0.lowercased() })
+        list.nodeMeta = pairs.map { pair in
+            let key = pair.prefix { $0 != ":" }
+            return [String(key), String(pair[key.endIndex...].dropFirst())]
+        }
+        list.isForPeer = query.text("peer") != nil
+        list.state = state == "any" ? nil : state
+        if list.kind == .health, try query.flag("passing") {
+            list.state = Health.State.passing.name
+        }
+        let selectors =
+            switch list.kind {
+            case .health: Selectors.health
+            case .checks, .state, .nodeChecks: Selectors.check
+            case .catalog, .services: Selectors.catalog
+            case .nodes, .keys: Selectors.node
+            case .nodeMap, .nodeList: Selectors.service
+            }
+        list.filter = try query.filter(for: selectors)
+    }
+
+    func decoded(_ batch: inout Batch) -> Decoded {
+        // A client that has a list must hear when the last instance of a zone without nodes goes.
+        if isOwnZone || index > 0 { return resolved(&batch) }
+        return .lookup(.node) { found, batch in
+            var read = self
+            read.list.isZoneUnknown = !found.zones.contains { $0.utf8.elementsEqual(list.zone) }
+            return read.resolved(&batch)
         }
     }
 
-    static func env(_ namespace: [UInt8], _ node: NodeSettings) throws(Rejection) -> [UInt8] {
-        if namespace.elementsEqual("*".utf8) { throw Rejection("ns=* is not supported") }
-        let isOwn = namespace.isEmpty || namespace.elementsEqual("default".utf8)
-        return isOwn ? Array(node.env.utf8) : namespace
+    private func resolved(_ batch: inout Batch) -> Decoded {
+        guard let app else { return read(.catalog(env: list.env), &batch) }
+        let isOwn = list.name.lowercased() == ConsulEntry.ownName
+        let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
+        return .lookup(.app([app])) { found, batch in read(.app(found.app ?? absent), &batch) }
     }
 
-    /// A read without an index is a wait that ends at once. So even an unknown service has an
-    /// index.
-    var decoded: Decoded {
-        let wait = Query.Wait(hold: hold, options: [.emptyIsChange, .endsWithList])
-        guard let app else {
-            return .operation(
-                .query(Query(.catalog(env: env, latest: index), wait: wait)), AnyEncoder(list))
+    private func read(_ watched: Watched, _ batch: inout Batch) -> Decoded {
+        guard (1..<ConsulIndex.limit).contains(index) else {
+            let query = watched.query(latest: index, hold: hold, in: &batch)
+            return .operation(.query(query), AnyEncoder(list))
         }
-        return .lookup(.app([app])) { found, batch in
-            let apps = batch.store(apps: [(found.app ?? app, index)])
-            return .operation(.query(Query(.apps(apps, .anyStatus), wait: wait)), AnyEncoder(list))
-        }
-    }
-
-    private static func state(_ kind: ConsulList.Kind, _ path: Parameters, _ query: Parameters)
-        throws(Rejection) -> String?
-    {
-        if kind == .state { return path.text("state").flatMap { $0 == "any" ? nil : $0 } }
-        guard kind == .health, try query.flag("passing") else { return nil }
-        return Health.State.passing.name
+        let wait = ConsulWait(ConsulIndex(index), hold: hold, namesZone: list.isOnlyZone)
+        return .blocking(watched, wait, AnyEncoder(list))
     }
 
     /// Clients begin with 0 or 1. Neither names a list.
     private static func index(_ query: Parameters) throws(Rejection) -> Int64 {
-        guard let index = UInt64(query.text("index") ?? "0") else {
-            throw Rejection("Invalid index")
+        let text = query.text("index") ?? "0"
+        guard let index = UInt64(text) else {
+            throw Rejection("Invalid index: it must be a whole number, got \(Message.quote(text))")
         }
         return index == 1 ? 0 : Int64(clamping: index)
-    }
-
-    /// The node's `polls.hold_seconds` is the limit.
-    private static func hold(_ query: Parameters) throws(Rejection) -> Int64 {
-        guard let text = query.text("wait") else { return .max }
-        guard let wait = GoDuration.nanoseconds(text) else { throw Rejection("Invalid wait time") }
-        return wait > 0 ? wait : .max
-    }
-}
-
-extension Parameters {
-    /// As Go reads a boolean. A parameter without a value is true.
-    func flag(_ key: String) throws(Rejection) -> Bool {
-        switch text(key)?.lowercased() {
-        case nil: contains(key)
-        case "1", "t", "true": true
-        case "0", "f", "false": false
-        default: throw Rejection("Invalid value for ?\(key)")
-        }
     }
 }

@@ -5,13 +5,20 @@ internal import DiscoveryWire
 /// What only Consul's clients need of a service that one of them has registered.
 struct ConsulRecord: Codable {
     let id: String
-    let address: String
-    let port: UInt16
+    var address: String
+    var port: UInt16
     var warningWeight: Int64?
     /// Whether the metadata key `weight` comes from `Weights`, and so is not in `Meta`.
     var addsWeight: Bool?
     var taggedAddresses: [String: ConsulEntry.TaggedAddress]?
     var enableTagOverride: Bool?
+    /// Whether the client has sent no address.
+    var isAddressImplied: Bool?
+    /// The `weight` in `Meta`, if that is no weight to the registry and `Weights` has its place.
+    var metaWeight: String?
+    var isConnectNative: Bool?
+    /// Nil if the machine is named by the address of the service.
+    var node: ConsulNode?
 
     static let key = "discovery.consul"
 
@@ -28,74 +35,97 @@ struct ConsulRecord: Codable {
     }
 }
 
-/// The body of `service/register`.
+/// A service in the body of a register.
 struct ConsulService {
-    let name: String
+    private let name: String
     let namespace: String?
     private(set) var record: ConsulRecord
     private(set) var checks: [ConsulCheck] = []
     private let tags: [String]
-    private var meta: [String: String] = [:]
-    private let caller: String
+    private var meta: [String: String]
+    /// The value of `ExternalIDs.hostsKey`.
+    private var hosts: String
+    /// What tells replicas with one ID apart.
+    private let place: String
 
-    /// `caller`: the address that the request comes from.
-    init(_ object: ConsulObject, from caller: String) throws(Rejection) {
-        if let key = ["Kind", "Proxy", "Connect", "SocketPath"].first(where: object.has) {
-            throw Rejection("\(key) is not supported: this registry is no service mesh")
+    /// For `agent/service/register`. `caller`: the machine that the request comes from.
+    init(_ object: ConsulObject, from caller: ConsulNode) throws(Rejection) {
+        try self.init(object, nameKey: "Name", caller, host: nil)
+        if record.address == caller.address, caller.name != caller.address { record.node = caller }
+        try readChecks(object)
+    }
+
+    /// For `catalog/register`. `host`: how instances name the machine.
+    init(_ object: ConsulObject, on node: ConsulNode, host: String) throws(Rejection) {
+        try self.init(object, nameKey: "Service", node, host: host)
+        record.node = node.reference
+    }
+
+    private init(_ object: ConsulObject, nameKey: String, _ node: ConsulNode, host: String?)
+        throws(Rejection)
+    {
+        // In the catalog, `Native` only describes a service, and asks for nothing.
+        let isNative = host != nil ? try object.object("Connect")?.flag("Native") == true : false
+        let mesh = ["Kind", "Proxy", "SocketPath"] + (isNative ? [] : ["Connect"])
+        if let key = mesh.first(where: object.has) {
+            throw .unsupported("\(key) is not supported: this registry is no service mesh")
         }
-        guard let name = try object.name("Name") else { throw Rejection("Missing service name") }
-        let address = try object.text("Address") ?? caller
+        guard let name = try object.name(nameKey) else {
+            throw Rejection("Missing service name: \(object.path(of: nameKey)) is required")
+        }
+        let address = try Self.address(in: object)
+        (self.name, meta) = (name, try object.meta("Meta"))
+        (namespace, tags) = (try object.name("Namespace"), try object.texts("Tags"))
+        record = ConsulRecord(
+            id: try object.name("ID") ?? name, address: address ?? node.address,
+            port: UInt16(try object.integer("Port", in: 0...65_535) ?? 0),
+            enableTagOverride: try object.flag("EnableTagOverride") ? true : nil,
+            isAddressImplied: address == nil ? true : nil)
+        record.isConnectNative = isNative ? true : nil
+        hosts = host ?? ExternalIDs.hosts(address: record.address, machine: node.address)
+        place = host ?? record.address
+        try readWeights(object)
+        try readTaggedAddresses(object)
+    }
+
+    private static func address(in object: ConsulObject) throws(Rejection) -> String? {
+        guard let address = try object.text("Address") else { return nil }
         let host =
             address.first == "[" && address.last == "]"
             ? String(address.dropFirst().dropLast()) : address
         guard InstanceFacts.isHost(host), host != "0.0.0.0", host != "::" else {
-            throw Rejection("Invalid service address: \(Message.quote(address))")
+            throw Rejection(
+                "Invalid service address: \(object.path(of: "Address")) must be an IP address or a "
+                    + "host name at which others reach it, got \(Message.quote(address))")
         }
-        (self.name, self.caller) = (name, caller)
-        (namespace, tags) = (try object.name("Namespace"), try object.texts("Tags"))
-        record = ConsulRecord(
-            id: try object.name("ID") ?? name, address: host,
-            port: UInt16(try object.integer("Port", in: 0...65_535) ?? 0),
-            enableTagOverride: try object.flag("EnableTagOverride") ? true : nil)
-        try readMeta(object)
-        try readWeights(object)
-        try readTaggedAddresses(object)
-        try readChecks(object)
+        return host
     }
 
-    /// Keys have no dot, so none can be one of the node's.
-    private mutating func readMeta(_ object: ConsulObject) throws(Rejection) {
-        let members = try object.map("Meta")
-        for member in members {
-            let isKey = member.name.allSatisfy {
-                $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-")
-            }
-            guard members.count <= 64, isKey, (1...128).contains(member.name.count),
-                let value = member.value == .null ? "" : member.value.textIfAny,
-                value.utf8.count <= 512
-            else {
-                throw Rejection(
-                    "Invalid Service Meta at \(Message.quote(member.name)): at most 64 keys of "
-                        + "letters, digits, _ and -, with strings of at most 512 bytes")
-            }
-            meta[member.name] = value
-        }
+    /// Takes the address, the port and the machine of a service that is registered.
+    mutating func keepPlace(of held: Instance, _ old: ConsulRecord) {
+        (record.address, record.port, record.node) = (old.address, old.port, old.node)
+        record.isAddressImplied = old.isAddressImplied
+        hosts = held.content.text(for: ExternalIDs.hostsKey) ?? hosts
     }
 
     private mutating func readWeights(_ object: ConsulObject) throws(Rejection) {
-        guard let weights = try object.object("Weights") else { return }
+        // Go's client sends the weights of the catalog even if they are zero.
+        guard let weights = try object.object("Weights"), object.path.isEmpty || !weights.isEmpty
+        else { return }
         guard let passing = try weights.integer("Passing", in: 1...65_535) else {
             throw Rejection("Invalid Weights: Passing must be greater than 0")
         }
         record.warningWeight = try weights.integer("Warning", in: 0...65_535) ?? 0
-        guard meta["weight"] == nil else { return }
-        (meta["weight"], record.addsWeight) = ("\(passing * ConsulWeights.factor)", true)
+        if let own = meta["weight"], Balancing.validWeight(own.utf8.span) != nil { return }
+        (record.metaWeight, record.addsWeight) = (meta["weight"], true)
+        meta["weight"] = "\(passing * ConsulWeights.factor)"
     }
 
     private mutating func readTaggedAddresses(_ object: ConsulObject) throws(Rejection) {
         var tagged: [String: ConsulEntry.TaggedAddress] = [:]
         for member in try object.map("TaggedAddresses") {
-            let entry = try ConsulObject(member.value, "each of TaggedAddresses")
+            let entry = try ConsulObject(
+                member.value, at: object.path(of: "TaggedAddresses.\(Message.quote(member.name))"))
             tagged[member.name] = ConsulEntry.TaggedAddress(
                 address: try entry.text("Address") ?? "",
                 port: UInt16(try entry.integer("Port", in: 0...65_535) ?? 0))
@@ -108,15 +138,33 @@ struct ConsulService {
         let objects = try (single + object.objects("Checks")).filter { !$0.isEmpty }
         for (index, check) in objects.enumerated() {
             let usual = "service:\(record.id)" + (objects.count > 1 ? ":\(index + 1)" : "")
-            checks.append(try ConsulCheck(check, id: try check.name("CheckID") ?? usual))
+            do throws(Rejection) {
+                checks.append(try ConsulCheck(check, id: try check.name("CheckID") ?? usual))
+            } catch {
+                var rejection = error
+                if !error.message.contains(check.path + ".") {
+                    rejection.message += " (in \(check.path))"
+                }
+                throw rejection
+            }
         }
     }
 
-    /// Replicas may have one ID, as each has its own agent in Consul. The address tells them apart.
-    var hostname: [UInt8] {
-        let whole = Array("\(record.id)@\(record.address)".utf8)
+    func key(env: [UInt8], zone: [UInt8]) throws(Rejection) -> InstanceKey {
+        let hostname = Self.hostname(id: record.id, at: place)
+        guard
+            let key = InstanceKey(
+                env: env, appid: Array(name.utf8), zone: zone, hostname: hostname),
+            !key.isOfMachine
+        else { throw Rejection("Invalid service name") }
+        return key
+    }
+
+    /// Replicas may have one ID, as each has its own agent in Consul. The place tells them apart.
+    static func hostname(id: String, at place: String) -> [UInt8] {
+        let whole = Array("\(id)@\(place)".utf8)
         if whole.count <= PackedKey.fieldBytesMax { return whole }
-        let start = String(record.id.unicodeScalars.prefix(50))
+        let start = String(id.unicodeScalars.prefix(50))
         return Array("\(start)@\(String(ByteHash.common.wide(whole.span), radix: 16))".utf8)
     }
 
@@ -125,7 +173,6 @@ struct ConsulService {
         let version =
             meta["version"]
             ?? tags.first { $0.hasPrefix("version=") }.map { String($0.dropFirst(8)) }
-        let hosts = ExternalIDs.hosts(address: record.address, machine: caller)
         let own: [InstanceContent.Entry] = [
             .init(ConsulRecord.key, json: record), .init(InstanceFacts.tagsKey, json: tags),
             .init(ExternalIDs.hostsKey, hosts),

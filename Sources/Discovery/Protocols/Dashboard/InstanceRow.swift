@@ -26,7 +26,7 @@ struct InstanceRow {
         let availability = instance.availability
         var states = availability.causes.map { cause -> State in
             switch cause {
-            case .client, .maintenance, .override: .waiting
+            case .client, .maintenance, .override, .machine: .waiting
             case .crash, .check: .critical
             case .drain: .drained
             }

@@ -71,6 +71,10 @@ struct Authorizer {
                 isRead ? principal.mayRead($0) : principal.mayWrite($0.packed)
             }
         }
+        if case .machine(_, let env) = lookup, !isRead {
+            own.scopes = principal.write.compactMap { $0.scope(in: env) }
+            if own.scopes.isEmpty { throw Rejection("Permission denied", refusal: .forbidden) }
+        }
         guard case .id(let query) = lookup, !isRead else { return own }
         own.scopes = principal.write.compactMap { $0.scope(in: query.env) }
         let isMissing = own.app == nil && !own.isAmbiguous
@@ -202,7 +206,7 @@ private struct CatalogFilter: ResponseEncoder {
     {
         var outcome = outcome
         if case .catalog(let view) = outcome {
-            outcome = .catalog(view.filter(readable.allowsReading))
+            outcome = .catalog(view.filter(for: readable.hashValue, readable.allowsReading))
         }
         return try encoder.base.encode(outcome, into: &body)
     }

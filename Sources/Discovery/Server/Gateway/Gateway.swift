@@ -20,6 +20,8 @@ final class Gateway {
     private var authorizer: Authorizer
     private var pending = PendingRequests()
     private var responder: Responder
+    /// The requests whose `Sequel` goes on in the next turn.
+    private var resumed: [Ticket] = []
     /// The responses of this turn. They are counted together, under one lock.
     private var responses: [RequestCounts.Sample] = []
 
@@ -106,6 +108,28 @@ final class Gateway {
             let admission = try admit(next, of: request, entry, &entered, &batch)
             if case .submitted = admission { batch.inputs += renewals.map(Input.heard) }
             return admission
+        case .writes(let first, let rest):
+            let mark = batch.mark
+            for write in rest {
+                var operation = write.operation(in: &batch)
+                try check(&operation, Policy(of: operation), of: request, entry, &entered, &batch)
+            }
+            batch.rewind(to: mark)
+            let next = Decoded.operation(first.operation(in: &batch))
+            let admission = try admit(next, of: request, entry, &entered, &batch)
+            entered.sequel = Sequel(
+                writes: rest[...], author: Array(request.remoteAddress.utf8),
+                channel: Channel(id: request.watchConnection(), source: request.clientBits))
+            return admission
+        case .blocking(let watched, let query, let encoder):
+            let read = Decoded.operation(.query(watched.query(hold: 0, in: &batch)), encoder)
+            let admission = try admit(read, of: request, entry, &entered, &batch)
+            entered.sequel = Sequel(watching: watched, query, isCompressed: request.acceptsGzip)
+            return admission
+        case .logging(let message, let next):
+            context.audit.noteRefusal(
+                "\(message) (from \(request.remoteAddress))", .refusedWrites, from: request.source)
+            return try admit(next, of: request, entry, &entered, &batch)
         case .response(let response): return .served(response)
         case .unsupported(let message, let response):
             context.audit.noteRefusal(
@@ -237,6 +261,17 @@ final class Gateway {
         }
     }
 
+    /// Adds the next operations of the requests that take several.
+    func resume(into batch: inout Batch) {
+        if resumed.isEmpty { return }
+        for ticket in exchange(&resumed, with: []) {
+            guard let operation = pending.sequel(of: ticket)?.operation(in: &batch) else {
+                continue
+            }
+            batch.inputs.append(.requested(RequestID(ticket.rawValue), operation))
+        }
+    }
+
     // MARK: Exit
 
     func clientLeft(_ ticket: Ticket) {
@@ -265,7 +300,8 @@ final class Gateway {
                 from: request.source)
         }
         switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
-        case .inBuffer(let head):
+        case .inBuffer(let own):
+            guard let head = head(endingWith: own, request) else { return }
             responder.withBuffer { loop.reply(request.ticket, head.http, $0) }
             count(head, for: request)
         case .shared(let response): send(response, to: request)
@@ -291,8 +327,23 @@ final class Gateway {
     }
 
     private func send(_ response: Response, to request: PendingRequest) {
-        loop.reply(request.ticket, response.head.http, response.body)
-        count(response.head, for: request)
+        guard let head = head(endingWith: response.head, request) else { return }
+        loop.reply(request.ticket, head.http, response.body)
+        count(head, for: request)
+    }
+
+    /// Nil if the request goes on with another operation.
+    @inline(__always)
+    private func head(endingWith head: ResponseHead, _ request: PendingRequest) -> ResponseHead? {
+        guard let sequel = request.sequel else { return head }
+        let waited = Int64(clamping: loop.monotonicNanoseconds) - Int64(clamping: request.start)
+        if let last = sequel.end(after: head, waited: waited) { return last }
+        if resumed.isEmpty { loop.handle.wake() }
+        resumed.append(request.ticket)
+        var request = request
+        if head.version != nil { request.waitStart = request.start }
+        pending.insert(request)
+        return nil
     }
 
     private func count(_ head: ResponseHead, for request: PendingRequest) {

@@ -15,6 +15,7 @@ struct PendingRequest {
     var waitStart: UInt64?
     var acceptsGzip = false
     var logsRefusal = false
+    var sequel: Sequel?
 }
 
 /// The pending requests of one loop.
@@ -32,6 +33,11 @@ struct PendingRequests {
         let slot = request.ticket.slot
         while slots.count <= slot { slots.append(nil) }
         slots[slot] = request
+    }
+
+    /// Nil if the request is over.
+    func sequel(of ticket: Ticket) -> Sequel? {
+        slots[ticket.slot]?.ticket == ticket ? slots[ticket.slot]?.sequel : nil
     }
 
     /// Nil if the request is over.

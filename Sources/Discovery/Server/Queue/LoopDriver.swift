@@ -75,6 +75,7 @@ final class LoopDriver: LoopDelegate {
                 caller?.refreshNames()
             }
         }
+        gateway.resume(into: &turn.batch)
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
         if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
         if let checker, checker.hasResults { turn.batch.inputs += checker.takeResults() }

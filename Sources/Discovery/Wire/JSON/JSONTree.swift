@@ -115,7 +115,7 @@ package indirect enum JSONTree: Equatable, Sendable {
     }
 
     /// How an error message names this value.
-    var found: String {
+    package var found: String {
         switch self {
         case .null: "null"
         case .boolean(let flag): "\(flag)"

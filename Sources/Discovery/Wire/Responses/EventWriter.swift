@@ -27,6 +27,10 @@ package enum EventWriter {
                 out.append(#","\#(kind)":"#)
                 out.append(quoted: value.span)
             }
+            if let record = row.machineRecord {
+                out.append(#","machine":"#)
+                out.append(quoted: record.hostname, of: record.packed)
+            }
             if let checker = row.checker.map({ Array($0.utf8) }) {
                 out.append(#","checked_by":"#)
                 out.append(quoted: checker.span)

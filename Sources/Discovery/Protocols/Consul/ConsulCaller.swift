@@ -1,0 +1,73 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// The machine that a request comes from, and the parameters that many routes take.
+struct ConsulCaller {
+    let context: ProtocolContext
+    let query: Parameters
+    let address: String
+    /// Whether a proxy has passed the request on that is not in `httpServer.trusted_proxies`.
+    private(set) var isProxy = false
+
+    init(_ request: borrowing Request, _ context: ProtocolContext) {
+        let address = request.clientAddress
+        self.init(address: address, query: Parameters(queryOf: request), context)
+        isProxy = request.withHeader("X-Forwarded-For") { value in
+            guard let value else { return false }
+            return !String(decoding: value.copied, as: UTF8.self).contains(address)
+        }
+    }
+
+    init(address: String, query: Parameters, _ context: ProtocolContext) {
+        // With a node on each host, every client calls from loopback.
+        let isLocal = address.hasPrefix("127.") || address == "::1"
+        (self.address, self.query) = (isLocal ? context.host ?? address : address, query)
+        self.context = context
+    }
+
+    var zone: [UInt8] { Array(context.node.zone.utf8) }
+
+    /// A machine is named by its address, and that of a node by the node.
+    var node: ConsulNode {
+        let isOwn = address == context.host ?? "127.0.0.1"
+        return ConsulNode(name: isOwn ? context.node.hostname : address, address: address)
+    }
+
+    /// `namespace`: that of a body, which outweighs `ns`.
+    func env(_ namespace: String? = nil) throws(Rejection) -> [UInt8] {
+        // Each would narrow a list. Ignored, it would send callers to the wrong instances.
+        guard query.text("partition") ?? "default" == "default", query.text("sameness-group") == nil
+        else { throw .unsupported("partitions and sameness groups are not supported") }
+        let asked = try query.name("ns")
+        let name = namespace.map { Array($0.utf8) } ?? asked
+        if name.elementsEqual("*".utf8) { throw .unsupported("ns=* is not supported") }
+        return name.isEmpty || name.elementsEqual("default".utf8)
+            ? Array(context.node.env.utf8) : name
+    }
+
+    /// The node's `polls.hold_seconds` is the limit.
+    var hold: Int64 {
+        get throws(Rejection) {
+            guard let text = query.text("wait") else { return context.wire.pollHold }
+            guard let wait = GoDuration.nanoseconds(text) else {
+                throw Rejection(
+                    "Invalid wait time: it must be like 30s, got \(Message.quote(text))")
+            }
+            return wait > 0 ? min(wait, context.wire.pollHold) : context.wire.pollHold
+        }
+    }
+}
+
+extension Parameters {
+    /// As Go reads a boolean. A parameter without a value is true.
+    func flag(_ key: String) throws(Rejection) -> Bool {
+        switch text(key)?.lowercased() {
+        case nil: contains(key)
+        case "1", "t", "true": true
+        case "0", "f", "false": false
+        default: throw Rejection("Invalid value for ?\(key): it must be true or false")
+        }
+    }
+}

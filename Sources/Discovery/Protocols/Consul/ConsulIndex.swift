@@ -1,0 +1,142 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+
+/// `X-Consul-Index`: the time at which a response became what it is, and three digits of its hash.
+///
+/// The time is that of the write, so every node understands the index, and most give the same. It
+/// counts hundredths of a second since 2025. That keeps an index below 10^14 until 2056, which
+/// LuaJIT prints in full and a double holds exactly.
+struct ConsulIndex: Comparable {
+    /// Release 1.1 gave out the timestamps of views, which lie above this.
+    static let limit: Int64 = 1_000_000_000_000_000
+    private static let epoch = 1_735_689_600 * Duration.second
+    private static let tickLength = 10 * Duration.millisecond
+    private static let hashCount: Int64 = 1_000
+
+    private var tick: Int64
+    /// Even if the response lists no service.
+    private let hash: Int64
+
+    init(_ value: Int64) { (tick, hash) = value.quotientAndRemainder(dividingBy: Self.hashCount) }
+
+    init(at wall: Int64, digest: UInt64 = 0, isBlank: Bool = true) {
+        tick = max(1, (max(0, wall) - Self.epoch) / Self.tickLength)
+        hash = Int64(digest % UInt64(Self.hashCount / 2)) * 2 + (isBlank ? 0 : 1)
+    }
+
+    var value: Int64 { tick * Self.hashCount + hash }
+    /// Such a client has nothing that an empty list would take away.
+    var isBlank: Bool { hash.isMultiple(of: 2) }
+
+    /// Wall nanoseconds.
+    var time: Int64 {
+        Self.epoch + min(tick, (.max - Self.epoch) / Self.tickLength) * Self.tickLength
+    }
+
+    func hasSameHash(as other: ConsulIndex) -> Bool { hash == other.hash }
+
+    func dated(like other: ConsulIndex) -> ConsulIndex {
+        ConsulIndex(other.tick * Self.hashCount + hash)
+    }
+
+    static func < (one: ConsulIndex, other: ConsulIndex) -> Bool { one.value < other.value }
+
+    /// On one node an unchanged response keeps its index, and a changed one gets a greater one.
+    static func version(latest: Int64, digest: UInt64, isBlank: Bool, after last: ListVersion?)
+        -> ListVersion
+    {
+        var index = ConsulIndex(at: latest, digest: digest, isBlank: isBlank)
+        if let last, last.digest == digest {
+            index = ConsulIndex(last.index)
+        } else if let last, !LatestTimestamp.isEarlier(latest, than: last.latest) {
+            let previous = ConsulIndex(last.index)
+            index.tick = max(index.tick, previous.tick + (index.hash > previous.hash ? 0 : 1))
+        }
+        return ListVersion(latest: latest, digest: digest, index: index.value)
+    }
+}
+
+/// Holds a query with an index until its response is another.
+struct ConsulWait: BlockingQuery {
+    /// How long a client waits whose index may be that of another data centre: kratos passes each
+    /// one's to the next. It is long enough for this node to catch up with another.
+    private static let grace = 500 * Duration.millisecond
+
+    private let known: ConsulIndex
+    private let namesZone: Bool
+    private var hold: Int64
+    private var hasRead = false
+    /// The digest of the client's list, if that is this node's too.
+    private var digest: UInt64?
+
+    init(_ known: ConsulIndex, hold: Int64, namesZone: Bool) {
+        (self.known, self.hold, self.namesZone) = (known, hold, namesZone)
+    }
+
+    mutating func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+        if !exchange(&hasRead, with: true) { return first(head) }
+        guard let version = head.version else { return .respond() }
+        let (own, isSame) = (ConsulIndex(version.index), version.digest == digest)
+        if isSame, waited < hold { return .wait(latest: version.latest, hold: hold - waited) }
+        guard own < known, isSame || namesZone else { return .respond() }
+        return .respond(head.withIndex(own.dated(like: known)))
+    }
+
+    /// Whether a client may be told another list is for Core to say: this node may have started
+    /// empty, or be behind the one that the client comes from.
+    private mutating func first(_ head: ResponseHead) -> BlockingStep {
+        guard let version = head.version else {
+            let isDoubt = head.code == .outcome(-503) && !known.isBlank
+            return isDoubt ? wait(isOlder: false, than: 0) : .respond()
+        }
+        let own = ConsulIndex(version.index)
+        if known < own {
+            return known.isBlank ? .respond() : wait(isOlder: true, than: version.latest)
+        }
+        if own.hasSameHash(as: known) {
+            digest = version.digest
+            return .wait(latest: version.latest, hold: hold)
+        }
+        if namesZone { hold = min(hold, Self.grace) }
+        return wait(isOlder: false, than: version.latest)
+    }
+
+    private func wait(isOlder: Bool, than latest: Int64) -> BlockingStep {
+        .wait(
+            latest: LatestTimestamp.standIn(at: known.time, isOlder: isOlder, than: latest),
+            hold: hold)
+    }
+}
+
+/// Holds a query with the `hash` of a service until that is another.
+struct ContentHashWait: BlockingQuery {
+    let known: UInt64
+    let hold: Int64
+
+    func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+        guard let version = head.version, version.digest == known, waited < hold else {
+            return .respond()
+        }
+        return .wait(latest: version.latest, hold: hold - waited)
+    }
+}
+
+extension ResponseHead {
+    /// Go's client reads the index only if the other two headers are there.
+    convenience init(consul status: Int, _ version: ListVersion) {
+        self.init(
+            status: status, contentType: ConsulList.contentType,
+            headers: [
+                ("X-Consul-Index", "\(version.index)"), ("X-Consul-Knownleader", "true"),
+                ("X-Consul-Lastcontact", "0"),
+            ], version: version)
+    }
+
+    fileprivate func withIndex(_ index: ConsulIndex) -> ResponseHead? {
+        version.map {
+            ResponseHead(
+                consul: code == .outcome(0) ? 200 : 404,
+                ListVersion(latest: $0.latest, digest: $0.digest, index: index.value))
+        }
+    }
+}

@@ -1,0 +1,70 @@
+internal import DiscoveryCore
+internal import DiscoveryFilter
+internal import DiscoveryProtocolKit
+
+/// A machine as Consul's clients see it. Its records and services store this form.
+struct ConsulNode: Codable, Hashable {
+    var name: String
+    var address: String
+    var id: String?
+    var meta: [String: String]?
+    var taggedAddresses: [String: String]?
+    /// Registered through the catalog: no agent runs there.
+    var isExternal: Bool?
+
+    /// The metadata key in a machine record.
+    static let key = "discovery.consul.node"
+
+    init(name: String, address: String) { (self.name, self.address) = (name, address) }
+
+    /// Nil unless the instance is a machine record, or a node of the registry.
+    init?(of instance: Instance) {
+        if instance.key.isOfMachine {
+            guard let stored = instance.shown.decoded(ConsulNode.self, for: Self.key) else {
+                return nil
+            }
+            self = stored
+            return
+        }
+        guard instance.key.isOfNode else { return nil }
+        let facts = InstanceFacts(instance)
+        guard let host = facts.addresses.first?.host else { return nil }
+        self.init(name: facts.hostname, address: host)
+    }
+
+    /// The same on all nodes.
+    func uuid(in zone: String) -> String {
+        if let id { return id }
+        var digits = ["a", "b"].flatMap { salt in
+            let hex = String(ByteHash.common.wide("\(salt)\(zone)\n\(name)".utf8.span), radix: 16)
+            return repeatElement("0", count: 16 - hex.count) + Array(hex)
+        }
+        for position in [20, 16, 12, 8] { digits.insert("-", at: position) }
+        return String(digits)
+    }
+
+    func value(in zone: String) -> ConsulValue {
+        let usual = isExternal == true ? [:] : ["lan": address, "wan": address]
+        return .record([
+            "ID": .text(uuid(in: zone)), "Node": .text(name), "Address": .text(address),
+            "Datacenter": .text(zone), "TaggedAddresses": .texts(taggedAddresses ?? usual),
+            "Meta": .texts(meta ?? [:]), "CreateIndex": .integer(1), "ModifyIndex": .integer(1),
+        ])
+    }
+}
+
+extension Instance {
+    var zone: [UInt8] { Array(key.packed[key.zone.range]) }
+    var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
+
+    /// Whether a client of Consul has registered it for this host, or from it.
+    func isRegistered(at host: String) -> Bool {
+        ExternalIDs(content)?.hosts.contains { $0.elementsEqual(host.utf8) } ?? false
+    }
+
+    /// Whether this is the machine record that `catalog/register` describes its node with.
+    var describesMachine: Bool {
+        key.isOfMachine && key.packed[key.hostname.range].first == UInt8(ascii: "@")
+            && ExternalIDs(content)?.ids.count == 1
+    }
+}

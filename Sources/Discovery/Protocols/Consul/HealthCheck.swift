@@ -1,0 +1,93 @@
+internal import DiscoveryCore
+internal import DiscoveryFilter
+internal import DiscoveryProtocolKit
+
+/// The state of a check, as lists show it.
+struct HealthCheck {
+    static let machineMaintenanceID = "_node_maintenance"
+    static let serviceMaintenancePrefix = "_service_maintenance:"
+
+    let id: String
+    var name = ""
+    var state = Health.State.passing
+    var notes = ""
+    var output = ""
+    var type = ""
+    var interval = ""
+    var timeout = ""
+    var createIndex: Int64 = 1
+    var modifyIndex: Int64 = 1
+
+    var isMaintenance: Bool {
+        id == Self.machineMaintenanceID || id.hasPrefix(Self.serviceMaintenancePrefix)
+    }
+
+    /// Stands for the agent of a machine. There is none that could fail.
+    static let agent = HealthCheck(
+        id: "serfHealth", name: "Serf Health Status", output: "Agent alive and reachable")
+
+    /// `service`: nil for a check of the machine.
+    func value(on node: String, of service: ConsulEntry.Service?) -> ConsulValue {
+        .record([
+            "Node": .text(node), "CheckID": .text(id), "Name": .text(name),
+            "Status": .text(state.name), "Notes": .text(notes), "Output": .text(output),
+            "ServiceID": .text(service?.id ?? ""), "ServiceName": .text(service?.name ?? ""),
+            "ServiceTags": .texts(service?.tags ?? []),
+            "Type": .text(isMaintenance ? "maintenance" : type), "Interval": .text(interval),
+            "Timeout": .text(timeout), "Definition": .record([:]),
+            "CreateIndex": .integer(createIndex), "ModifyIndex": .integer(modifyIndex),
+        ])
+    }
+
+    /// The checks of a machine record; none for a description.
+    static func all(ofRecord record: Instance) -> [HealthCheck] {
+        all(of: record, ConsulChecks(of: record), service: nil)
+    }
+
+    /// One check stands for all those of an instance that another protocol has registered, and for
+    /// crash detection.
+    static func all(of instance: Instance, _ own: ConsulChecks, service: ConsulEntry.Service?)
+        -> [HealthCheck]
+    {
+        let (health, id) = (instance.conditions.health, service?.id ?? "")
+        let needsOne = service != nil && (health != nil || !instance.isFromConsul)
+        let declared = own.all.isEmpty && needsOne ? [ConsulCheck(id: "service:\(id)")] : own.all
+        var checks = declared.map { HealthCheck($0, health?.narrowed(to: $0.position)) }
+        checks += own.fixed.map {
+            HealthCheck(
+                id: $0.id, name: $0.name, state: ConsulCheck.state(named: $0.status) ?? .critical,
+                notes: $0.notes, output: $0.output)
+        }
+        if let reason = instance.orders.maintenance {
+            checks.append(
+                HealthCheck(
+                    id: serviceMaintenancePrefix + id, name: "Service Maintenance Mode",
+                    state: .critical, notes: String(decoding: reason, as: UTF8.self)))
+        }
+        let index = ConsulIndex(at: instance.upSince.nanoseconds).value
+        for position in checks.indices {
+            (checks[position].createIndex, checks[position].modifyIndex) = (index, index)
+            guard checks[position].name.isEmpty, let service else { continue }
+            checks[position].name = "Service '\(service.name)' check"
+        }
+        return checks
+    }
+}
+
+extension HealthCheck {
+    /// `found`: what the node holds against the check.
+    fileprivate init(_ check: ConsulCheck, _ found: Health?) {
+        self.init(id: check.id, name: check.name ?? "", notes: check.notes ?? "")
+        (type, interval, timeout) = (check.type, check.interval, check.timeout)
+        // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
+        // only status 429 is a warning.
+        let isDoubt = found?.state == .warning && found?.reason.isOverload != true
+        state = isDoubt ? .passing : found?.state ?? .passing
+        output = String(decoding: found?.markText ?? [], as: UTF8.self)
+        guard let report = check.report else { return }
+        let reported = ConsulCheck.state(named: report.status) ?? .critical
+        if reported == .critical || state != .critical {
+            (state, output) = (reported, report.output)
+        }
+    }
+}

@@ -1,0 +1,69 @@
+internal import DiscoveryCore
+internal import DiscoveryFilter
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// What the `filter` of each kind of list can select. The fields of a service mesh are among them,
+/// because filters leave its proxies out by them.
+enum Selectors {
+    static let node = sample.node.value(in: "").type
+    static let check = HealthCheck.agent.value(on: "", of: nil).type
+    static let service = meshed(sample.service.value, "").type
+    static let catalog = meshed(sample.catalogValue, "Service").type
+    static let health = FilterType.record([
+        "Node": node, "Service": service, "Checks": .list(check),
+    ])
+
+    private static var sample: ConsulEntry {
+        var service = ConsulEntry.Service(id: "", name: "")
+        service.taggedAddresses[""] = .init(address: "", port: 0)
+        return ConsulEntry(node: ConsulNode(name: "", address: ""), zone: "", service: service)
+    }
+
+    private static func meshed(_ value: ConsulValue, _ prefix: String) -> ConsulValue {
+        let proxy: [String: ConsulValue] = [
+            "DestinationServiceName": .text(""), "DestinationServiceID": .text(""),
+            "LocalServiceAddress": .text(""), "LocalServicePort": .integer(0), "Mode": .text(""),
+        ]
+        return value.adding([
+            prefix + "Proxy": .record(proxy),
+            prefix + "Connect": .record(["Native": .boolean(false)]),
+        ])
+    }
+}
+
+extension Parameters {
+    func filter(for type: FilterType) throws(Rejection) -> Filter? {
+        guard let text = text("filter") else { return nil }
+        do throws(FilterError) {
+            return try Filter(text, for: type)
+        } catch {
+            throw Rejection("Invalid filter \(error.message)")
+        }
+    }
+}
+
+/// Applies the filter of one response, with a limit on its work.
+final class Sieve {
+    private let filter: Filter?
+    private var steps = 0
+    /// Some milliseconds, and microseconds more for each instance.
+    private let stepsMax: Int
+
+    init(_ filter: Filter?, instanceCount: Int) {
+        (self.filter, stepsMax) = (filter, 500_000 + 2_000 * instanceCount)
+    }
+
+    func admits(_ value: @autoclosure () -> ConsulValue) -> Bool {
+        guard let filter else { return true }
+        return steps <= stepsMax && filter.matches(value(), steps: &steps, stepsMax: stepsMax)
+    }
+
+    /// Replaces the body if the limit was passed: a part of a list would look like the whole.
+    func refusal(replacing body: inout ResponseBody) -> ResponseHead? {
+        if steps <= stepsMax { return nil }
+        body.reset(.unlimited)
+        let message = "the filter takes too much work on these instances: make it simpler"
+        return StatusEncoder().encode(.refused(.invalid, message), into: &body)
+    }
+}

@@ -1,0 +1,51 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+
+/// The further operations of a request that takes several. All were authorized with the first.
+final class Sequel {
+    private enum Kind {
+        case writes(ArraySlice<Write>, author: [UInt8], Channel)
+        case blocking(Watched, any BlockingQuery, isCompressed: Bool)
+    }
+
+    private var kind: Kind
+    private var wait: (latest: Int64, hold: Int64) = (0, 0)
+
+    init(writes: ArraySlice<Write>, author: [UInt8], channel: Channel) {
+        kind = .writes(writes, author: author, channel)
+    }
+
+    init(watching watched: Watched, _ query: any BlockingQuery, isCompressed: Bool) {
+        kind = .blocking(watched, query, isCompressed: isCompressed)
+    }
+
+    /// Returns the head to respond with, or nil if `operation` is to follow.
+    func end(after head: ResponseHead, waited: Int64) -> ResponseHead? {
+        switch kind {
+        case .writes(let rest, _, _): return rest.isEmpty || head.code != .outcome(0) ? head : nil
+        case .blocking(let watched, var query, let isCompressed):
+            defer { kind = .blocking(watched, query, isCompressed: isCompressed) }
+            switch query.next(after: head, waited: waited) {
+            case .respond(let other): return other.map(head.replaced) ?? head
+            case .wait(let latest, let hold):
+                wait = (latest, hold)
+                return nil
+            }
+        }
+    }
+
+    func operation(in batch: inout Batch) -> Operation {
+        switch kind {
+        case .writes(var rest, let author, let channel):
+            var operation = rest.removeFirst().operation(in: &batch)
+            kind = .writes(rest, author: author, channel)
+            operation.attribute(to: author)
+            operation.attach(channel)
+            return operation
+        case .blocking(let watched, _, let isCompressed):
+            var query = watched.query(latest: wait.latest, hold: wait.hold, in: &batch)
+            if isCompressed { query.wait?.options.insert(.isCompressed) }
+            return .query(query)
+        }
+    }
+}
