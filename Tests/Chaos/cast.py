@@ -11,7 +11,10 @@ DNS_PORT = 8600
 # A host's name begins with its zone.
 ZONES = ("a", "b")
 NODES = ("a1", "a2", "a3", "b1", "b2")
-MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
+# The machine of the one instance that is held by a maintenance of its machine.
+LONE_MACHINE = "am6"
+SHARED_MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
+MACHINES = (*SHARED_MACHINES, LONE_MACHINE)
 HOSTS = NODES + MACHINES
 SUBNET = "10.78.0"
 
@@ -90,6 +93,7 @@ KINDS = {kind.name: kind for kind in (
     Kind("consul-ttl", "consul", "ttl", starts_critical=True),
     Kind("eureka", "eureka", permanent=False),
 )}
+LONE_KIND = Kind("consul-machine", "consul", "http", starts_critical=True)
 
 
 @dataclass(frozen=True)
@@ -119,11 +123,14 @@ def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
         draw.shuffle(roles)
         roles += [(KINDS[draw.choice(["gated", "consul-http"])], state)
                   for state in KINDS["http"].failures]
-        for (kind, born), machine in zip(roles, itertools.cycle(within(zone, MACHINES))):
+        for (kind, born), machine in zip(roles, itertools.cycle(within(zone, SHARED_MACHINES))):
             number, remove_after = len(instances), None
             if born is State.HEALTHY and kind.check and kind.permanent:
                 remove_after = {
                     "native": draw.randint(5, 10), "consul": CONSUL_REMOVE_AFTER}.get(kind.client)
             name = f"{'' if born is State.HEALTHY else 'never-'}{kind.name}-{number:02}"
             instances.append(Instance(name, kind, machine, 20000 + 10 * number, remove_after, born))
-    return tuple(instances)
+    number = len(instances)
+    lone = Instance(f"{LONE_KIND.name}-{number}", LONE_KIND, LONE_MACHINE, 20000 + 10 * number,
+                    CONSUL_REMOVE_AFTER)
+    return (*instances, lone)

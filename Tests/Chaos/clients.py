@@ -6,7 +6,7 @@ import json
 import time
 from typing import Protocol
 
-from cast import APP, FAILURES, INTERVAL, LEASE, TIMEOUT, TTL, Instance, ip_of
+from cast import APP, FAILURES, INTERVAL, LEASE, LONE_KIND, TIMEOUT, TTL, Instance, ip_of
 from web import Connection, Refused
 
 
@@ -81,11 +81,17 @@ class Consul:
         self.connection.json("PUT", f"/v1/agent/check/pass/service:{self.instance.name}")
 
     def deregister(self) -> None:
-        self.connection.json("PUT", f"/v1/agent/service/deregister/{self.instance.name}")
+        name = self.instance.name
+        if self.instance.kind.beats:
+            self.connection.json("PUT", f"/v1/agent/service/deregister/{name}")
+        else:
+            self.connection.json("PUT", "/v1/catalog/deregister", {
+                "Node": ip_of(self.instance.machine), "ServiceID": name})
 
     def hold(self, is_on: bool) -> None:
-        self.connection.json(
-            "PUT", f"/v1/agent/service/maintenance/{self.instance.name}?enable={is_on}")
+        path = ("maintenance" if self.instance.kind == LONE_KIND
+                else f"service/maintenance/{self.instance.name}")
+        self.connection.json("PUT", f"/v1/agent/{path}?enable={is_on}")
 
 
 class Eureka:

@@ -44,7 +44,8 @@ class Plan:
         self.shape = self.draw.choice(["mixed", "mixed", "single", "long", "providers"])
         # Instances in each zone that only dilute the others, so that self-preservation stays off.
         self.crowd = self.draw.choice([0, 80])
-        ordered = [self.take(kind) for kind in ("consul-http", "consul-ttl", "eureka")]
+        ordered = [self.take(kind)
+                   for kind in ("consul-http", "consul-ttl", "eureka", "consul-machine")]
         self.episodes: list[tuple[float, float]] = []
         self.add_failures()
         self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
