@@ -59,6 +59,15 @@ extension SideBySideTests {
                 })
         }
 
+        /// Defect: the lists of all services showed the former evidence for up to a minute.
+        @Test func `the agent's list has the latest evidence`() throws {
+            let (node, service) = (try NodeProcess(settings), try CheckedService())
+            service.answer(nil)
+            let members = #""HTTP":"\#(service.url)","Timeout":"500ms""#
+            #expect(try register(members, at: node).status == 200)
+            #expect(try eventually { try node.get("/v1/agent/checks").text.contains("within") })
+        }
+
         @Test func `a password and a body reach the service, and no reader`() throws {
             let node = try NodeProcess(settings + "unsafe_methods = true\n")
             let service = try CheckedService(status: 503)

@@ -59,6 +59,7 @@ extension Node {
         case .crash, .check:
             if new.contentHash == old.contentHash, new.isHidden == old.isHidden {
                 registry.dropViews(app)
+                if new.conditions.health != old.conditions.health { watches.dropCatalog(of: app) }
             } else {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }

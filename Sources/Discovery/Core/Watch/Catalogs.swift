@@ -143,6 +143,11 @@ struct Catalogs {
         for index in catalogs.indices { catalogs[index].dropViews() }
     }
 
+    mutating func dropViews(of app: AppIndex) {
+        guard Int(app) < listings.count, let listing = listings[Int(app)] else { return }
+        catalogs[Int(listing.catalog)].dropViews()
+    }
+
     /// See `LatestTimestamp.clamp`.
     mutating func clamp(to wall: Int64) {
         lastTimestamp.clamp(to: wall)

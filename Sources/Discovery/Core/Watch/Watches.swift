@@ -132,6 +132,9 @@ struct Watches {
         catalogs.dropViews()
     }
 
+    /// For new evidence, which wakes nobody, but which the next reader has to get.
+    mutating func dropCatalog(of app: AppIndex) { catalogs.dropViews(of: app) }
+
     mutating func view(
         _ app: AppIndex, _ zone: [UInt8]?, _ statuses: UInt8, _ env: [UInt8]?, ageMax: Int64 = .max,
         _ registry: inout Registry, at now: Instant
