@@ -63,7 +63,7 @@ import Testing
         rig.run(seconds: 25)
         for index in 0..<20 { rig.register("h\(index)", Self.post, at: "e1") }
         rig.run(seconds: 3)
-        // The rig's earlier nodes differ only in what they announce, so their own runs do not count.
+        // The rig's earlier nodes differ only in what they announce: their runs do not count.
         let owner = earlier.contains("d3") ? "e1" : "d3"
         let runs = rig.runs.filter { !earlier.contains($0.node) }
         #expect(Set(runs.map(\.node)) == [owner])

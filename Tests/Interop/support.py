@@ -13,6 +13,7 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
+import dns.flags
 import dns.message
 import dns.rcode
 import dns.rdatatype
@@ -134,21 +135,24 @@ class Programs:
 
 
 class NameServer(socketserver.ThreadingUDPServer):
-    """Answers with the addresses in `names`, after `delay` seconds."""
+    """Answers with the addresses in `names`, after `delay` seconds. `bare` names have none."""
 
     daemon_threads = True
 
     def __init__(self):
         super().__init__((GATEWAY, 53), None)
-        self.names, self.delay, self.fails = {}, 0, False
+        self.names, self.bare, self.delay, self.fails = {}, [], 0, False
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, request, client):
         query = dns.message.from_wire(request[0])
         question, response = query.question[0], dns.message.make_response(query)
         time.sleep(self.delay)
-        addresses = self.names.get(question.name.to_text(omit_final_dot=True))
-        if self.fails or not addresses:
+        name = question.name.to_text(omit_final_dot=True)
+        addresses = self.names.get(name)
+        if name in self.bare:
+            response.flags |= dns.flags.AA
+        elif self.fails or not addresses:
             response.set_rcode(dns.rcode.SERVFAIL if self.fails else dns.rcode.NXDOMAIN)
         elif question.rdtype == dns.rdatatype.A:
             response.answer = [dns.rrset.from_text(question.name, 5, "IN", "A", *addresses)]

@@ -12,9 +12,9 @@ import urllib.request
 
 import pytest
 
-from support import DISCOVERY, HTTP, eventually, free_port, get, needs
+from support import DISCOVERY, GATEWAY, HTTP, Host, eventually, free_port, get, needs
 
-# A result differs from this state whatever it is, or has an output.
+# The status and the output of a check that Consul has not run yet.
 UNCHECKED = ("critical", "")
 
 
@@ -44,8 +44,9 @@ class Server:
                     request += line
                 length = re.search(rb"Content-Length: (\d+)", request)
                 request += b"\r\n" + lines.read(int(length[1]) if length else 0)
-                self.requests.append(request.decode())
-                link.sendall(self.respond(request.decode()).encode())
+                text = request.decode(errors="replace")
+                self.requests.append(text)
+                link.sendall(self.respond(text).encode())
                 if self.holds:
                     link.recv(1)
 
@@ -58,7 +59,7 @@ def response(status, location=None):
 def site(pages, **options):
     """`pages`: a status, or a status and a location, by target."""
     def respond(request):
-        page = pages.get(request.split()[1], 404) if request.strip() else 400
+        page = pages.get(request.split()[1], 404) if " HTTP/1.1" in request else 400
         return response(*page) if isinstance(page, tuple) else response(page)
     return Server(respond, **options)
 
@@ -106,8 +107,10 @@ class Agent:
 
 
 class Node(Agent):
-    def __init__(self, programs, folder, env):
-        self.address = f"127.0.0.1:{free_port()}"
+    """`programs` may be a `Host` too, whose address `host` is then."""
+
+    def __init__(self, programs, folder, env, host="127.0.0.1"):
+        self.address = f"{host}:{free_port()}"
         (folder / "node.toml").write_text("""
             consul.enabled = true
             checks.allow = ["127.0.0.0/8", "::1"]
@@ -206,3 +209,19 @@ def test_the_options_of_later_releases(agent, certificates):
         unverified=("passing", {**tls, "TLSSkipVerify": True}),
         plain=("critical", {**tls, "TCP": web.address, "TLSSkipVerify": True, "Timeout": "500ms"}),
         disabled=("critical", {"HTTP": web.url, "DisableRedirects": True}))
+
+
+def test_names_in_redirects(programs, tmp_path, dns):
+    """Only a node: Consul knows no silence, and no check that it cannot make."""
+    host = Host(programs, tmp_path)
+    node = Node(host, tmp_path, {}, host.address)
+    pages = {"/up": 200}
+    web = site(pages, host=GATEWAY)
+    for name in ["web", "bare", "slow"]:
+        pages[f"/{name}"] = (302, f"http://{name}.test:{web.port}/up")
+    dns.names, dns.bare = {"web.test": [GATEWAY]}, ["bare.test"]
+    node.expect(web=("passing", f"{web.url}/web"), bare=("critical", f"{web.url}/bare"))
+    assert "the name has no address" in node.states()["bare"][1]
+    dns.delay = 60
+    node.expect(slow=("critical", {"HTTP": f"{web.url}/slow", "Timeout": "500ms"}))
+    assert "the name is not resolved in time" in node.states()["slow"][1]

@@ -180,10 +180,10 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         }
         let (new, _) = (try start(0, isNew: true), try start(1, isNew: false))
         try group.waitUntilMet()
-        let service = try CheckedService()
+        let (service, plain) = (try CheckedService(), try CheckedService())
         let checks = """
             [{"HTTP":"\(service.url)","Method":"POST","Body":"hush","Interval":"1s"},
-            {"TTL":"1h","Status":"passing"}]
+            {"HTTP":"\(plain.url)/a b","Interval":"1s"},{"TTL":"1h","Status":"passing"}]
             """
         try new.agent("service/register", #"{"Name":"web","Port":1,"Checks":\#(checks)}"#)
         try expect(group) { try count(at: $0) == 1 }
@@ -192,7 +192,9 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         // Back at the release, the node takes itself for the owner, and runs the stand-in.
         #expect(try group[0].stop() == .exited(0) && group[1].stop() == .exited(0))
         let old = try start(0, isNew: false)
-        #expect(try eventually { try old.metric("discovery_check_runs_total") > 0 })
+        #expect(try eventually { try old.metric("discovery_check_runs_total") > 2 })
+        #expect(try old.metric("discovery_checks") == 3)
+        #expect(plain.requests.allSatisfy { $0.hasPrefix("GET /a%20b HTTP/1.1") })
         #expect(try count(at: old) == 0 && old.hostnames("web").count == 1)
         #expect(old.stop() == .exited(0))
         service.answer(status: 200)

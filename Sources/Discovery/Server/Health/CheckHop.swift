@@ -70,9 +70,13 @@ struct CheckHop {
             throw DeadEnd(text: " after \(Self.redirectsMax) redirects")
         }
         let (url, hasHost) = resolve(location)
-        guard let target = try? Check(foreignURL: url), target.isHTTP else {
-            throw DeadEnd(text: " with a Location that is no HTTP URL")
+        let target: Check
+        do {
+            target = try Check(foreignURL: url)
+        } catch {
+            throw DeadEnd(text: " with a bad Location: \(error.message)")
         }
+        guard target.isHTTP else { throw DeadEnd(text: " with a Location that is no HTTP URL") }
         var next = self
         next.count += 1
         (next.check.kind, next.check.port) = (target.kind, target.port)
