@@ -90,8 +90,15 @@ import Testing
         (
             "{{each a}}\n{{hots}}\n{{end}}",
             "line 2: {{hots}} is unknown; use appid, zone, hostname, version, scheme, host, port, "
-                + "weight, index or meta KEY"
+                + "weight, index, meta KEY or end"
         ),
+        ("{{each a}} {{host}} {{end}}", "line 1: {{each a}} must be alone on its line"),
+        ("{{range a}}", "line 1: {{range a}} is unknown; a list begins with {{each APPID}}"),
+        ("{{each}}", "line 1: {{each}} needs an app, as in {{each APPID}}"),
+        ("{{each a}\n{{host}}", "line 1: {{each has no }} behind it"),
+        ("{{each a}}\n{{host}:{{port}}", "line 2: {{host has no }} behind it"),
+        ("{{ each \t a }}\n{{ meta x\n{{end}}", "line 2: {{meta has no }} behind it"),
+        ("{{each a}}\n{{end}", "line 2: {{end has no }} behind it"),
     ])
     func `what is wrong in a template is said with its line`(
         _ text: String, _ problem: String

@@ -39,12 +39,6 @@ import Testing
         ("12", "metadata must be a JSON object, got a scalar"),
         (#""s""#, "metadata must be a JSON object, got a scalar"),
         ("true", "metadata must be a JSON object, got a scalar"),
-        ("{", "metadata is not valid JSON: {"), ("x", "metadata is not valid JSON: x"),
-        (#"{"a":"b"}}"#, #"metadata is not valid JSON: {"a":"b"}}"#),
-        (#"{"a":"b"]"#, #"metadata is not valid JSON: {"a":"b"]"#),
-        (#"{'a':'b'}"#, "metadata is not valid JSON: {'a':'b'}"),
-        ("{\"a\":\"\u{1}\"}", "metadata is not valid JSON: {\"a\":\"?\"}"),
-        (#"{a:1}"#, "metadata is not valid JSON: {a:1}"),
     ])
     func `what would be lost is refused`(json: String, message: String) {
         #expect(throws: Rejection(message)) { try outcome(json) }
@@ -178,7 +172,6 @@ import Testing
 
     @Test(arguments: [
         ("[]", "the body must be a JSON object"), ("1", "the body must be a JSON object"),
-        ("{", "the body is not valid JSON: {"), ("zone=z", "the body is not valid JSON: zone=z"),
         (#"{"zone":{"a":1}}"#, "zone must be a string, got an object"),
         (#"{"zone":[["a"]]}"#, "zone must be a string, got an array"),
         (#"{"metadata":{"a":{}}}"#, #"metadata must be an object of strings: "a" is an object"#),

@@ -134,11 +134,11 @@ import Testing
         (#"{"clients": {"": {"zones": {}}}}"#, "a zone in clients is \"\"; it must"),
         (
             #"{"clients": {"b": {"zones": {}}, "\u0062": {"zones": {}}}}"#,
-            "a key appears twice in one object"
+            "the key b appears twice in the object at line 1, column 13"
         ),
         (
             #"{"zones": [{"src": "a", "dst": {"b": 1, "b": 2}}]}"#,
-            "a key appears twice in one object"
+            "the key b appears twice in the object at line 1, column 32"
         ),
         (#"{"zones": {}}"#, "zones is an object; it must be a list like"),
         (#"{"zones": [1]}"#, "zones[0] is 1; it must be an object with src and dst"),

@@ -220,8 +220,8 @@ extension SideBySideTests {
             #expect(bad.code == 4)
             #expect(
                 bad.errors
-                    == "\(folder.path(of: "bad")): line 3: not an instance with addrs; "
-                    + "give the output of discovery export\n")
+                    == "\(folder.path(of: "bad")): line 3: addrs is missing; it must be a list "
+                    + "like [\"http://10.0.0.1:80\"]; give the output of discovery export\n")
         }
 
         @Test func `an export is filtered by env, read from the input, and stopped by a refusal`()

@@ -49,9 +49,12 @@ extension SideBySideTests {
         }
 
         @Test(arguments: [
-            (#""hostname":"b""#, #""hostname":"""#, "hostname is missing"),
-            ("{}", #"{"a":{}}"#, "is no text"),
-            (#""status":1"#, #""status":3"#, "status is neither"),
+            (#""hostname":"b""#, #""hostname":"""#, #"hostname is ""; it must be a string"#),
+            ("{}", #"{"a":{}}"#, "metadata.a is an object; it must be a string"),
+            ("metadata", "metdata", "the key metdata must be spelt metadata"),
+            (#""status""#, #""version":2,"status""#, "version is 2; it must be a string"),
+            (#""http://h:1""#, #""a",7"#, "addrs[1] is 7"),
+            (#""status":1"#, #""status":3"#, "status is 3; it must be the number 1 or 2"),
             ("{}", #"{"discovery.lease":"x"}"#, "discovery.lease"),
         ])
         func `import registers nothing if a later line is wrong`(
@@ -87,7 +90,7 @@ extension SideBySideTests {
             ("s.json", #"{"app_id":"a","env":"dev ","zones":[]}"#, #"env is "dev ""#),
             ("s.json", "{\r\n  \"app_id\": \"ü\",\r\n}", "line 2, column 16: remove the comma"),
             ("s.json", "{\n// x\n}", "line 2, column 1: JSON has no comments"),
-            ("s.json", "{'a': 1}", "line 1, column 2: unexpected 'a': 1}"),
+            ("s.json", "{'a': 1}", "line 1, column 2: strings need plain double quotes"),
             ("s.json", "{\n", "line 2, column 1: the text ends too early"),
         ])
         func `the log says what becomes of a schedule`(name: String, text: String, line: String)

@@ -148,7 +148,11 @@ import Testing
         Case(
             "a = = 1",
             "sample.toml: line 1, column 5: not TOML: Error while parsing value: "
-                + "could not determine value type"),
+                + "could not determine value type; a value is a string in plain \"double quotes\", "
+                + "a whole number, true, false or a [list]"),
+        Case(
+            "detect_crashes = true",
+            "sample.toml: detect_crashes: no such key; did you mean checks.detect_crashes?"),
         Case(
             "a = \"\u{0}\"",
             "sample.toml: cannot be read: it has a zero byte, so it is not text"),

@@ -71,17 +71,8 @@ struct Template {
                 }
                 inner = nil
             } else {
-                for word in Template.words(in: line) {
-                    if inner == nil {
-                        note(index, "{{\(word)}} must be between {{each APPID}} and {{end}}")
-                    } else if !Template.words.contains(word), !word.hasPrefix("meta ") {
-                        let known = Template.words.joined(separator: ", ")
-                        note(index, "{{\(word)}} is unknown; use \(known) or meta KEY")
-                    }
-                }
-                let plain = Template.filled(String(line)) { _ in "" }
-                for word in Template.words where plain.contains("{{\(word)") {
-                    note(index, "{{\(word) has no }} behind it")
+                if let mistake = Template.mistake(in: line, isInner: inner != nil) {
+                    note(index, mistake)
                 }
                 if inner == nil { parts.append(.line(String(line))) }
                 inner?.lines.append(String(line))
@@ -91,6 +82,35 @@ struct Template {
             let start = lines.firstIndex { Template.onlyWord($0) == "each \(inner.app)" } ?? 0
             note(start, "{{each \(inner.app)}} has no {{end}} after it")
         }
+    }
+
+    /// For a line that neither begins nor ends a list.
+    private static func mistake(in line: Substring, isInner: Bool) -> String? {
+        // Braces without a known word behind them may belong to the file's own format.
+        for piece in line.split(separator: "{{", omittingEmptySubsequences: false).dropFirst()
+        where !piece.contains("}}") {
+            let word = String(piece.drop { $0 == " " }.prefix(while: \.isLetter))
+            if (words + ["each", "end", "meta"]).contains(word) {
+                return "{{\(word) has no }} behind it"
+            }
+        }
+        for word in words(in: line) {
+            let shown = "{{\(Message.quote(word))}}"
+            if word == "each" { return "{{each}} needs an app, as in {{each APPID}}" }
+            if word == "meta" { return "{{meta}} needs a key, as in {{meta KEY}}" }
+            if word == "end" || word.hasPrefix("each ") {
+                return "\(shown) must be alone on its line"
+            }
+            let isKnown = words.contains(word) || word.hasPrefix("meta ")
+            switch (isKnown, isInner) {
+            case (true, true): continue
+            case (true, false): return "\(shown) must be between {{each APPID}} and {{end}}"
+            case (false, false): return "\(shown) is unknown; a list begins with {{each APPID}}"
+            case (false, true):
+                return "\(shown) is unknown; use \(words.joined(separator: ", ")), meta KEY or end"
+            }
+        }
+        return nil
     }
 
     /// False for a file that is empty, or was cut short.
@@ -172,6 +192,15 @@ struct Template {
         return words
     }
 
+    /// Without white space at the ends, and with one space behind the first word.
+    private static func trimmed(_ text: Substring) -> String {
+        var text = text.drop(while: \.isWhitespace)
+        while text.last?.isWhitespace == true { text.removeLast() }
+        let first = text.prefix { !$0.isWhitespace }
+        let rest = text[first.endIndex...].drop(while: \.isWhitespace)
+        return rest.isEmpty ? String(first) : "\(first) \(rest)"
+    }
+
     /// The line with every `{{word}}` replaced.
     private static func filled(_ line: String, _ value: (String) -> String) -> String {
         var out = ""
@@ -180,8 +209,7 @@ struct Template {
             let end = rest[start.upperBound...].firstRange(of: "}}")
         {
             out += rest[..<start.lowerBound]
-            let word = rest[start.upperBound..<end.lowerBound].drop { $0 == " " }
-            out += value(String(word.reversed().drop { $0 == " " }.reversed()))
+            out += value(trimmed(rest[start.upperBound..<end.lowerBound]))
             rest = rest[end.upperBound...]
         }
         return out + rest

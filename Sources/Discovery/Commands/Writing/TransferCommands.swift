@@ -207,42 +207,17 @@ struct ImportCommand: ClientCommand {
         for (index, line) in lines.enumerated() {
             if line.allSatisfy({ $0 == 0x20 || (0x09...0x0D).contains($0) }) { continue }
             do throws(Rejection) {
-                instances.append((index + 1, try JSONTree.read(line.span, "the text")))
+                let tree = try JSONTree.read(line.span, "the text", firstLine: index + 1)
+                instances.append((index + 1, tree))
             } catch {
-                throw .broken("\(file): line \(index + 1): \(error.message)")
+                throw .broken("\(file): \(error.message); an export has one instance per line")
             }
-            if let problem = instances.last.flatMap({ Self.problem(of: $0.instance) }) {
+            if let problem = instances.last.flatMap({ ExportLine.problem(of: $0.instance) }) {
                 throw .broken(
                     "\(file): line \(index + 1): \(problem); give the output of discovery export")
             }
         }
         return instances
-    }
-
-    /// Why every node would refuse the instance, whatever its limits are.
-    private static func problem(of instance: JSONTree) -> String? {
-        let addresses = instance["addrs"].items.map { Array($0.text.utf8) }
-        if addresses.isEmpty || addresses.contains([]) { return "not an instance with addrs" }
-        for name in ["env", "appid", "zone", "hostname"] {
-            let text = instance[name].text
-            if !KeyField.isSound(text.utf8.span) || text.utf8.count > PackedKey.fieldBytesMax {
-                return "\(name) is missing, or is no name"
-            }
-        }
-        if instance["appid"].text == "infra.discovery" { return "nodes register themselves" }
-        if ![1, 2].contains(instance["status"].integer) { return "status is neither 1 nor 2" }
-        switch instance["metadata"] {
-        case .null, .object: break
-        default: return "metadata is no object"
-        }
-        for member in instance["metadata"].members
-        where member.value.membersIfAny != nil || member.value.itemsIfAny != nil {
-            return "metadata \(Message.quote(member.name)) is no text"
-        }
-        let metadata = instance["metadata"].members.map {
-            InstanceContent.Entry(key: Array($0.name.utf8), value: Array($0.value.text.utf8))
-        }
-        return Declarations(metadata: metadata, addresses: addresses).problem
     }
 
     private static func fields(_ instance: JSONTree) -> [(String, String)] {

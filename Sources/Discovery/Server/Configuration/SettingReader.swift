@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// One key with its value, and where it was set.
 struct SettingEntry: Sendable, Equatable {
@@ -248,7 +249,11 @@ extension SettingReader {
             if entry.table.isEmpty, tableNames.contains(path) {
                 reject(entry, found: entry.value.description, allowed: Rule.table)
             } else if entry.table.isEmpty || tableNames.contains(entry.table.lowercased()) {
-                let nearest = Spelling.nearest(to: entry.spelling, among: knownKeys)
+                // A right key may be in the wrong table.
+                let last = path.split(separator: ".").last
+                let nearest =
+                    Spelling.nearest(to: entry.spelling, among: knownKeys)
+                    ?? knownKeys.first { $0.lowercased().split(separator: ".").last == last }
                 problems.append(
                     .unknownKey(origin: entry.origin, key: entry.spelling, nearest: nearest))
             }

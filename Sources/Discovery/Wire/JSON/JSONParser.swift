@@ -17,14 +17,15 @@ package struct JSONParser {
     private var depth = 0
     /// How many more values `tree` may read. Each takes some 60 bytes, however short its text is.
     var valuesLeft = Int.max
-    /// Whether `tree` has read an object with two members of the same name.
-    private(set) var hasDuplicateNames = false
-
-    /// Whether errors name line and column, as suits a file, instead of quoting the text's start.
-    var namesPosition = false
+    /// The first name that `tree` has read twice in one object, and where that object begins.
+    private(set) var duplicate: (name: String, offset: Int)?
+    /// The number that errors give the first line of the text.
+    var firstLine = 1
 
     /// Valid input needs at most five levels.
     private static let depthMax = 16
+    private static let anyValue: StaticString =
+        "a string in double quotes, a number, true, false, null, a list or an object"
 
     package init(_ subject: String) { self.subject = subject }
 
@@ -32,7 +33,7 @@ package struct JSONParser {
 
     mutating func kind(_ text: Span<UInt8>) throws(Rejection) -> Kind {
         skipSpace(text)
-        guard index < text.count else { throw malformed(text) }
+        guard index < text.count else { throw malformed(text, "a value") }
         switch text[index] {
         case UInt8(ascii: "\""): return .text
         case UInt8(ascii: "{"): return .object
@@ -40,7 +41,11 @@ package struct JSONParser {
         case UInt8(ascii: "n"): return .null
         case UInt8(ascii: "t"), UInt8(ascii: "f"): return .boolean
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return .number
-        default: throw malformed(text)
+        // Some editors begin a file with a byte order mark, which RFC 8259, 8.1 lets a reader skip.
+        case 0xEF where index == 0 && text.extracting(first: 3).holds("\u{FEFF}"):
+            index = 3
+            return try kind(text)
+        default: throw malformed(text, Self.anyValue)
         }
     }
 
@@ -68,10 +73,10 @@ package struct JSONParser {
         if !take("}", text) {
             repeat {
                 let name = try string(text)
-                try expect(":", text)
+                try expect(":", text, "a colon")
                 try read(&self, name)
             } while take(",", text)
-            try expect("}", text)
+            try expect("}", text, "a comma or }")
         }
         depth -= 1
     }
@@ -83,7 +88,7 @@ package struct JSONParser {
         try enter("[", text)
         if !take("]", text) {
             repeat { try read(&self) } while take(",", text)
-            try expect("]", text)
+            try expect("]", text, "a comma or ]")
         }
         depth -= 1
     }
@@ -107,17 +112,18 @@ package struct JSONParser {
             return .list(items)
         case .object:
             var members: [JSONTree.Member] = []
+            let start = index
             try object(text) { parser, name throws(Rejection) in
                 members.append(
                     JSONTree.Member(
                         name: String(decoding: name, as: UTF8.self), value: try parser.tree(text)))
             }
-            return .object(sorted(members))
+            return .object(sorted(members, at: start))
         }
     }
 
     /// Sorts members by name. Of those with the same name only the last is kept, as in Go.
-    private mutating func sorted(_ members: [JSONTree.Member]) -> [JSONTree.Member] {
+    private mutating func sorted(_ members: [JSONTree.Member], at start: Int) -> [JSONTree.Member] {
         // Compares bytes, because a `String` equals another spelling of the same letters.
         func precedes(_ one: JSONTree.Member, _ other: JSONTree.Member) -> Bool {
             one.name.utf8.lexicographicallyPrecedes(other.name.utf8)
@@ -131,7 +137,7 @@ package struct JSONParser {
         }
         for member in order.map({ members[$0] }) {
             if let last = sorted.last, !precedes(last, member) {
-                hasDuplicateNames = true
+                duplicate = duplicate ?? (member.name, start)
                 sorted.removeLast()
             }
             sorted.append(member)
@@ -142,13 +148,13 @@ package struct JSONParser {
     /// Throws if anything but white space follows.
     mutating func end(_ text: Span<UInt8>) throws(Rejection) {
         skipSpace(text)
-        if index < text.count { throw malformed(text) }
+        if index < text.count { throw malformed(text, "the end of the text") }
     }
 
     // MARK: Strings
 
     mutating func string(_ text: Span<UInt8>) throws(Rejection) -> [UInt8] {
-        try expect("\"", text)
+        try expect("\"", text, "a key in double quotes")
         let start = index
         while index < text.count {
             let byte = text[index]
@@ -160,7 +166,7 @@ package struct JSONParser {
             if byte < 0x20 { break }
             index += 1
         }
-        throw malformed(text)
+        throw malformed(text, "a closing double quote")
     }
 
     private mutating func escapedString(
@@ -173,17 +179,19 @@ package struct JSONParser {
             switch byte {
             case UInt8(ascii: "\""): return out
             case UInt8(ascii: "\\"): try readEscape(text, into: &out)
-            case 0..<0x20: throw malformed(text)
+            case 0..<0x20:
+                index -= 1
+                throw malformed(text, "a closing double quote")
             default: out.append(byte)
             }
         }
-        throw malformed(text)
+        throw malformed(text, "a closing double quote")
     }
 
     private mutating func readEscape(
         _ text: Span<UInt8>, into out: inout [UInt8]
     ) throws(Rejection) {
-        guard index < text.count else { throw malformed(text) }
+        guard index < text.count else { throw malformed(text, "an escape") }
         defer { index += 1 }
         switch text[index] {
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): out.append(text[index])
@@ -193,7 +201,7 @@ package struct JSONParser {
         case UInt8(ascii: "r"): out.append(0x0D)
         case UInt8(ascii: "t"): out.append(0x09)
         case UInt8(ascii: "u"): out += Array(String(try character(text)).utf8)
-        default: throw malformed(text)
+        default: throw malformed(text, #"an escape like \n, or \\ for a backslash"#)
         }
     }
 
@@ -218,12 +226,12 @@ package struct JSONParser {
     }
 
     private mutating func codeUnit(_ text: Span<UInt8>) throws(Rejection) -> UInt16 {
-        guard index + 4 < text.count else { throw malformed(text) }
+        guard index + 4 < text.count else { throw malformed(text, "four hexadecimal digits") }
         var unit: UInt16 = 0
         for _ in 0..<4 {
             index += 1
             guard let digit = Character(Unicode.Scalar(text[index])).hexDigitValue else {
-                throw malformed(text)
+                throw malformed(text, "four hexadecimal digits")
             }
             unit = unit << 4 | UInt16(digit)
         }
@@ -249,7 +257,7 @@ package struct JSONParser {
     private mutating func skipDigits(_ text: Span<UInt8>) throws(Rejection) {
         let start = index
         while index < text.count, (0x30...0x39).contains(text[index]) { index += 1 }
-        if index == start { throw malformed(text) }
+        if index == start { throw malformed(text, "a digit") }
     }
 
     private mutating func boolean(_ text: Span<UInt8>) throws(Rejection) -> Bool {
@@ -261,7 +269,7 @@ package struct JSONParser {
     private mutating func word(_ word: String, _ text: Span<UInt8>) throws(Rejection) {
         let end = index + word.utf8.count
         guard end <= text.count, text.extracting(index..<end).holds(word) else {
-            throw malformed(text)
+            throw malformed(text, Self.anyValue)
         }
         index = end
     }
@@ -271,7 +279,7 @@ package struct JSONParser {
     private mutating func enter(
         _ bracket: Unicode.Scalar, _ text: Span<UInt8>
     ) throws(Rejection) {
-        try expect(bracket, text)
+        try expect(bracket, text, bracket == "{" ? "an object" : "a list")
         depth += 1
         if depth > Self.depthMax {
             throw Rejection("\(subject) is nested more than \(Self.depthMax) levels deep")
@@ -279,9 +287,9 @@ package struct JSONParser {
     }
 
     private mutating func expect(
-        _ scalar: Unicode.Scalar, _ text: Span<UInt8>
+        _ scalar: Unicode.Scalar, _ text: Span<UInt8>, _ expected: StaticString
     ) throws(Rejection) {
-        if !take(scalar, text) { throw malformed(text) }
+        if !take(scalar, text) { throw malformed(text, expected) }
     }
 
     /// Skips white space, and then `scalar` if it comes next. Returns whether it did.
@@ -305,10 +313,9 @@ package struct JSONParser {
         }
     }
 
-    func malformed(_ text: Span<UInt8>) -> Rejection {
-        guard namesPosition else {
-            return Rejection("\(subject) is not valid JSON: \(Message.quote(text))")
-        }
-        return Rejection("\(subject) is not valid JSON: \(JSONMistake.text(at: index, in: text))")
+    private func malformed(_ text: Span<UInt8>, _ expected: StaticString) -> Rejection {
+        let mistake = JSONMistake.text(
+            at: index, in: text, expected: "\(expected)", firstLine: firstLine)
+        return Rejection("\(subject) is not valid JSON: \(mistake)")
     }
 }

@@ -23,10 +23,10 @@ package indirect enum JSONTree: Equatable, Sendable {
 
     /// `subject`: how error messages name the text, for example "the answer".
     package static func read(
-        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max
+        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max, firstLine: Int = 1
     ) throws(Rejection) -> JSONTree {
         var parser = JSONParser(subject)
-        parser.valuesLeft = valuesMax
+        (parser.valuesLeft, parser.firstLine) = (valuesMax, firstLine)
         let tree = try parser.tree(text)
         try parser.end(text)
         return tree
@@ -144,7 +144,7 @@ extension JSONReadable {
         _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max
     ) throws(Rejection) -> Self {
         guard let value = Self(try JSONTree.read(text, subject, valuesMax: valuesMax)) else {
-            throw JSONParser(subject).malformed(text)
+            throw Rejection("\(subject) is not of the expected form: \(Message.quote(text))")
         }
         return value
     }

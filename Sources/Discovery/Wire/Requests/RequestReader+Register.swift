@@ -24,6 +24,10 @@ extension RequestReader {
     }
 
     func status(at range: ByteRange) throws(Rejection) -> InstanceStatus {
+        let text = fields.bytes.span.extracting(range.range)
+        if WholeNumber.read(text) == .malformed {
+            throw Rejection("status must be 1 (up) or 2 (waiting), got \(Message.quote(text))")
+        }
         let value = try fields.number(.status, at: range)
         guard let raw = UInt8(exactly: value), let status = InstanceStatus(rawValue: raw) else {
             throw Rejection("status must be 1 or 2, got \(value)")

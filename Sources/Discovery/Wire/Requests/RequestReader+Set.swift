@@ -24,6 +24,12 @@ extension RequestReader {
         return SetRequest(changes: changes, sender: fields.sender, version: version)
     }
 
+    /// Whether all that the request may want to set is in unknown parameters.
+    var setsNothing: Bool {
+        fields.pairCount > fields.pairs.count && !fields.first(.hostname).isEmpty
+            && [.status, .metadata, .color].allSatisfy { fields.first($0).isEmpty }
+    }
+
     private mutating func hostnames() throws(Rejection) -> [ByteRange] {
         try fields.list(.hostname, into: &items, countMax: limits.hostsMax)
         if items.isEmpty { throw Rejection(FieldName.hostname.missing) }

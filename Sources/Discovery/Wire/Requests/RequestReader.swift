@@ -38,6 +38,31 @@ package struct RequestReader: ~Copyable {
             if route.isPost, !body.isEmpty { try readBody(body, contentType) }
             try form.read(query, into: &fields, limits: limits)
         }
+        do throws(Rejection) {
+            // A misspelt `status` would look like a success.
+            if route == .set, setsNothing, slip(query, body, contentType) != nil {
+                throw Rejection("the request sets no status and no metadata")
+            }
+            return try operation(of: route, body, holdHeader, &batch)
+        } catch {
+            guard route.isPost, route != .exchange, let slip = slip(query, body, contentType) else {
+                throw error
+            }
+            throw Rejection("\(error.message); \(slip)", refusal: error.refusal)
+        }
+    }
+
+    private func slip(_ query: Span<UInt8>, _ body: Span<UInt8>, _ contentType: Span<UInt8>?)
+        -> String?
+    {
+        let type = if let contentType { BodyType.of(contentType) } else { BodyType.form }
+        return TypingSlip.find(query: query, body: body, type: type, limits)
+    }
+
+    @inline(__always)
+    private mutating func operation(
+        of route: Route, _ body: Span<UInt8>, _ holdHeader: Span<UInt8>?, _ batch: inout Batch
+    ) throws(Rejection) -> (operation: Operation, format: ResponseFormat) {
         switch route {
         case .register: return (.register(try registration()), .plain)
         case .renew: return (.renew(try renewal(&batch)), .renew)

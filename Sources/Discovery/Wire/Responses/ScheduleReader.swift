@@ -16,7 +16,6 @@ package enum ScheduleReader {
         _ text: Span<UInt8>, shape: SchedulerShape
     ) throws(Rejection) -> Scheduled {
         var parser = JSONParser("the file")
-        parser.namesPosition = true
         let tree = try parser.tree(text)
         try parser.end(text)
         guard case .object(let members) = tree else {
@@ -24,8 +23,10 @@ package enum ScheduleReader {
                 "the file", tree.found,
                 allowed: "an object with app_id, env and clients, for one application")
         }
-        if parser.hasDuplicateNames {
-            throw Rejection("a key appears twice in one object")
+        if let (name, offset) = parser.duplicate {
+            throw Rejection(
+                "the key \(Message.quote(name)) appears twice in the object at "
+                    + JSONMistake.place(of: offset, in: text))
         }
         var file = File()
         for member in members { try file.take(member.name, member.value) }
