@@ -54,7 +54,8 @@ class Pod:
     def delete(self):
         self.process.terminate()
         grace = STATEFUL_SET["template"]["spec"]["terminationGracePeriodSeconds"]
-        assert self.process.wait(grace) == 0
+        pause = CONTAINER["lifecycle"]["preStop"]["sleep"]["seconds"]
+        assert self.process.wait(grace - pause) == 0
         self.host.remove()
 
     def peers(self):
@@ -96,6 +97,19 @@ def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
     for ordinal in [4, 3]:
         pods.pop(ordinal).delete()
     settle()
+
+
+def test_every_port_for_clients_is_served_admitted_and_documented():
+    def ports(items, name, number):
+        return {(each[name], each.get("protocol", "TCP"), each.get(number)) for each in items}
+
+    opened = {each for each in ports(CONTAINER["ports"], "name", "containerPort")
+              if each[0] != "admin"}
+    assert ports(load("services.yaml")[1]["spec"]["ports"], "targetPort", "port") == opened
+    admitted = load("network-policy.yaml")[0]["spec"]["ingress"][0]["ports"]
+    assert ports(admitted, "port", None) == {(name, kind, None) for name, kind, _ in opened}
+    documented = re.findall(r"`0\.0\.0\.0:(\d+)`", (ROOT / "docs/guides/kubernetes.md").read_text())
+    assert {7171, *map(int, documented)} == {number for _, _, number in opened}
 
 
 @needs("kube-apiserver", "kustomize", "etcd")

@@ -11,6 +11,12 @@ spec:
   ingress:
     - ports:
         - port: api
+        - port: tls
+        - port: consul
+        - port: dns
+          protocol: UDP
+        - port: dns-tcp
+        - port: eureka
     - from:
         - namespaceSelector:
             matchLabels:

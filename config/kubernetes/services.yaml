@@ -28,3 +28,19 @@ spec:
     - name: api
       port: 7171
       targetPort: api
+    - name: tls
+      port: 7443
+      targetPort: tls
+    - name: consul
+      port: 8500
+      targetPort: consul
+    - name: dns
+      port: 8600
+      targetPort: dns
+      protocol: UDP
+    - name: dns-tcp
+      port: 8600
+      targetPort: dns-tcp
+    - name: eureka
+      port: 8761
+      targetPort: eureka

@@ -9,6 +9,10 @@ spec:
   podManagementPolicy: Parallel
   # Time for clients to learn a new pod's address before the next pod goes.
   minReadySeconds: 10
+  # A store that has been away for over 30 days would bring cancelled instances back.
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: Delete
+    whenDeleted: Retain
   selector:
     matchLabels:
       app.kubernetes.io/name: discovery
@@ -20,7 +24,7 @@ spec:
       automountServiceAccountToken: false
       # The links would be variables that begin with DISCOVERY_.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 20
+      terminationGracePeriodSeconds: 25
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -73,6 +77,23 @@ spec:
               containerPort: 7171
             - name: admin
               containerPort: 7172
+            # These stay closed until a configuration file has their `listen`.
+            - name: tls
+              containerPort: 7443
+            - name: consul
+              containerPort: 8500
+            - name: dns
+              containerPort: 8600
+              protocol: UDP
+            - name: dns-tcp
+              containerPort: 8600
+            - name: eureka
+              containerPort: 8761
+          # The Service drops a pod while it ends, not before, so the node serves a moment longer.
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: 5
           # A large store is read before the admin port opens.
           startupProbe:
             httpGet:
