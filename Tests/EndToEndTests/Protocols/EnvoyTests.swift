@@ -8,11 +8,17 @@ extension SideBySideTests {
 
         init() throws { node = try NodeProcess("[envoy]\nenabled = true") }
 
-        private func ask(_ name: String, zone: String = "", version: String = "") throws -> JSON {
+        private func ask(_ name: String, zone: String = "") throws -> JSON {
+            try post(name, zone: zone).json
+        }
+
+        private func post(_ name: String, zone: String = "", version: String = "") throws
+            -> HTTPReply
+        {
             let body =
                 #"{"version_info":"\#(version)","resource_names":["\#(name)"],"#
                 + #""node":{"locality":{"zone":"\#(zone)"}}}"#
-            return try node.post(Self.path, body, ["x-envoy-expected-rq-timeout-ms: 400"]).json
+            return try node.post(Self.path, body, ["x-envoy-expected-rq-timeout-ms: 400"])
         }
 
         /// `ZONE/WEIGHT HOST:PORT/WEIGHT`
@@ -53,12 +59,16 @@ extension SideBySideTests {
                 try endpoints(ask("demo.app")).first == "sh001/1999999998 10.0.0.1:80/666666666")
         }
 
-        @Test func `a request is held, and gets the same list before Envoy gives up`() throws {
+        @Test func `a request is held, and gets 304 before Envoy gives up`() throws {
             #expect(try node.register("a").code == 0)
-            let version = try ask("demo.app")["versionInfo"].string
-            var listed: [String] = []
-            let time = try seconds { listed = try endpoints(ask("demo.app", version: version)) }
-            #expect(time >= 0.3 && listed.count == 1)
+            let first = try ask("demo.app")
+            #expect(try first["typeUrl"].string == first["resources"][0]["@type"].string)
+            let version = try first["versionInfo"].string
+            var status = 0
+            let time = try seconds { status = try post("demo.app", version: version).status }
+            #expect(time >= 0.3 && status == 304)
+            #expect(try node.register("b").code == 0)
+            #expect(try endpoints(post("demo.app", version: version).json).count == 2)
         }
 
         @Test(arguments: [

@@ -87,17 +87,17 @@ extension SideBySideTests {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try node.register("a", [("addrs", "http://10.0.0.1:80")]).code == 0)
             let forwarder = try ForwarderProcess(to: [node.clientAddress])
-            func ask(_ version: String) throws -> String {
+            func ask(_ version: String) throws -> HTTPReply {
                 try send(
                     "POST", "/v3/discovery:endpoints",
                     #"{"version_info":"\#(version)","resource_names":["demo.app"]}"#,
                     ["x-envoy-expected-rq-timeout-ms: 2000"], through: forwarder
-                ).json["versionInfo"].string
+                )
             }
-            let version = try ask("")
-            var next = ""
-            let time = try seconds { next = try ask(version) }
-            #expect(next == version && time > 1.4)
+            let version = try ask("").json["versionInfo"].string
+            var status = 0
+            let time = try seconds { status = try ask(version).status }
+            #expect(status == 304 && time > 1.4)
         }
 
         @Test(arguments: [true, false])

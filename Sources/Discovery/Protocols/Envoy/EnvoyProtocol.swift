@@ -42,11 +42,12 @@ package struct EnvoyProtocol: RegistryProtocol {
         let (app, scheme) = try resource(name, env: node.env)
         let locality = body["node"]["locality"]["zone"].text
         let zone = try Parameters([("zone", locality.isEmpty ? node.zone : locality)]).name("zone")
-        let apps = batch.store(apps: [(app, max(0, Int64(version) ?? 0))])
+        let known = max(0, Int64(version) ?? 0)
+        let apps = batch.store(apps: [(app, known)])
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
         return .operation(
             .query(Query(.apps(apps), wait: wait)),
-            AnyEncoder(LoadAssignment(name: name, scheme: scheme, zone: zone)))
+            AnyEncoder(LoadAssignment(name: name, scheme: scheme, zone: zone, known: known)))
     }
 
     private static func resource(_ name: String, env: String) throws(Rejection)

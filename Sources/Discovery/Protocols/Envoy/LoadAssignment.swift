@@ -11,12 +11,18 @@ struct LoadAssignment: ResponseEncoder {
     /// Nil: an instance's first address with an IP.
     let scheme: String?
     let zone: [UInt8]
+    /// The version that Envoy has; 0 if none.
+    let known: Int64
 
     private static let head = ResponseHead(status: 200, contentType: "application/json")
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
         guard case .apps(let views, _) = outcome, let view = views.first else {
             return StatusEncoder().encode(outcome, into: &body)
+        }
+        // Envoy would apply the same list again.
+        if known > 0, view.latest == known {
+            return StatusEncoder().encode(.unchanged, into: &body)
         }
         let rows = view.balanced(for: zone) { address(of: InstanceFacts($0)) != nil }.rows
         // Envoy refuses weights whose sum does not fit into 32 bits.
@@ -46,10 +52,13 @@ struct LoadAssignment: ResponseEncoder {
 private struct DiscoveryResponse: Encodable {
     let versionInfo: String
     let resources: [Resource]
+    let typeUrl = Resource.typeURL
 }
 
 private struct Resource: Encodable {
-    let type = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
+    static let typeURL = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
+
+    let type = Self.typeURL
     let clusterName: String
     let endpoints: [Locality]
 
