@@ -80,6 +80,7 @@ extension SideBySideTests {
                 request, timeout: .seconds(20))
             let body = try await response.body.collect(upTo: 1 << 22)
             #expect(response.headers["Vary"] == ["Accept-Encoding"])
+            #expect(try node.get(target).header("Vary") == "Accept-Encoding")
             #expect(try Array(body.readableBytesView) == node.get(target).body)
         }
 

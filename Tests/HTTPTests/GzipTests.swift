@@ -34,10 +34,23 @@ import Testing
         #expect(first.count < 50_000 / 20)
     }
 
+    @Test func `a reply may have several members, but neither a rest nor too many bytes`() {
+        let parts: [[UInt8]] = [Array(repeating: 7, count: 100_000), [], [1, 2]]
+        let (whole, packed) = (
+            parts.flatMap(\.self), parts.flatMap { bytes(SharedBody($0).gzipped(in: nil)) }
+        )
+        #expect(CallReply.gunzip(packed, bytesMax: whole.count) == whole)
+        #expect(CallReply.gunzip(packed, bytesMax: whole.count - 1) == nil)
+        for broken in [packed + [0], Array(packed.dropLast()), []] {
+            #expect(CallReply.gunzip(broken, bytesMax: 1 << 20) == nil)
+        }
+    }
+
     @Test(arguments: [
         ("gzip", true), ("gzip, deflate", true), ("br,\tGZIP ; q=0.5", true), ("gzip;q=0", false),
         ("gzip;q=0.000, br", false), ("*", false), ("identity", false), ("x-gzip2", false),
         ("", false), ("gzip;q=no", false), (",", false), ("gzipx", false), ("gzip , br", true),
+        ("X-Gzip", true), ("x-", false),
     ])
     func `only a client that names gzip gets it`(header: String, expected: Bool) {
         let value = Array(header.utf8)

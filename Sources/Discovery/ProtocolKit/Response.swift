@@ -20,8 +20,7 @@ package struct Response: Sendable {
             SharedBody(Array(text.utf8)))
     }
 
-    /// A smaller body fits into a few packets, and is never compressed.
-    package static let gzipBytesMin = 16 * 1024
+    package static let gzipBytesMin = ReplyHead.gzipBytesMin
 
     package func gzipped(in memory: MemoryBudget) -> Response {
         Response(ResponseHead(gzipped: head), body.gzipped(in: memory))

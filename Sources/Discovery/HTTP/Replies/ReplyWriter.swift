@@ -11,15 +11,19 @@ package final class ReplyHead: Sendable {
     fileprivate let text: [UInt8]
     fileprivate let hasBody: Bool
 
-    /// `headers` must not contain Date, Content-Length or Connection: the writer adds them. A
-    /// control byte in a text is a programming error and traps.
+    /// A smaller body fits into a few packets, and is never compressed.
+    package static let gzipBytesMin = 16 * 1024
+    fileprivate let isGzipped: Bool
+
+    /// `headers` must not contain Date, Content-Length, Vary or Connection: the writer adds them.
+    /// A control byte in a text is a programming error and traps.
     package init(
         status: Int, reason: String, contentType: String,
         headers: [(name: String, value: String)] = [], closes: Bool = false
     ) {
         precondition((200...599).contains(status), "a final status is needed, got \(status)")
         self.status = status
-        self.closes = closes
+        (self.closes, isGzipped) = (closes, false)
         hasBody = status != 204 && status != 304
         let type = hasBody ? [("Content-Type", contentType)] : []
         let line = "HTTP/1.1 \(status) \(reason)"
@@ -29,7 +33,8 @@ package final class ReplyHead: Sendable {
     /// The same head for a body of `SharedBody.gzipped`.
     package init(gzipped plain: ReplyHead) {
         (status, closes, hasBody) = (plain.status, plain.closes, plain.hasBody)
-        let headers = "Content-Encoding: gzip\r\nVary: Accept-Encoding\r\nDate: "
+        isGzipped = true
+        let headers = "Content-Encoding: gzip\r\nDate: "
         text = Array(plain.text.dropLast("Date: ".utf8.count)) + headers.utf8
     }
 }
@@ -48,7 +53,7 @@ extension MessageHead {
 }
 
 /// Puts head and body of a reply together, so that one `send` takes both. Adds the headers Date,
-/// Content-Length and Connection. One for each loop; loop thread only.
+/// Content-Length, Vary and Connection. One for each loop; loop thread only.
 struct ReplyWriter {
     private var bytes: [UInt8] = []
     /// The reply that `bytes` holds, if its body is shared. All polls that a change wakes get the
@@ -56,8 +61,8 @@ struct ReplyWriter {
     private var last: (head: ReplyHead, body: SharedBody, options: ReplyOptions, count: Int)?
     private var date: [UInt8] = []
     private var dateSecond = UInt64.max
-    /// Room for the Content-Length and Connection headers.
-    private static let ownBytesMax = 80
+    /// Room for the Content-Length, Vary and Connection headers.
+    private static let ownBytesMax = 104
     /// The rest of a larger shared body is sent from where it is.
     private static let copiedBytesMax = 128 * 1024
 
@@ -108,6 +113,10 @@ struct ReplyWriter {
             if head.hasBody {
                 out.write("\r\nContent-Length: ")
                 out.write(decimal: length)
+                // A cache must know of the other variant, whichever it gets (RFC 9110 12.5.5).
+                if head.isGzipped || length >= ReplyHead.gzipBytesMin {
+                    out.write("\r\nVary: Accept-Encoding")
+                }
             }
             if options.closes {
                 out.write("\r\nConnection: close")

@@ -22,6 +22,12 @@ extension Request {
         func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
         var index = 0
         while index < coding.count, isBlank(coding[index]) { index += 1 }
+        // `x-gzip` is the same coding (RFC 9110 8.4.1.3).
+        if coding.count - index > 2, coding[index] | 0x20 == UInt8(ascii: "x"),
+            coding[index + 1] == UInt8(ascii: "-")
+        {
+            index += 2
+        }
         guard coding.count - index >= 4 else { return false }
         for letter in "gzip".utf8 {
             if coding[index] | 0x20 != letter { return false }
