@@ -74,7 +74,7 @@ def test_py_eureka_client_registers_and_follows_deltas(node, monkeypatch, end_he
 def test_prometheus_finds_targets(node, programs, tmp_path):
     register(node, "demo.hello", "a", "http://127.0.0.1:81", "dev", "sh001", {"k": "v", "a/b": ""})
     (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
-        "job_name": "web", "eureka_sd_configs": [{"server": f"http://{node}/eureka"}]}]}))
+        "job_name": "web", "eureka_sd_configs": [{"server": f"http://{node}/eureka/"}]}]}))
     address = f"127.0.0.1:{free_port()}"
     programs.start(
         "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",

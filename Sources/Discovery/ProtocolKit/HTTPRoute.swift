@@ -24,6 +24,9 @@ package struct HTTPRoute {
     package var logsRefusals = false
     /// Whether a token that comes as a password is logged as a risk, which it is with the Go SDK.
     package var warnsOfPassword = false
+    /// Whether the route takes what others leave. A path that would end here is first tried again
+    /// without repeated slashes and a last one.
+    package var isFallback = false
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded
 
     package init(

@@ -95,6 +95,95 @@ extension SideBySideTests {
             #expect(try node.send("PUT", "\(Self.instance)/status?value=SOON").status == 400)
         }
 
+        @Test func `an instance's own status is not pinned, and a removal may name the next`()
+            throws
+        {
+            try node.eureka("h:1", #","status":"DOWN""#)
+            try node.send("PUT", "\(Self.instance)/status?value=DOWN")
+            try node.eureka("h:1")
+            #expect(try state() == "UP UNKNOWN 1")
+            for (value, expected) in [("DOWN", "DOWN UNKNOWN 0"), ("UP", "UP UNKNOWN 1")] {
+                try node.send("PUT", "\(Self.instance)/status?value=OUT_OF_SERVICE")
+                try node.send("DELETE", "\(Self.instance)/status?value=\(value)")
+                #expect(try state() == expected)
+            }
+            try node.send("DELETE", "\(Self.instance)/status?value=DOWN")
+            #expect(try state() == "UP UNKNOWN 1")
+        }
+
+        @Test func `slashes do not matter, and Accept has weights`() throws {
+            #expect(try node.eureka("h:1").status == 204)
+            for path in [
+                "/apps", "apps/DEMO.APP/", "v2//vips/x/", "apps/delta/", "/apps//DEMO.APP/h:1",
+            ] {
+                #expect(try node.get("/eureka/\(path)").status == 200, "\(path)")
+            }
+            #expect(try node.send("PUT", "\(Self.instance)/?status=UP").status == 200)
+            #expect(
+                try ["/eureka/", "/eureka//", "/eureka/asg/"].allSatisfy {
+                    try node.get($0).status == 501
+                })
+            let accepted = [
+                ("application/json;q=0", "xml"),
+                ("application/json; q=0.5, application/xml", "xml"),
+                ("application/xml, application/*+json", "json"), ("*/*", "xml"),
+            ]
+            for (accept, type) in accepted {
+                let reply = try node.get("/eureka/apps", ["Accept: \(accept)"])
+                #expect(reply.header("Content-Type") == "application/\(type)", "\(accept)")
+            }
+        }
+
+        @Test(arguments: [
+            ("10.0.0.9", "10.0.0.9"), ("box", "172.17.0.2"), ("127.0.0.1", "172.17.0.2"),
+        ])
+        func `other protocols get the address that a container announces`(
+            name: String, host: String
+        ) throws {
+            let body = """
+                {"instance":{"app":"DEMO.APP","hostName":"\(name)","ipAddr":"172.17.0.2","port":80,
+                "dataCenterInfo":{"name":"MyOwn"}}}
+                """
+            #expect(try node.send("POST", "/eureka/apps/DEMO.APP/", body).status == 204)
+            #expect(try DNSClient(node).ask("demo.app.app.discovery").answers == [host])
+        }
+
+        /// eureka-js-client's list of an app, by its source: it knows an instance by host and port,
+        /// keeps those that are up, and modifies and deletes the first instead of the one meant.
+        @Test func `the list of eureka-js-client survives deltas`() throws {
+            var held: [String] = []
+            func follow() throws -> [String] {
+                let headers = ["Accept: application/json", "Accept-Encoding: gzip, deflate"]
+                let apps = try node.get("/eureka/apps/delta", headers).json["applications"]
+                for each in try apps["application"][0]["instance"].list {
+                    let name = try "\(each["hostName"].string):\(each["port"]["$"].int)"
+                    let (action, isHeld) = (try each["actionType"].string, held.contains(name))
+                    if isHeld, action != "ADDED" {
+                        held.replaceSubrange(..<1, with: action == "DELETED" ? [] : [name])
+                    } else if !isHeld, action != "DELETED", try each["status"].string == "UP" {
+                        held.append(name)
+                    }
+                }
+                return held.sorted()
+            }
+            for port: UInt16 in 1...3 { try node.eureka("h:\(port)", port: port) }
+            #expect(try node.get("/eureka/apps").status == 200)
+            #expect(try follow() == ["host:1", "host:2", "host:3"])
+            try node.send("DELETE", "/eureka/apps/DEMO.APP/h:3")
+            try node.send("PUT", "/eureka/apps/DEMO.APP/h:2/status?value=OUT_OF_SERVICE")
+            try node.eureka("h:4", port: 4)
+            for _ in 0..<2 { #expect(try follow() == ["host:1", "host:4"]) }
+        }
+
+        @Test func `a large instance is deleted with its host and port`() throws {
+            let text = String(repeating: "x", count: 5_000)
+            #expect(try node.eureka("h:1", #","metadata":{"a":"\#(text)"}"#).status == 204)
+            #expect(try node.get("/eureka/apps").status == 200)
+            try node.send("DELETE", Self.instance)
+            let apps = try node.eurekaJSON("apps/delta")["applications"]["application"]
+            #expect(try apps[0]["instance"][0]["hostName"].string == "host")
+        }
+
         @Test func `XML is read and written, and text stays text`() throws {
             let body = """
                 \u{FEFF}<?xml version="1.0"?>\r
@@ -132,17 +221,29 @@ extension SideBySideTests {
                     separator: " ")
             }
             #expect(
-                try changes == ["a host MODIFIED", "c 10.0.0.1 MODIFIED", "b host DELETED"]
+                try changes == ["a host ADDED", "c 10.0.0.1 MODIFIED", "b host DELETED"]
                     && delta["application"].list.count == 1)
             #expect(try delta["apps__hashcode"].string == "OUT_OF_SERVICE_1_UP_1_")
             #expect(try delta["versions__delta"].string != before)
         }
 
+        @Test func `a key that looks misspelt is logged`() throws {
+            #expect(
+                try node.eureka("a", #","sid":"na","vipAdress":"x","metadata":[],"countryId":1.0"#)
+                    .status == 204)
+            let line = "DEMO.APP: instance.vipAdress is not known; did you mean vipAddress? (from"
+            #expect(eventually { node.child.errors.text.contains(line) })
+        }
+
         @Test func `a wrong instance is refused with its cause, and changes nothing`() throws {
             let bodies = [
-                ("", "the body"), ("{}", "Missing app"),
-                (#"{"instance":{"app":"B"}}"#, "Mismatched appName"),
-                ("<instance><app>A</app></instance>", "Missing hostName"), ("<instance>", "no XML"),
+                ("", "the body"), ("{}", "instance is missing"),
+                ("{\n\"instance\": {\"app\": 1,}}", "line 2, column 22: remove the comma"),
+                (#"{"instance":{"app":"A","hostname":"h"}}"#, "is hostname meant to be hostName?"),
+                ("\n<instance>\n<app>A</ap>", "line 3, column 9: expected </app>"),
+                (#"{"instance":{"app":"B"}}"#, #"instance.app is "B"; it must be the app in"#),
+                ("<instance><app>A</app></instance>", "instance.hostName is missing"),
+                ("<instance>", "no XML"),
                 (#"<!DOCTYPE a [<!ENTITY b SYSTEM "b">]><a>&b;</a>"#, "document type"),
                 (String(repeating: "<a>", count: 9_000), "nested too deeply"),
                 ("<a>" + String(repeating: "<b/>", count: 9_000), "too many elements"),
@@ -151,9 +252,17 @@ extension SideBySideTests {
                 let reply = try node.send("POST", "/eureka/apps/A", body)
                 #expect(reply.status == 400 && reply.text.contains(cause), "\(reply.text)")
             }
-            #expect(
-                try node.eureka("a", #","securePort":{"$":70000}"#).text.contains(
-                    "securePort is 70000"))
+            let members = [
+                (#""securePort":{"$":70000}"#, "instance.securePort is 70000; it must be a whole"),
+                (#""securePort":{"value":1}"#, #"under the key "$""#),
+                (#""securePort":{"$":1,"@enabled":"yes"}"#, "true or false"),
+                (#""leaseInfo":30"#, "instance.leaseInfo is 30; it must be an object"),
+                (#""vipAddress":["a"]"#, "instance.vipAddress is a list; it must be a text"),
+            ]
+            for (member, cause) in members {
+                let reply = try node.eureka("a", "," + member)
+                #expect(reply.status == 400 && reply.text.contains(cause), "\(reply.text)")
+            }
             #expect(
                 try node.eureka("a", #","metadata":{"discovery.ids":"x"}"#).text.contains(
                     "reserved"))

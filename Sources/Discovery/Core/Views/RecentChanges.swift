@@ -7,7 +7,7 @@ package struct RecentChanges: Sendable {
 
     package struct Change: Sendable {
         package let key: InstanceKey
-        /// The instance as it was, if it was removed and was not large.
+        /// The instance as it was, if it was removed and the log had room for it.
         package let removed: Instance?
     }
 
@@ -18,7 +18,9 @@ package struct RecentChanges: Sendable {
 }
 
 struct ChangeLog {
+    /// Larger instances are kept only while the log has less than `roomyBytes`.
     private static let instanceBytesMax = 4 * 1024
+    static let roomyBytes = 16 << 20
 
     private var entries = Queue<(change: RecentChanges.Change, time: Instant)>()
     /// The time of the last entry that was dropped.
@@ -30,7 +32,8 @@ struct ChangeLog {
 
     /// Drops up to two old entries, so that the log shrinks after a burst.
     mutating func append(_ key: InstanceKey, removed: Instance? = nil) {
-        let removed = removed?.byteCount ?? 0 > Self.instanceBytesMax ? nil : removed
+        let fits = byteCount < Self.roomyBytes || removed?.byteCount ?? 0 <= Self.instanceBytesMax
+        let removed = fits ? removed : nil
         entries.append((RecentChanges.Change(key: key, removed: removed), time))
         byteCount += removed?.byteCount ?? 0
         for _ in 0..<2 {

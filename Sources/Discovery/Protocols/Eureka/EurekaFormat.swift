@@ -5,6 +5,19 @@ internal import DiscoveryWire
 enum EurekaFormat: Hashable {
     case json, xml
 
+    /// XML, unless `Accept` names JSON with a weight above 0 and no less than that of XML.
+    init(accept: String) {
+        var weights = (json: 0.0, xml: 0.0)
+        for range in accept.lowercased().split(separator: ",") {
+            let parts = range.filter { !$0.isWhitespace }.split(separator: ";")
+            guard let type = parts.first else { continue }
+            let weight = parts.first { $0.hasPrefix("q=") }.flatMap { Double($0.dropFirst(2)) } ?? 1
+            if type.contains("json") { weights.json = max(weights.json, weight) }
+            if type.contains("xml") { weights.xml = max(weights.xml, weight) }
+        }
+        self = weights.json > 0 && weights.json >= weights.xml ? .json : .xml
+    }
+
     var contentType: String { self == .json ? "application/json" : "application/xml" }
 
     /// The whole document for a tree.

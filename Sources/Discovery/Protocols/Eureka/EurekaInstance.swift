@@ -2,6 +2,12 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
+enum EurekaAction: String {
+    case added = "ADDED"
+    case modified = "MODIFIED"
+    case deleted = "DELETED"
+}
+
 /// An instance as Eureka lists it. Spring's reader fails on a key that it does not know, and
 /// Python's on an empty number.
 struct EurekaInstance {
@@ -11,6 +17,8 @@ struct EurekaInstance {
     private var metadata: [(key: String, value: String)] = []
     private var status = EurekaStatus.down
     private var override: EurekaStatus?
+    /// Whether the status is not simply that of the client's last register.
+    private(set) var isModified = false
     /// Milliseconds since 1970.
     private var times: (registered: Int64, up: Int64, updated: Int64, dirty: Int64) = (0, 0, 0, 0)
 
@@ -24,6 +32,7 @@ struct EurekaInstance {
             metadata.append(("zone", facts.zone))
         }
         (status, override) = (EurekaStatus(of: instance), EurekaStatus.override(of: instance))
+        isModified = override != nil || status != EurekaStatus.own(of: instance)
         // APISIX and Steeltoe prefer the override to the status.
         if override == .up, status != .up { override = nil }
         let updated = instance.version / Duration.millisecond
@@ -40,12 +49,18 @@ struct EurekaInstance {
         record = EurekaRecord(hostName: id, ipAddr: id, texts: ["vipAddress": app.lowercased()])
     }
 
+    /// An instance that is up, has no VIP, and equals no other one; see `EurekaList.refill`.
+    init(markerOf app: String) {
+        (id, self.app, status) = ("marker.invalid", app, .up)
+        record = EurekaRecord(hostName: id, ipAddr: id)
+    }
+
     func serves(vip: String, isSecure: Bool) -> Bool {
         let names = record.texts[isSecure ? "secureVipAddress" : "vipAddress"] ?? ""
         return names.split(separator: ",").contains(vip[...])
     }
 
-    func tree(in format: EurekaFormat, action: String = "ADDED") -> JSONTree {
+    func tree(in format: EurekaFormat, action: EurekaAction = .added) -> JSONTree {
         let fixed = JSONTree(members: [
             "instanceId": .text(id), "hostName": .text(record.hostName), "app": .text(app),
             "ipAddr": .text(record.ipAddr), "status": .text(status.rawValue),
@@ -57,7 +72,7 @@ struct EurekaInstance {
             "leaseInfo": lease, "metadata": Self.tree(metadata, in: format),
             "isCoordinatingDiscoveryServer": .text("false"),
             "lastUpdatedTimestamp": .text("\(times.updated)"),
-            "lastDirtyTimestamp": .text("\(times.dirty)"), "actionType": .text(action),
+            "lastDirtyTimestamp": .text("\(times.dirty)"), "actionType": .text(action.rawValue),
         ])
         let texts = EurekaRecord.textKeys.compactMap { key in
             record.texts[key].map { JSONTree.Member(name: key, value: .text($0)) }

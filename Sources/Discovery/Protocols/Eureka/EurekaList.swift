@@ -12,6 +12,8 @@ struct EurekaList: ResponseEncoder {
 
     let kind: Kind
     let format: EurekaFormat
+    /// Whether a delta replaces each app that has changed; see `refill`.
+    var refillsApps = false
 
     /// An app as Eureka's clients hold it: by its name in capitals, with one instance for each ID.
     private struct App {
@@ -19,6 +21,14 @@ struct EurekaList: ResponseEncoder {
         var instances: [Instance] = []
         /// Only in a delta.
         var deleted: [RecentChanges.Change] = []
+        /// Only in a delta: the instances that have not changed too.
+        var all: [Instance] = []
+    }
+
+    private enum Item {
+        case present(Instance, EurekaAction?)
+        case gone(RecentChanges.Change)
+        case marker(EurekaAction)
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
@@ -97,7 +107,8 @@ struct EurekaList: ResponseEncoder {
             }
             return App(
                 name: name, instances: instances,
-                deleted: changed.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value))
+                deleted: changed.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value),
+                all: present[name] ?? [])
         }
     }
 
@@ -145,28 +156,51 @@ struct EurekaList: ResponseEncoder {
 
     private func write(_ app: App, to body: inout ResponseBody) throws(MemoryShortage) {
         let (start, end) = format.frame("application", ["name": .text(app.name)], list: "instance")
+        let items =
+            refillsApps
+            ? Self.refill(app)
+            : app.instances.map { .present($0, kind == .delta ? nil : .added) }
+                + app.deleted.map(Item.gone)
         try body.stream { out, spill throws(MemoryShortage) in
             out += start
-            for index in 0..<app.instances.count + app.deleted.count {
+            for (index, item) in items.enumerated() {
                 if index > 0 { out += format.separator }
-                out += format.item("instance", tree(at: index, of: app))
+                out += format.item("instance", tree(of: item, in: app.name))
                 if out.count >= ResponseBody.smallBytesMax / 2 { try spill(&out) }
             }
             out += end
         }
     }
 
-    /// Clients add a modified instance that they lack, but not all replace one that is added again.
-    private func tree(at index: Int, of app: App) -> JSONTree {
-        guard index >= app.instances.count else {
-            return EurekaInstance(app.instances[index])
-                .tree(in: format, action: kind == .delta ? "MODIFIED" : "ADDED")
+    /// A delta for eureka-js-client, which compares no hash. Told to modify or delete an instance
+    /// that it has, it does so in its lists by VIP, but hits the first of the app's own list. So a
+    /// marker is added at the end of that list, and deleted until the list is empty; then all are
+    /// added. A client that follows the items in order, or keeps the last for an ID, ends with the
+    /// same.
+    private static func refill(_ app: App) -> [Item] {
+        let markers = repeatElement(
+            Item.marker(.deleted), count: app.all.count + app.deleted.count + 1)
+        var items: [Item] = app.instances.map { .present($0, .deleted) }
+        items += app.deleted.map(Item.gone)
+        items.append(.marker(.added))
+        items += markers
+        return items + app.all.map { .present($0, .added) }
+    }
+
+    /// As in Eureka, what a register has left is ADDED, however often it has come.
+    private func tree(of item: Item, in app: String) -> JSONTree {
+        switch item {
+        case .present(let instance, let action):
+            let shown = EurekaInstance(instance)
+            return shown.tree(in: format, action: action ?? (shown.isModified ? .modified : .added))
+        case .gone(let change):
+            let id = String(decoding: change.key.packed[change.key.hostname.range], as: UTF8.self)
+            let shown =
+                change.removed.map(EurekaInstance.init) ?? EurekaInstance(deleted: id, of: app)
+            return shown.tree(in: format, action: .deleted)
+        case .marker(let action):
+            return EurekaInstance(markerOf: app).tree(in: format, action: action)
         }
-        let change = app.deleted[index - app.instances.count]
-        let id = String(decoding: change.key.packed[change.key.hostname.range], as: UTF8.self)
-        let instance =
-            change.removed.map(EurekaInstance.init) ?? EurekaInstance(deleted: id, of: app.name)
-        return instance.tree(in: format, action: "DELETED")
     }
 }
 

@@ -39,8 +39,8 @@ package struct EurekaProtocol: RegistryProtocol {
     }
 
     private var unsupported: HTTPRoute {
-        HTTPRoute(
-            "eureka/unsupported", [.get, .put, .post, .delete], "/eureka/{rest...}", .query,
+        var route = HTTPRoute(
+            "eureka/unsupported", [.get, .head, .put, .post, .delete], "/eureka/{rest...}", .query,
             encoder: AnyEncoder(StatusEncoder())
         ) { request, path, _ in
             let segments = path.text("rest")?.split(separator: "/") ?? []
@@ -52,6 +52,9 @@ package struct EurekaProtocol: RegistryProtocol {
                     status: 501, text: "not supported: this registry serves only Eureka's clients\n"
                 ))
         }
+        // Clients join a URL that ends with a slash and a path that begins with one.
+        route.isFallback = true
+        return route
     }
 }
 
@@ -68,8 +71,9 @@ private struct EurekaRoutes {
                 try decoder.renew(path, Parameters(queryOf: request))
             },
             write("register", .post, "apps/{app}", .register) { request, path throws(Rejection) in
-                try request.withBody { body throws(Rejection) in
-                    try decoder.register(path, body: body)
+                let type = request.text(of: "Content-Type") ?? ""
+                return try request.withBody { body throws(Rejection) in
+                    try decoder.register(path, body: body, contentType: type)
                 }
             },
             write("cancel", .delete, instance, .cancel) { _, path throws(Rejection) in
@@ -78,8 +82,9 @@ private struct EurekaRoutes {
             write("status", .put, "\(instance)/status", .set) { request, path throws(Rejection) in
                 try decoder.setOverride(path, Parameters(queryOf: request))
             },
-            write("status", .delete, "\(instance)/status", .set) { _, path throws(Rejection) in
-                try decoder.removeOverride(path)
+            write("status", .delete, "\(instance)/status", .set) {
+                request, path throws(Rejection) in
+                try decoder.removeOverride(path, Parameters(queryOf: request))
             },
             write("metadata", .put, "\(instance)/metadata", .set) {
                 request, path throws(Rejection) in
@@ -121,9 +126,11 @@ private struct EurekaRoutes {
     ) -> HTTPRoute {
         let env = Array(context.node.env.utf8)
         return HTTPRoute(
-            "eureka/\(name)", [.get], base + path, .query, encoder: AnyEncoder(StatusEncoder())
+            "eureka/\(name)", [.get, .head], base + path, .query,
+            encoder: AnyEncoder(StatusEncoder())
         ) { request, path, _ in
-            let list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            var list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            list.refillsApps = list.kind == .delta && Self.isFromNodeJS(request)
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
             let query = Query(scope, isFilteredLater: list.kind != .all && list.kind != .delta)
             return .operation(.query(query), AnyEncoder(list))
@@ -134,7 +141,8 @@ private struct EurekaRoutes {
         _ name: String, _ path: String, _ kind: @escaping (Parameters) -> EurekaList.Kind
     ) -> HTTPRoute {
         HTTPRoute(
-            "eureka/\(name)", [.get], base + path, .query, encoder: AnyEncoder(StatusEncoder())
+            "eureka/\(name)", [.get, .head], base + path, .query,
+            encoder: AnyEncoder(StatusEncoder())
         ) {
             request, path, _ throws(Rejection) in
             let app = try decoder.app(path)
@@ -146,11 +154,20 @@ private struct EurekaRoutes {
         }
     }
 
-    /// XML unless the client asks for JSON.
     private static func format(of request: borrowing Request) -> EurekaFormat {
-        request.withHeader("Accept") { value in
-            guard let value else { return .xml }
-            return String(decoding: value.copied, as: UTF8.self).contains("json") ? .json : .xml
+        EurekaFormat(accept: request.text(of: "Accept") ?? "")
+    }
+
+    /// eureka-js-client is the one client that sends no name.
+    private static func isFromNodeJS(_ request: borrowing Request) -> Bool {
+        request.text(of: "User-Agent") == nil && request.acceptsGzip && format(of: request) == .json
+    }
+}
+
+extension Request {
+    fileprivate func text(of header: StaticString) -> String? {
+        withHeader(header) { value -> String? in
+            if let value { String(decoding: value.copied, as: UTF8.self) } else { nil }
         }
     }
 }

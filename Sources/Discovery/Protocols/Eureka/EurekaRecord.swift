@@ -8,6 +8,9 @@ enum EurekaStatus: String, Codable, CaseIterable {
     case outOfService = "OUT_OF_SERVICE"
     case unknown = "UNKNOWN"
 
+    /// Completes "it must be".
+    static let choice = "one of " + allCases.map(\.rawValue).joined(separator: ", ")
+
     /// At a register, an override does not put an instance into service that cannot serve.
     func overridden(by override: EurekaStatus?) -> EurekaStatus {
         self == .up || self == .outOfService ? override ?? self : self

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The body of a register, in JSON or XML.
@@ -9,77 +10,107 @@ struct EurekaRegistration {
     /// Counts only for an instance that has none yet.
     let override: EurekaStatus?
     let dirtyTime: Int64?
+    /// What is probably a mistake, although Eureka takes it.
+    private(set) var warnings: [String] = []
     private var record: EurekaRecord
     private let metadata: [String: String]
 
     static let valuesMax = 2_000
 
+    private static let hostForm = "a host name or an IP address"
+    private static let keys =
+        EurekaRecord.textKeys + [
+            "instanceId", "app", "hostName", "ipAddr", "status", "port", "securePort", "countryId",
+            "dataCenterInfo", "leaseInfo", "metadata", "lastDirtyTimestamp",
+        ]
+    /// Eureka's keys that are nearly one of `keys`, and mean something else.
+    private static let otherKeys: Set = ["lastUpdatedTimestamp"]
+
     /// `app`: the name in the path, in lower case.
-    init(body: Span<UInt8>, app: String) throws(Rejection) {
-        var start = 0
-        if body.count >= 3, [0xEF, 0xBB, 0xBF].holdsSame(as: body.extracting(..<3)) { start = 3 }
-        while start < body.count, body[start] <= 0x20 { start += 1 }
-        let text = body.extracting(start...)
+    init(body: Span<UInt8>, contentType: String, app: String) throws(Rejection) {
+        let text = try BodyText.utf8(body.copied, contentType: contentType)
         let tree =
-            !text.isEmpty && text[0] == UInt8(ascii: "<")
-            ? try XMLReader.read(text, valuesMax: Self.valuesMax)
-            : try JSONTree.read(text, "the body", valuesMax: Self.valuesMax)
-        try self.init(tree["instance"], app: app)
+            BodyText.isXML(text)
+            ? try XMLReader.read(text.span, valuesMax: Self.valuesMax)
+            : try JSONTree.read(
+                text.span, "the body", valuesMax: Self.valuesMax)
+        let form = #"the root of the body, as in {"instance": {...}} or <instance>"#
+        try self.init(EurekaField(body: tree).required("instance", form).object(), app: app)
     }
 
-    private init(_ tree: JSONTree, app: String) throws(Rejection) {
-        guard try Self.required(tree["app"], "app").lowercased() == app else {
-            throw Rejection("Mismatched appName: the body has another one than the path")
+    private init(_ instance: EurekaField, app: String) throws(Rejection) {
+        let expected = "the app in the path, \(Message.quote(app.uppercased()))"
+        guard try instance.required("app", expected).text()?.lowercased() == app else {
+            throw instance["app"].wrong(mustBe: expected)
         }
         record = EurekaRecord(
-            hostName: try Self.required(tree["hostName"], "hostName"),
-            ipAddr: try Self.required(tree["ipAddr"], "ipAddr"))
-        let center = tree["dataCenterInfo"]
-        let centerName = try Self.required(center["name"], "dataCenterInfo.name")
+            hostName: try instance.required("hostName", Self.hostForm).text() ?? "",
+            ipAddr: try instance.required("ipAddr", "an IP address").text() ?? "")
+        let center = try instance.required("dataCenterInfo", "an object with a name").object()
+        let centerName = try center.required("name", "MyOwn or Amazon").text() ?? ""
         // Java reads the name as an enum, and fails on a whole list for any other.
         record.dataCenter = ["Amazon", "Netflix"].contains(centerName) ? centerName : "MyOwn"
-        let centerMetadata = Self.map(center["metadata"])
+        let centerMetadata = try center["metadata"].map()
         record.dataCenterMetadata = centerMetadata.isEmpty ? nil : centerMetadata
         let name =
-            Self.text(tree["instanceId"])
+            try instance["instanceId"].text()
             ?? (centerName == "Amazon" ? centerMetadata["instance-id"] : nil) ?? record.hostName
-        id = try Parameters([("instanceId", name)]).name("instanceId")
-        if id.isEmpty { throw Rejection("Missing instanceId") }
-        status =
-            Self.text(tree["status"]).map { EurekaStatus(rawValue: $0.uppercased()) ?? .unknown }
-            ?? .up
-        let given = Self.text(tree["overriddenStatus"]) ?? Self.text(tree["overriddenstatus"])
+        id = try Parameters([("instance.instanceId", name)]).name("instance.instanceId")
+        if id.isEmpty { throw instance["instanceId"].wrong(mustBe: "a text") }
+        let sent = EurekaStatus(rawValue: try instance["status"].text()?.uppercased() ?? "UP")
+        status = sent ?? .unknown
+        let spellings = [
+            try instance["overriddenStatus"].text(), try instance["overriddenstatus"].text(),
+        ]
+        let given = spellings[0] ?? spellings[1]
         override = given.flatMap(EurekaStatus.init).flatMap { $0 == .unknown ? nil : $0 }
-        dirtyTime = try Self.number(tree["lastDirtyTimestamp"], "lastDirtyTimestamp")
-        metadata = Self.map(tree["metadata"])
+        dirtyTime = try instance["lastDirtyTimestamp"].number()
+        metadata = try instance["metadata"].map()
         try Self.refuseReserved(metadata.keys)
-        for key in EurekaRecord.textKeys { record.texts[key] = Self.text(tree[key]) }
-        try readNumbers(tree)
+        for key in EurekaRecord.textKeys { record.texts[key] = try instance[key].text() }
+        if sent == nil {
+            warnings.append(instance["status"].wrong(mustBe: EurekaStatus.choice).message)
+        }
+        warnings += instance.misspellings(known: Self.keys, ignored: Self.otherKeys)
+        if !InstanceFacts.isHost(record.hostName) {
+            warnings.append(instance["hostName"].wrong(mustBe: Self.hostForm).message)
+        }
+        try readNumbers(instance)
+        if !record.port.isEnabled, !record.securePort.isEnabled {
+            warnings.append("neither instance.port nor instance.securePort is an enabled number")
+        }
     }
 
-    private mutating func readNumbers(_ tree: JSONTree) throws(Rejection) {
-        record.port = try Self.port(tree["port"], "port", isUsuallyOn: true) ?? record.port
+    private mutating func readNumbers(_ instance: EurekaField) throws(Rejection) {
+        record.port = try port(instance["port"], isUsuallyOn: true) ?? record.port
         record.securePort =
-            try Self.port(tree["securePort"], "securePort", isUsuallyOn: false) ?? record.securePort
-        record.countryId = try Self.number(tree["countryId"], "countryId") ?? 1
-        let lease = tree["leaseInfo"]
-        if let seconds: Int32 = try Self.number(
-            lease["renewalIntervalInSecs"], "renewalIntervalInSecs"),
-            seconds > 0
-        {
+            try port(instance["securePort"], isUsuallyOn: false) ?? record.securePort
+        record.countryId = try instance["countryId"].number() ?? 1
+        let lease = try instance["leaseInfo"].object()
+        if let seconds: Int32 = try lease["renewalIntervalInSecs"].number(), seconds > 0 {
             record.renewalSeconds = seconds
         }
-        if let seconds: Int32 = try Self.number(lease["durationInSecs"], "durationInSecs"),
-            seconds > 0
-        {
+        if let seconds: Int32 = try lease["durationInSecs"].number(), seconds > 0 {
             record.leaseSeconds = seconds
         }
+        warnings += lease.misspellings(known: ["renewalIntervalInSecs", "durationInSecs"])
+    }
+
+    private mutating func port(_ field: EurekaField, isUsuallyOn: Bool) throws(Rejection)
+        -> EurekaRecord.Port?
+    {
+        guard let port: UInt16 = try field.number() else { return nil }
+        warnings += field.misspellings(known: ["@enabled"])
+        return EurekaRecord.Port(
+            number: port, isEnabled: try field["@enabled"].flag() ?? isUsuallyOn)
     }
 
     /// Clients may declare checks, but the other keys under `discovery.` are the node's.
     static func refuseReserved(_ keys: some Sequence<String>) throws(Rejection) {
         for key in keys where key.hasPrefix("discovery.") && !key.hasPrefix(Declarations.checkKey) {
-            throw Rejection("the metadata key \(Message.quote(key)) is reserved")
+            throw Rejection(
+                "the metadata key \(Message.quote(key)) is reserved; only those that declare "
+                    + "checks may begin with \"discovery.\"")
         }
     }
 
@@ -87,8 +118,11 @@ struct EurekaRegistration {
     func content(override: EurekaStatus?, _ context: ProtocolContext) throws(Rejection)
         -> InstanceContent
     {
-        guard let host = [record.ipAddr, record.hostName].first(where: InstanceFacts.isHost) else {
-            throw Rejection("neither ipAddr nor hostName is an IP address or a host name")
+        guard let host else {
+            throw Rejection(
+                Message.wrong(
+                    "instance.ipAddr", Message.quote(record.ipAddr),
+                    mustBe: "an IP address, unless hostName is one or a host name"))
         }
         let urls = [("https", record.securePort), ("http", record.port)]
             .filter { $1.isEnabled && $1.number > 0 }
@@ -113,42 +147,14 @@ struct EurekaRegistration {
         return min(max(5, min(2 * duration, max(duration, 3 * interval))), 3_600)
     }
 
-    // MARK: Values
-
-    /// Nil for an empty text too.
-    private static func text(_ tree: JSONTree) -> String? {
-        (tree.scalarText ?? tree["$"].scalarText).flatMap { $0.isEmpty ? nil : $0 }
-    }
-
-    private static func required(_ tree: JSONTree, _ name: String) throws(Rejection) -> String {
-        guard let text = text(tree) else { throw Rejection("Missing \(name)") }
-        return text
-    }
-
-    private static func number<Number: FixedWidthInteger>(_ tree: JSONTree, _ name: String)
-        throws(Rejection) -> Number?
-    {
-        guard let text = text(tree) else { return nil }
-        guard let number = Number(text.filter { !$0.isWhitespace }) else {
-            throw Rejection(
-                Message.wrong(
-                    name, Message.quote(text), mustBe: "a whole number up to \(Number.max)"))
+    /// Where callers of other protocols go. Eureka's go to `hostName`, which behind NAT is the
+    /// address of the machine and not `ipAddr`. A name there may be one that only its container
+    /// knows.
+    private var host: String? {
+        let isOutside = IPAddress(record.hostName).map { named in
+            named.bits != 0 && (!named.isLoopback || IPAddress(record.ipAddr)?.isLoopback != false)
         }
-        return number
-    }
-
-    private static func port(_ tree: JSONTree, _ name: String, isUsuallyOn: Bool) throws(Rejection)
-        -> EurekaRecord.Port?
-    {
-        guard let port: UInt16 = try number(tree, name) else { return nil }
-        let isEnabled = text(tree["@enabled"]).map { $0.lowercased() == "true" } ?? isUsuallyOn
-        return EurekaRecord.Port(number: port, isEnabled: isEnabled)
-    }
-
-    /// Java marks an empty map with `@class`.
-    private static func map(_ tree: JSONTree) -> [String: String] {
-        let pairs = tree.members.filter { $0.name != "@class" && $0.name != "$" }
-            .map { ($0.name, $0.value.scalarText ?? ($0.value == .null ? "" : $0.value.json)) }
-        return Dictionary(pairs) { $1 }
+        return ((isOutside == true ? [record.hostName] : []) + [record.ipAddr, record.hostName])
+            .first(where: InstanceFacts.isHost)
     }
 }

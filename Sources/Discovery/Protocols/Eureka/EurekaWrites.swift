@@ -13,10 +13,14 @@ struct EurekaWrites {
             .app()
     }
 
-    func register(_ path: Parameters, body: Span<UInt8>) throws(Rejection) -> Decoded {
+    func register(_ path: Parameters, body: Span<UInt8>, contentType: String = "") throws(Rejection)
+        -> Decoded
+    {
         let app = try app(path)
-        let sent = try EurekaRegistration(body: body, app: path.text("app")?.lowercased() ?? "")
-        return .lookup(.host(app, hostname: sent.id)) { found, batch throws(Rejection) in
+        let sent = try EurekaRegistration(
+            body: body, contentType: contentType, app: path.text("app")?.lowercased() ?? "")
+        let decoded = Decoded.lookup(.host(app, hostname: sent.id)) {
+            found, batch throws(Rejection) in
             let old = found.instance
             // A register that was overtaken by a later one.
             if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
@@ -29,6 +33,10 @@ struct EurekaWrites {
                 status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
         }
+        if sent.warnings.isEmpty { return decoded }
+        let name = Message.quote(path.text("app") ?? "")
+        let mistakes = sent.warnings.prefix(3).joined(separator: " | ")
+        return .logging("a likely mistake in a register of \(name): \(mistakes)", decoded)
     }
 
     /// A client whose data is newer is told 404, on which it registers.
@@ -55,17 +63,50 @@ struct EurekaWrites {
         }
     }
 
+    /// As in Eureka, the status that an instance has by itself is not pinned. OUT_OF_SERVICE is:
+    /// there, no register undoes it.
     func setOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
-        guard let override = query.text("value").flatMap(EurekaStatus.init) else {
-            let names = EurekaStatus.allCases.map(\.rawValue).joined(separator: ", ")
-            throw Rejection("value must be one of \(names)")
+        guard let override = try Self.status(in: query) else {
+            throw Rejection(Message.wrong("value", "missing", mustBe: EurekaStatus.choice))
         }
-        return try find(path) { instance, _ in Self.overriding(instance, with: override) }
+        return try find(path) { instance, _ in
+            let isPresent =
+                override != .outOfService && EurekaStatus.override(of: instance) == nil
+                && [EurekaStatus.own(of: instance), EurekaStatus(of: instance)] == [
+                    override, override,
+                ]
+            // The end of an override is still an order, which outdoes one that a missed peer has.
+            return Self.overriding(instance, with: isPresent ? nil : override)
+        }
     }
 
-    /// The instance goes back to the status that its client has given it.
-    func removeOverride(_ path: Parameters) throws(Rejection) -> Decoded {
-        try find(path) { instance, _ in Self.overriding(instance, with: nil) }
+    /// The instance goes back to the status that its client has given it. `value` takes the place
+    /// of that until the next register.
+    func removeOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
+        let value = try Self.status(in: query)
+        return try find(path) { instance, _ in
+            guard let value, value != .unknown, EurekaStatus.override(of: instance) != nil else {
+                return Self.overriding(instance, with: nil)
+            }
+            var entries = [Orders.Kind.override.entry(nil)]
+            if instance.isEurekas, value != EurekaStatus.own(of: instance) {
+                entries.append(.init(EurekaRecord.statusKey, value == .up ? "" : value.rawValue))
+            }
+            let change = SetRequest.Change(
+                key: instance.key,
+                status: value.native == instance.clientStatus ? nil : value.native,
+                metadata: .merged(entries))
+            return .operation(.set(SetRequest(changes: [change])))
+        }
+    }
+
+    private static func status(in query: Parameters) throws(Rejection) -> EurekaStatus? {
+        guard let text = query.text("value") else { return nil }
+        guard let status = EurekaStatus(rawValue: text) else {
+            throw Rejection(
+                Message.wrong("value", Message.quote(text), mustBe: EurekaStatus.choice))
+        }
+        return status
     }
 
     func mergeMetadata(_ path: Parameters, _ pairs: [(name: String, value: String)])
@@ -81,8 +122,7 @@ struct EurekaWrites {
 
     /// UP also sets the client's own status, until its next register.
     private static func overriding(_ instance: Instance, with override: EurekaStatus?) -> Decoded {
-        let isEurekas = instance.content.value(for: EurekaRecord.key) != nil
-        let own = isEurekas ? EurekaStatus.own(of: instance).native : nil
+        let own = instance.isEurekas ? EurekaStatus.own(of: instance).native : nil
         let status = override == .up ? .up : own
         return .order(
             .override, override?.rawValue, for: instance,
@@ -107,6 +147,10 @@ struct EurekaWrites {
             return .text(404, "")
         }
     }
+}
+
+extension Instance {
+    fileprivate var isEurekas: Bool { content.value(for: EurekaRecord.key) != nil }
 }
 
 /// Clients take exactly one status for a success: 204 for a register, otherwise 200. A body behind

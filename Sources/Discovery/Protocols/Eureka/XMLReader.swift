@@ -19,22 +19,28 @@ internal import DiscoveryWire
     private var open = [Element(name: "", members: [])]
     private var problem: String?
 
-    /// A document type is refused, so there are no entities to expand or to fetch.
+    /// A document type is refused, so there are no entities to expand or to fetch. `text`: UTF-8,
+    /// whatever it declares.
     static func read(_ text: Span<UInt8>, valuesMax: Int) throws(Rejection) -> JSONTree {
-        guard let parser = unsafe XML_ParserCreate(nil) else {
+        guard let parser = unsafe XML_ParserCreate("UTF-8") else {
             throw Rejection("no memory is left for reading XML", refusal: .overloaded)
         }
         defer { unsafe XML_ParserFree(parser) }
         let reader = unsafe XMLReader(parser, valuesMax: valuesMax)
-        let status = unsafe text.withUnsafeBytes { bytes in
+        // expat takes nothing before the declaration.
+        let start = text.indices.first { text[$0] > 0x20 } ?? 0
+        let status = unsafe text.extracting(start...).withUnsafeBytes { bytes in
             unsafe XML_Parse(
                 parser, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(bytes.count),
                 1)
         }
         guard status == XML_STATUS_OK else {
-            let cause =
-                unsafe reader.problem ?? String(cString: XML_ErrorString(XML_GetErrorCode(parser)))
-            throw Rejection("the body is no XML that can be read: \(cause)")
+            let skipped = (0..<start).count { text[$0] == 0x0A }
+            let line = Int(unsafe XML_GetCurrentLineNumber(parser)) + skipped
+            let column = unsafe XML_GetCurrentColumnNumber(parser) + 1
+            throw Rejection(
+                "the body is no XML that can be read: line \(line), column \(column): "
+                    + (reader.problem ?? reader.mistake))
         }
         return .object(reader.open[0].members)
     }
@@ -60,6 +66,18 @@ internal import DiscoveryWire
         unsafe XML_SetCharacterDataHandler(parser) { reader, text, count in
             unsafe XMLReader.of(reader)?.add(
                 Array(UnsafeRawBufferPointer(start: text, count: Int(count))))
+        }
+    }
+
+    private var mistake: String {
+        let code = unsafe XML_GetErrorCode(parser)
+        let text = unsafe String(cString: XML_ErrorString(code))
+        switch code {
+        case XML_ERROR_TAG_MISMATCH, XML_ERROR_NO_ELEMENTS:
+            return "expected </\(Message.quote(open[open.count - 1].name))>"
+        case XML_ERROR_INVALID_TOKEN, XML_ERROR_UNDEFINED_ENTITY:
+            return text + "; in a text, write & as &amp; and < as &lt;, and quote attributes"
+        default: return text
         }
     }
 

@@ -92,6 +92,9 @@ final class Router {
         var matches = literals(path)
         for entry in patterns {
             guard let parameters = entry.parameters(in: path) else { continue }
+            if entry.route.isFallback, let tidy = Self.withoutEmptySegments(path) {
+                return find(method, tidy.span)
+            }
             if entry.route.methods.contains(method) { return .found(entry, parameters) }
             matches.append((entry, parameters))
         }
@@ -108,6 +111,14 @@ final class Router {
         where !allowed.contains(method) { allowed.append(method) }
         let headers = [("Allow", allowed.joined(separator: ", "))] + errorHeaders
         return .failed(Self.error(405, "Method Not Allowed", headers), row: first.row)
+    }
+
+    /// Nil if the path has none. A first segment keeps its slash, which a fallback route needs.
+    private static func withoutEmptySegments(_ path: Span<UInt8>) -> [UInt8]? {
+        let slash = UInt8(ascii: "/")
+        let segments = path.copied.split(separator: slash)
+        let tidy = segments.flatMap { [slash] + $0 }
+        return segments.count > 1 && tidy.count < path.count ? tidy : nil
     }
 
     private func literals(_ path: Span<UInt8>) -> [(entry: Entry, parameters: Parameters)] {
