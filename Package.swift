@@ -23,7 +23,7 @@ let protocols: [Target] = [
     api("Bilibili", uses: ["OpenAPIFile"], exclude: ["Files"]),
     api("Consul", uses: ["DiscoveryFilter"]),
     api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
-    api("DNS"),
+    api("DNS", uses: ["DiscoveryConsul"]),
     api("Envoy"),
     api("Eureka", uses: ["CExpat"]),
     api("Prometheus"),

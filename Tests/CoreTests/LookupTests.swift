@@ -24,6 +24,19 @@ import Testing
         return node.node.lookUp(.id(query)) { $0 != appKey(hidden) }
     }
 
+    @Test func `a name is a suffix while a readable app ends with it`() {
+        func isSuffix(_ name: String, hidden: String = "none") -> Bool {
+            node.node.lookUp(.app([appKey(name)])) { $0 != appKey(hidden) }.isSuffix
+        }
+        _ = node.register("h", app: "x.Y.z")
+        _ = node.register("h", app: "far.w", env: "uat")
+        #expect(
+            ["z", "y.z", "y", ".z", "w"].map { isSuffix($0) } == [true, true, false, false, false])
+        #expect(!isSuffix("z", hidden: "x.Y.z"))
+        _ = node.cancel("h", app: "x.Y.z")
+        #expect(!isSuffix("z"))
+    }
+
     /// `ZONE/HOST`, "several" or "none".
     private func find(
         _ id: String = "web", from host: String, _ purpose: IDQuery.Purpose = .other,

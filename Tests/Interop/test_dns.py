@@ -1,10 +1,12 @@
 """Resolvers and proxies in front of a node's DNS port."""
 import collections
+import subprocess
 
 import pytest
 
 from support import (
-    GATEWAY, dig, eventually, free_port, get, needs, post, register, start_backend, start_node)
+    DISCOVERY, GATEWAY, Host, dig, eventually, free_port, get, needs, post, register, start_backend,
+    start_node)
 
 NAME = "demo.hello.app.discovery"
 
@@ -77,3 +79,111 @@ def test_haproxy_follows_weights_and_a_drain(node, programs, tmp_path):
     eventually(lambda: 9 <= shares()["b"] <= 11, seconds=20)
     post(node, "drain", appid="demo.hello", hostname="a", env="dev", seconds=60, reason="test")
     eventually(lambda: shares() == {"b": 40}, seconds=20)
+
+
+def test_haproxy_keeps_all_of_fifty_instances(node, programs, tmp_path):
+    (node, port), front = node, f"127.0.0.1:{free_port()}"
+    fill(node, 50)
+    (tmp_path / "haproxy.cfg").write_text(f"""
+        defaults
+            mode http
+            timeout connect 5s
+            timeout client 5s
+            timeout server 5s
+        resolvers registry
+            nameserver node 127.0.0.1:{port}
+            accepted_payload_size 8192
+            timeout resolve 100ms
+        listen web
+            bind {front}
+            stats uri /stats
+            server-template s 60 _http._tcp.{NAME} resolvers registry init-addr none
+    """.rstrip() + "\n")
+    programs.start("haproxy", "-db", "-f", tmp_path / "haproxy.cfg")
+
+    def in_use():
+        rows = get(f"http://{front}/stats;csv").splitlines()
+        return sum(row.startswith("web,s") and ",MAINT" not in row for row in rows)
+
+    eventually(lambda: in_use() == 50, seconds=20)
+    assert [in_use() for _ in range(200)] == [50] * 200
+
+
+def dnsmasq(programs, folder, port, server):
+    programs.start(
+        "dnsmasq", "-d", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces",
+        "--listen-address=127.0.0.1", f"--port={port}", f"--server=/discovery/consul/{server}#8600")
+
+
+def unbound(programs, folder, port, server):
+    """Asks label by label, and takes NXDOMAIN for all names below."""
+    zones = "".join(
+        f"stub-zone:\n name: {name}\n stub-addr: {server}@8600\n"
+        for name in ["discovery", "consul"])
+    (folder / "unbound.conf").write_text(f"""server:
+        interface: 127.0.0.1@{port}
+        username: ""
+        chroot: ""
+        pidfile: ""
+        directory: "{folder}"
+        use-syslog: no
+        module-config: iterator
+        qname-minimisation-strict: yes\n{zones}forward-zone:
+        name: .
+        forward-addr: {GATEWAY}\n""")
+    programs.start("unbound", "-d", "-c", folder / "unbound.conf")
+
+
+def coredns(programs, folder, port, server):
+    (folder / "Corefile").write_text(
+        f"discovery:{port} consul:{port} {{\n bind 127.0.0.1\n forward . {server}:8600\n}}\n")
+    programs.start("coredns", "-conf", folder / "Corefile")
+
+
+@pytest.fixture
+def far_node(programs, dns, tmp_path):
+    """The address of a node whose resolver is `dns`."""
+    host = Host(programs, tmp_path)
+    (tmp_path / "node.toml").write_text('consul.enabled = true\ndns.listen = "0.0.0.0:8600"')
+    host.start(
+        DISCOVERY, "serve", "--config", tmp_path / "node.toml", "--listen", f"{host.address}:7171",
+        "--admin", "", "--zone", "sh001", "--env", "dev")
+    eventually(lambda: get(f"http://{host.address}:7171/discovery/nodes"))
+    return host.address
+
+
+def add(server, app, *hosts):
+    for host in hosts:
+        register(f"{server}:7171", app, host, f"http://{host}:80", "dev", "sh001")
+
+
+@pytest.mark.parametrize("start", [
+    pytest.param(each, marks=needs(each.__name__)) for each in [dnsmasq, unbound, coredns]])
+def test_host_names_resolve_behind(start, far_node, dns, programs, tmp_path):
+    dns.names.update({"a.test": ["10.2.0.1"], "b.test": ["10.2.0.2", "127.0.1.1"]})
+    add(far_node, "demo.hello", "a.test", "b.test")
+    add(far_node, "mixed", "a.test", "10.2.0.3")
+    add(far_node, "alias", "mixed.service.consul")
+    add(far_node, "lost", "unknown.test")
+    port = free_port()
+    start(programs, tmp_path, port, far_node)
+    eventually(lambda: dig(port, "discovery", "SOA"))
+    assert dig(port, NAME) == ["10.2.0.1", "10.2.0.2"]
+    for name in [NAME, f"_http._tcp.{NAME}", "demo.hello.service.consul"]:
+        assert [each.split()[3] for each in dig(port, name, "SRV")] == ["a.test.", "b.test."]
+    assert dig(port, "alias.service.consul") == ["10.2.0.1", "10.2.0.3"]
+    assert dig(port, "_lost._tcp.sh001.consul", "SRV") == ["1 1 80 unknown.test."]
+    assert dig(port, "10.2.0.3.node.sh001.consul") == ["10.2.0.3"]
+    assert dig(port, "consul", "NS") == ["ns.consul."] and dig(port, "ns.consul") == [far_node]
+
+
+def test_a_slow_resolver_holds_up_only_its_own_name(far_node, dns):
+    dns.names["slow.test"], dns.delay = ["10.2.0.1"], 3
+    add(far_node, "slow", "slow.test")
+    add(far_node, "quick", "10.2.0.2")
+    words = ["dig", f"@{far_node}", "-p", "8600", "+short", "+tries=1", "slow.app.discovery"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as waiting:
+        assert dig(8600, "quick.app.discovery", server=far_node) == ["10.2.0.2"]
+        assert waiting.stdout.read() == "slow.test.\n"
+    dns.delay = 0
+    eventually(lambda: dig(8600, "slow.app.discovery", server=far_node) == ["10.2.0.1"], 20)

@@ -156,6 +156,10 @@ import Testing
                     MessageConnection.messageBytesMax >> 10,
                 ],
                 "DNS: records": [DNSCodec.turnBytesMax >> 20],
+                "DNS: host names": [
+                    DNSHosts.namesMax, DNSHosts.aliasesMax, HostAddresses.namesMax,
+                    MessageGateway.parkedMax,
+                ],
             ])
     }
 

@@ -1,4 +1,6 @@
 package import DiscoveryCore
+package import DiscoveryHTTP
+package import DiscoveryShared
 
 /// A protocol that reads the registry without HTTP: one message in, one out, in a UDP datagram or
 /// over TCP behind two bytes of length. It is served on `listen`.
@@ -16,18 +18,39 @@ extension MessageProtocol {
 
 package protocol MessageCodec: AnyObject {
     /// Nil: the message gets no response. `isStream`: it came over TCP.
-    func decode(_ message: Span<UInt8>, isStream: Bool) -> (any MessageExchange)?
+    func decode(_ message: Span<UInt8>, isStream: Bool, from scope: SourceAddress.Scope)
+        -> (any MessageExchange)?
 
     /// Called after the last response of a turn.
     func turnEnded()
 }
 
-/// One decoded message.
-package protocol MessageExchange {
-    /// The apps that it may mean, the most likely first. Empty if it needs no registry.
-    var apps: [AppKey] { get }
+/// What an exchange has to know before it can respond.
+package enum MessageNeed {
+    /// The first of these apps that exists and is readable.
+    case app([AppKey])
+    /// The addresses of these host names of instances.
+    case hosts([String])
+}
 
-    /// Appends the response. The outcome has the view of the first app that exists and is readable,
-    /// with the instances that are up; or no view; or it is a refusal.
-    func encode(_ outcome: Outcome, into bytes: inout [UInt8]) -> ResponseCode
+package enum MessageFinding {
+    /// With the instances that are up.
+    case app(AppView)
+    /// `isSuffix`: as in `LookupResult`.
+    case noApp(isSuffix: Bool)
+    /// The node is not ready, or over a limit.
+    case refused
+    /// Without the names for which the node has no address in time.
+    case hosts([String: [IPAddress]])
+}
+
+/// One decoded message. The gateway meets its needs one by one, and an exchange must have few.
+package protocol MessageExchange: AnyObject {
+    /// Nil once the response can be encoded.
+    var need: MessageNeed? { get }
+
+    func take(_ finding: MessageFinding)
+
+    /// Appends the response.
+    func encode(into bytes: inout [UInt8]) -> ResponseCode
 }

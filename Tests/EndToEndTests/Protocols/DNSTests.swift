@@ -23,7 +23,8 @@ extension SideBySideTests {
             try register("b", "http://[::2]:81")
             try register("c", "http://10.0.0.1:82")
             try register("far", "http://10.0.0.3:80", ("zone", "SH002"))
-            try register("uat", "http://some.host:80", ("env", "uat"), ("appid", "Demo.App"))
+            try register(
+                "uat", "http://none.app.discovery:80", ("env", "uat"), ("appid", "Demo.App"))
             try register("waiting", "http://10.0.0.4:80", ("status", "2"))
             #expect(try dns.ask("DeMo.aPP.App.DISCOVERY").answers == ["10.0.0.1"])
             #expect(try dns.ask(Self.name, .aaaa).answers == ["0:0:0:0:0:0:0:2"])
@@ -41,7 +42,9 @@ extension SideBySideTests {
                 try dns.ask(four).answers == ["10.0.0.1"] && dns.ask(six, .aaaa).answers.count == 1)
             #expect(try dns.ask("demo.app.app.sh002.zone.discovery").answers == ["10.0.0.3"])
             #expect(
-                try dns.ask("demo.app.app.sh001.zone.uat.env.discovery").answers == ["some.host."])
+                try dns.ask("demo.app.app.sh001.zone.uat.env.discovery").answers == [
+                    "none.app.discovery."
+                ])
             #expect(try node.metric("discovery_requests_total", ["route": "dns", "code": "0"]) > 5)
         }
 
@@ -63,6 +66,8 @@ extension SideBySideTests {
                 ("service.consul", .a, 0), ("service.sh001.dc.consul", .a, 0),
                 ("sh001.dc.consul", .a, 0), ("none.app.discovery", .a, 3),
                 ("0a.addr.discovery", .a, 3),
+                ("app.app.discovery", .a, 0), ("app.service.consul", .a, 0),
+                ("_tcp.sh001.consul", .a, 0), ("0.1.node.consul", .a, 0), ("x.node.consul", .a, 3),
                 ("other.discovery", .a, 3), ("red.demo.app.service.consul", .a, 3),
                 ("example.com", .a, 5),
                 ("discovery", .transfer, 5),
@@ -100,15 +105,71 @@ extension SideBySideTests {
             #expect(try dns.ask("web.app.sd.internal").answers == ["10.0.0.1"])
         }
 
+        /// Defect: with the zone's own primary down, its tag led to that of another zone.
+        @Test func `a tag chooses among the instances that Consul's API lists`() throws {
+            let primary = ("metadata", #"{"primary":""}"#)
+            try register("a", "http://10.0.0.1:80", primary, ("status", "2"))
+            try register("b", "http://10.0.0.2:80")
+            try register("c", "http://10.0.0.3:80", primary, ("zone", "sh002"))
+            #expect(try dns.ask("primary.demo.app.service.consul").code == 3)
+            #expect(try dns.ask("primary.demo.app.service.sh002.consul").answers == ["10.0.0.3"])
+            #expect(try node.cancel("b").code == 0)
+            #expect(try dns.ask("primary.demo.app.service.consul").answers == ["10.0.0.3"])
+        }
+
+        @Test func `the nodes are the name servers, and the service consul`() throws {
+            let servers = try dns.ask("discovery", .ns)
+            #expect(servers.answers == ["ns.discovery."])
+            #expect(servers.additions == ["ns.discovery. 127.0.0.1"])
+            let nodes = try node.get(NodeProcess.fetch("infra.discovery")).json["data"]["instances"]
+            let host = try nodes["sh001"][0]["hostname"].string
+            for name in ["ns", "consul.service", "\(host).node", "127.0.0.1.node.sh001"] {
+                #expect(try dns.ask("\(name).consul").answers == ["127.0.0.1"], "\(name)")
+            }
+            #expect(
+                try dns.ask("_consul._tcp.consul", .srv).answers == [
+                    "1 1 \(node.port) 7f000001.addr.consul."
+                ])
+        }
+
+        @Test func `host names give their addresses, through aliases too, and circles end`() throws
+        {
+            let hosts = [
+                ("demo.app", "10.0.0.1"), ("demo.app", "one.service.consul"),
+                ("one", "TWO.app.discovery."), ("two", "localhost"), ("two", "one.service.consul"),
+                ("loop", "loop.app.discovery"),
+            ]
+            for (app, host) in hosts { try register(host, "http://\(host):80", ("appid", app)) }
+            // A busy machine may need longer for the name than a query waits.
+            #expect(try eventually { try dns.ask(Self.name).answers == ["10.0.0.1", "127.0.0.1"] })
+            let services = try dns.ask("one.service.consul", .srv)
+            #expect(services.answers == ["1 1 80 two.app.discovery."])
+            #expect(services.additions.contains("two.app.discovery. 127.0.0.1"))
+            let socket = try dns.connect()
+            socket.send(DNSClient.framed(DNSClient.query("one.app.discovery")))
+            #expect(try DNSClient.response(on: socket).answers == ["127.0.0.1"])
+            #expect(try dns.ask("loop.app.discovery").answers == ["loop.app.discovery."])
+            #expect(try dns.ask("_http._tcp.loop.app.discovery").answers == [])
+            #expect(try dns.ask("localhost").code == 5)
+            _ = try node.reload(NodeProcess.foreignProtocols + "resolve_hosts = false")
+            #expect(try eventually { try dns.ask(Self.name).answers == ["10.0.0.1"] })
+        }
+
         @Test func `a response has the whole records that fit, and says if any is left out`() throws
         {
             for host in 1...100 { try register("h\(host)", "http://10.0.0.\(host):80") }
             for (size, limit): (UInt16?, Int) in [
-                (nil, 512), (100, 512), (800, 800), (65_000, 1_232),
+                (nil, 512), (100, 512), (800, 800), (1_500, 1_500),
             ] {
                 let response = try dns.ask(Self.name, size: size)
                 #expect(response.isTruncated && (limit - 15...limit).contains(response.bytes.count))
             }
+            #expect(try dns.ask(Self.name, .any, size: 65_535).answers.count == 100)
+            let sample = try dns.ask("demo.app.service.consul", .srv)
+            #expect(!sample.isTruncated && sample.additions.count == sample.answers.count)
+            #expect(sample.answers.count > 3)
+            _ = try node.reload(NodeProcess.foreignProtocols + "consul_truncate = true")
+            #expect(try eventually { try dns.ask("demo.app.service.consul").isTruncated })
             let socket = try dns.connect()
             let frames = [DNSClient.Kind.a, .srv].flatMap {
                 DNSClient.framed(DNSClient.query(Self.name, $0))
@@ -136,6 +197,13 @@ extension SideBySideTests {
                 #expect(try dns.exchange([message]).code == 1)
             }
             #expect(try dns.exchange([changed(query.count - 5, to: 1)]).bytes.suffix(6).first == 1)
+            let empty = Array(changed(5, to: 0)[..<12] + query.suffix(11))
+            for refused in [changed(2, to: 0x28), empty] {
+                #expect(try dns.exchange([refused]).bytes.suffix(11).starts(with: [0, 0, 41]))
+            }
+            #expect(try dns.exchange([changed(3, to: 0x10)]).bytes[3] == 0x10)
+            let signed = try dns.exchange([changed(query.count - 4, to: 0x80)])
+            #expect(signed.bytes.suffix(4).first == 0x80)
             let idle = try (0..<140).map { _ in try dns.connect() }
             let (socket, long) = (try dns.connect(), try dns.connect())
             socket.send(DNSClient.framed(query))

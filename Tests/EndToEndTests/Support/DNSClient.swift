@@ -5,12 +5,14 @@ import TestSupport
 struct DNSClient {
     enum Kind: UInt8 {
         case a = 1
+        case ns = 2
         case cname = 5
         case soa = 6
         case text = 16
         case aaaa = 28
         case srv = 33
         case transfer = 252
+        case any = 255
     }
 
     let port: UInt16
@@ -121,7 +123,7 @@ struct DNSResponse {
         return switch DNSClient.Kind(rawValue: UInt8(type)) {
         case .a: bytes[data].map { "\($0)" }.joined(separator: ".")
         case .aaaa: (0..<8).map { String(number(start + 2 * $0), radix: 16) }.joined(separator: ":")
-        case .cname: name(at: start).text
+        case .cname, .ns: name(at: start).text
         case .srv: (0..<3).map { "\(number(start + 2 * $0)) " }.joined() + name(at: start + 6).text
         case .soa: "SOA"
         default: nil

@@ -50,7 +50,9 @@ import Testing
         let now = Moment(wall: Duration.day, monotonic: 0)
         var node = Node(settings: context.node, id: context.id, seed: 1, now: now)
         do {
-            guard case .lookup(let lookup, let then) = try decode(),
+            var first = try decode()
+            if case .logging(_, let next) = first { first = next }
+            guard case .lookup(let lookup, let then) = first,
                 case let found = node.lookUp(lookup, admits: { _ in true }),
                 case .operation(.register(let decoded), _) = try then(found, &batch)
             else { throw Failure("no register, \(seed)") }
@@ -134,12 +136,26 @@ import Testing
         }
     }
 
+    @Test func `only a caller from the internet gets less than it offers`() {
+        let query: [UInt8] =
+            [1, 2, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 0, 1, 0, 1] + [
+                0, 0, 41, 32, 0, 0, 0, 0, 0, 0, 0,
+            ]
+        let counts = [DNSWriter.Transport.datagram, .privateDatagram].map { transport in
+            guard let question = DNSQuestion(query.span) else { return 0 }
+            var writer = DNSWriter([], for: question, over: transport, isSample: false, .init())
+            while writer.add([10, 0, 0, 1], type: DNSType.a, to: .answer) {}
+            return writer.finish(.noError).count
+        }
+        #expect(counts == [1_228, 8_188])
+    }
+
     @Test func `fuzzed queries of DNS`() throws {
         let codec = DNSCodec(DNSSettings(servesConsul: true), node: context.node, seed: 1)
         let names = [
             "_http._tcp.a.b.app.z.zone.e.env.discovery", "7f000001.addr.discovery",
             "t.a.b.service.z.consul",
-            "_a._tcp.z.dc.consul", "discovery",
+            "_a._tcp.z.dc.consul", "discovery", "10.0.0.1.node.z.consul",
         ]
         let samples = names.map { name -> [UInt8] in
             let (header, opt): ([UInt8], [UInt8]) = (
@@ -148,11 +164,15 @@ import Testing
             return header + (DNSTargets.wire(name: name) ?? []) + [0, 1, 0, 1] + opt
         }
         try fuzz(samples) { input in
-            guard let exchange = codec.decode(input.span, isStream: false) else { return false }
+            guard let exchange = codec.decode(input.span, isStream: false, from: .internet) else {
+                return false
+            }
+            if exchange.need != nil { exchange.take(.noApp(isSuffix: false)) }
             var response: [UInt8] = []
-            let code = exchange.encode(.apps([]), into: &response)
+            let code = exchange.encode(into: &response)
             #expect(response.starts(with: input.prefix(2)) && response[2] >= 0x80, "\(seed)")
-            #expect(response.count <= 512 && codec.decode(response.span, isStream: false) == nil)
+            #expect(response.count <= 512 && exchange.need == nil)
+            #expect(codec.decode(response.span, isStream: false, from: .internet) == nil)
             return code == .outcome(0) || code == .outcome(-404)
         }
     }

@@ -55,6 +55,8 @@ package struct IDQuery: Sendable {
 package struct LookupResult: Sendable {
     package var app: AppKey?
     package var instance: Instance?
+    /// For apps of which none was found: whether another app's name ends with a dot and the first.
+    package var isSuffix = false
     /// Several instances fit equally well. `instance` is nil then.
     package var isAmbiguous = false
     /// For a register: the machine's services with the ID that it has given up.

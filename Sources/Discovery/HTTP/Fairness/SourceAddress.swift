@@ -4,6 +4,19 @@ package struct SourceAddress: Hashable, Sendable, CustomStringConvertible {
     private let bits: UInt64
     private let isIPv4: Bool
 
+    package enum Scope: Sendable { case loopback, privateNetwork, internet }
+
+    /// Private are the ranges of RFC 1918, RFC 6598 and RFC 4193, and link-local addresses.
+    package var scope: Scope {
+        if isIPv4 ? bits >> 24 == 127 : bits == 0 { return .loopback }
+        let isPrivate =
+            isIPv4
+            ? bits >> 24 == 10 || bits >> 20 == 0xAC1 || bits >> 16 == 0xC0A8
+                || bits >> 22 == 0x191 || bits >> 16 == 0xA9FE
+            : bits >> 57 == 0x7E || bits >> 54 == 0x3FA
+        return isPrivate ? .privateNetwork : .internet
+    }
+
     package var description: String {
         let parts = stride(from: isIPv4 ? 24 : 48, through: 0, by: isIPv4 ? -8 : -16).map {
             bits >> UInt64($0) & (isIPv4 ? 0xFF : 0xFFFF)

@@ -77,7 +77,7 @@ internal import Glibc
             let count = unsafe discovery_receive_datagram(
                 descriptor, inbox.baseAddress, inbox.count, &ends)
             if count < 0 { return }
-            let sender = MessageSender(SocketAddress(ends.sender), .datagram(descriptor, ends))
+            let sender = MessageSender(SocketAddress(ends.sender), .datagram(self, ends))
             loop.delegate?.received(unsafe inbox.span.extracting(..<count), from: sender)
         }
     }
@@ -92,10 +92,10 @@ internal import Glibc
     func closed(_ connection: MessageConnection) { connections.removeAll { $0 === connection } }
 }
 
-/// Where a message came from, and where its response goes. Valid for one turn.
+/// Where a message came from, and where its response goes.
 package struct MessageSender {
     enum Way {
-        case datagram(Int32, discovery_datagram_ends)
+        case datagram(MessagePort, discovery_datagram_ends)
         case stream(MessageConnection)
     }
 
@@ -114,8 +114,9 @@ extension EventLoop {
     /// `bytes`: at most 65,535. A datagram that the socket does not take is lost, as any may be.
     package func reply(to sender: MessageSender, _ bytes: [UInt8]) {
         switch sender.way {
-        case .datagram(let descriptor, let ends):
-            _ = unsafe discovery_send_datagram(descriptor, bytes, bytes.count, ends)
+        case .datagram(let port, let ends):
+            if port.descriptor < 0 { return }
+            _ = unsafe discovery_send_datagram(port.descriptor, bytes, bytes.count, ends)
         case .stream(let connection): connection.reply(bytes)
         }
     }

@@ -1,3 +1,4 @@
+internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
@@ -17,6 +18,8 @@ final class DNSInstances: ViewTable {
         var targets: [(scheme: String?, target: Target)]
         /// In lower case.
         let tags: Set<String>
+        let hostname: String
+        let consul: ConsulListing
     }
 
     /// The view keeps its instances alive.
@@ -31,7 +34,8 @@ final class DNSInstances: ViewTable {
             var parsed = Parsed(
                 targets: facts.addresses.filter { InstanceFacts.isHost($0.host) }
                     .map { ($0.scheme, Target(host: $0.host, port: $0.port, weight: weight)) },
-                tags: Set(facts.tags.map { $0.lowercased() }))
+                tags: Set(facts.tags.map { $0.lowercased() }),
+                hostname: facts.hostname.lowercased(), consul: ConsulListing(row.instance, facts))
             if let host = facts.bareHost {
                 parsed.targets = [(nil, Target(host: host, port: 0, weight: weight))]
             }
@@ -41,10 +45,15 @@ final class DNSInstances: ViewTable {
         byteCount = view.byteCount
     }
 
+    func consulListing(of instance: Instance) -> ConsulListing? {
+        instances[ObjectIdentifier(instance)]?.consul
+    }
+
     /// Nil if the name does not select the instance.
     func target(_ instance: Instance, _ selection: DNSSelection) -> Target? {
         guard let parsed = instances[ObjectIdentifier(instance)],
-            parsed.tags.isSuperset(of: selection.tags)
+            parsed.tags.isSuperset(of: selection.tags),
+            selection.hostname ?? parsed.hostname == parsed.hostname
         else { return nil }
         return parsed.targets.first { selection.scheme == nil || $0.scheme == selection.scheme }?
             .target

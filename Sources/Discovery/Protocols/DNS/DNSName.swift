@@ -8,8 +8,10 @@ struct DNSSelection: Equatable, Sendable {
     /// The scheme of the address, in lower case. Nil: the first address.
     var scheme: String?
     var tags: [String] = []
-    /// Whether Consul's rules apply: a zone that is named is the only one, weights are not scaled,
-    /// and a name without instances does not exist.
+    /// In lower case. Nil: any.
+    var hostname: String?
+    /// Whether Consul's rules apply: instances and weights are those of its HTTP API, and a name
+    /// without instances does not exist.
     var isConsul = false
 }
 
@@ -29,12 +31,29 @@ enum DNSName {
 
     typealias Labels = ArraySlice<[UInt8]>
 
-    /// `[_SCHEME._tcp.]APPID.app[.ZONE.zone][.ENV.env]`, or `HEX.addr`.
+    /// The nodes of this one's zone. They are the name servers.
+    static func nodes(in env: [UInt8], _ selection: DNSSelection = DNSSelection()) -> DNSName {
+        apps([([Node.nodesAppID], selection)], in: env)
+    }
+
+    /// The apps that the name may mean.
+    var apps: [AppKey] { if case .apps(let readings) = self { readings.map(\.key) } else { [] } }
+
+    /// For the one of `apps` that was found, in whatever case.
+    func selection(_ view: AppView) -> DNSSelection {
+        guard case .apps(let readings) = self else { return DNSSelection() }
+        if readings.count == 1 { return readings[0].selection }
+        let found = view.app.packed.lowercased
+        return readings.first { $0.key.packed.lowercased == found }?.selection ?? DNSSelection()
+    }
+
+    /// `[_SCHEME._tcp.]APPID.app[.ZONE.zone][.ENV.env]`, `HEX.addr`, or `ns`.
     init(native labels: Labels, env: [UInt8]) {
         var (rest, env, selection) = (labels, env, DNSSelection())
         if rest.count <= 1 {
             let isBranch = ["app", "addr", "zone", "env"].contains { rest.ends(with: $0) }
             self = rest.isEmpty ? .apex : isBranch ? .branch : .unknown
+            if rest.ends(with: "ns") { self = .nodes(in: env) }
             return
         }
         if rest.ends(with: "addr") {
@@ -58,16 +77,17 @@ enum DNSName {
         self = Self.apps([(rest, selection)], in: env)
     }
 
-    /// `[TAG.]NAME.service[.DC]`, `_NAME._TAG[.service][.DC]`, or `HEX.addr[.DC]`.
+    /// `[TAG.]NAME.service[.DC]`, `_NAME._TAG[.service][.DC]`, `NODE.node[.DC]`, `HEX.addr[.DC]`,
+    /// or `ns`.
     init(consul labels: Labels, env: [UInt8]) {
         var (rest, selection) = (labels, DNSSelection(isConsul: true))
         if rest.count <= 1 {
-            self = rest.isEmpty ? .apex : .branch
+            self = rest.isEmpty ? .apex : rest.ends(with: "ns") ? .nodes(in: env) : .branch
             return
         }
         // Newer versions of Consul also spell it `DC.dc`.
         func endsWithKind(_ labels: Labels) -> Bool {
-            labels.ends(with: "service") || labels.ends(with: "addr")
+            labels.ends(with: "service") || labels.ends(with: "addr") || labels.ends(with: "node")
                 || labels.last?.first == UInt8(ascii: "_")
         }
         if !endsWithKind(rest.dropLast()) && rest.drop("dc") || !endsWithKind(rest) {
@@ -77,19 +97,39 @@ enum DNSName {
             self = rest.isEmpty ? .branch : Self.address(rest)
             return
         }
+        if rest.drop("node") {
+            self = Self.node(rest, selection, in: env)
+            return
+        }
         let isService = rest.isEmpty || rest.drop("service")
         if rest.count == 2, let name = rest.first?.withoutUnderscore,
             let tag = rest.last?.withoutUnderscore
         {
             selection.tags = tag == "tcp" ? [] : [tag]
             self = Self.apps([([Array(name.utf8)], selection)], in: env)
-        } else if !isService {
-            self = .unknown
         } else if rest.isEmpty || rest.count == 1 && rest.first?.withoutUnderscore != nil {
             self = .branch
+        } else if !isService {
+            self = .unknown
         } else {
             self = Self.service(rest, selection, in: env)
         }
+    }
+
+    /// Consul's API names the node of a service by its address. Any other name may be one of the
+    /// registry's own nodes.
+    private static func node(_ labels: Labels, _ selection: DNSSelection, in env: [UInt8])
+        -> DNSName
+    {
+        let name = String(decoding: Array(labels.joined(separator: ".".utf8)), as: UTF8.self)
+        if !name.contains("%"), let address = IPAddress(name) { return .address(address) }
+        let isEndOfAddress =
+            labels.count < 4
+            && labels.allSatisfy { UInt8(String(decoding: $0, as: UTF8.self)) != nil }
+        if isEndOfAddress { return .branch }
+        var selection = selection
+        selection.hostname = name
+        return nodes(in: env, selection)
     }
 
     /// To Consul all before the last label is one tag. Appids have dots, so the whole comes first,
@@ -114,6 +154,9 @@ enum DNSName {
                 for label in labels {
                     if !appid.isEmpty { appid.append(UInt8(ascii: ".")) }
                     appid += label
+                }
+                if selection.isConsul, appid.elementsEqual("consul".utf8) {
+                    appid = Node.nodesAppID
                 }
                 return AppKey(env: env, appid: appid).map { ($0, selection) }
             })

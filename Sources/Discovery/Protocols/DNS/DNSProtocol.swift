@@ -5,12 +5,14 @@ package import DiscoveryShared
 struct DNSSettings: Equatable, Sendable {
     var domain = "discovery"
     var ttl = 5
-    /// 1232 bytes pass any IPv6 path without fragments.
+    /// For callers outside private networks. 1232 bytes pass any IPv6 path without fragments.
     var datagramBytesMax = 1_232
+    var resolvesHosts = true
     var servesConsul = false
+    var truncatesConsul = false
 }
 
-/// An authoritative name server for the apps of the registry. It asks no other server.
+/// An authoritative name server for the apps of the registry. It does no recursion for callers.
 package struct DNSProtocol: MessageProtocol {
     package static let name = "dns"
 
@@ -25,6 +27,8 @@ package struct DNSProtocol: MessageProtocol {
         settings.domain = reader.name("dns.domain", default: settings.domain)
         reader.integer("dns.ttl_seconds", &settings.ttl, in: 0...3_600)
         reader.integer("dns.udp_bytes_max", &settings.datagramBytesMax, in: 512...16_384)
+        settings.resolvesHosts = reader.boolean("dns.resolve_hosts", default: true)
+        settings.truncatesConsul = reader.boolean("dns.consul_truncate", default: false)
         settings.servesConsul = reader.isOn("consul.enabled")
         let (domain, name) = (settings.domain, DNSTargets.wire(name: settings.domain))
         if name?.count ?? .max > Self.domainBytesMax || !InstanceFacts.isHost(domain)

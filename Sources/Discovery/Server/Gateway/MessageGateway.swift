@@ -4,24 +4,40 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The gateway's entry and exit for a `MessageProtocol`. A message has no token and never waits, so
-/// it gets its response in the turn in which it arrives. On the first loop only.
+/// The gateway's entry and exit for a `MessageProtocol`. A message has no token. It gets its
+/// response in the turn in which it arrives, unless it needs a second app or a host name that is
+/// not resolved yet. On the first loop only.
 ///
 /// No rate limit applies: one resolver asks for many clients, and a forged sender could use up
 /// another's rate. The loop limits the messages of a turn instead.
 final class MessageGateway {
+    private struct Message {
+        let exchange: any MessageExchange
+        let sender: MessageSender
+        /// Monotonic.
+        let start: UInt64
+        /// The host names that it may still wait for; nil before their lookups have begun.
+        var awaited: [String]?
+    }
+
+    let hosts: HostAddresses
     private unowned let loop: EventLoop
     private let context: GatewayContext
     private let authorizer: Authorizer
     private let row: Int
     private var codec: any MessageCodec
     /// The messages of this turn that wait for the node, by the number of their ticket.
-    private var pending: [(exchange: any MessageExchange, sender: MessageSender)] = []
+    private var pending: [Message] = []
+    /// The messages that go on in a later turn, and when that is due, monotonic.
+    private var parked: [Message] = []
+    private var resumption = UInt64.max
     private var responses: [RequestCounts.Sample] = []
     /// Used again for each response.
     private var bytes: [UInt8] = []
 
     private static let policy = Policy(of: .query)
+    /// Further messages do not wait for host names.
+    static let parkedMax = 256
 
     /// Nil if no such protocol is on.
     init?(loop: EventLoop, context: GatewayContext) {
@@ -32,6 +48,8 @@ final class MessageGateway {
         authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
         row = context.counts[loop.index].row(type(of: served).name)
         codec = served.codec(in: context.protocolContext)
+        hosts = HostAddresses(loop: loop)
+        hosts.onChange = { [weak self] in self?.resumeSoon() }
     }
 
     func reconfigure(_ configuration: Configuration) {
@@ -39,44 +57,88 @@ final class MessageGateway {
     }
 
     func receive(_ message: Span<UInt8>, from sender: MessageSender, into batch: inout Batch) {
-        guard let exchange = codec.decode(message, isStream: sender.isStream) else {
-            return loop.ignore(sender)
+        guard
+            let exchange = codec.decode(
+                message, isStream: sender.isStream, from: sender.source.scope)
+        else { return loop.ignore(sender) }
+        advance(
+            Message(exchange: exchange, sender: sender, start: loop.monotonicNanoseconds), &batch)
+    }
+
+    /// Called in each turn, before the node runs.
+    func resume(into batch: inout Batch) {
+        guard resumption <= loop.monotonicNanoseconds else { return }
+        resumption = .max
+        for message in exchange(&parked, with: []) { advance(message, &batch) }
+    }
+
+    private func resumeSoon() {
+        if parked.isEmpty || resumption == 0 { return }
+        resumption = 0
+        loop.handle.wake()
+    }
+
+    /// Meets the needs of the message until one has to wait, or responds.
+    private func advance(_ message: Message, _ batch: inout Batch) {
+        while let need = message.exchange.need {
+            let finding =
+                switch need {
+                case .app(let apps): lookUp(apps, for: message, &batch)
+                case .hosts(let names): resolve(names, for: message)
+                }
+            guard let finding else { return }
+            message.exchange.take(finding)
         }
+        respond(to: message)
+    }
+
+    /// Nil if the message waits for the node.
+    private func lookUp(_ apps: [AppKey], for message: Message, _ batch: inout Batch)
+        -> MessageFinding?
+    {
         let mark = batch.mark
         do throws(Rejection) {
-            guard let query = try admit(exchange.apps, from: sender, &batch) else {
-                return respond(.apps([]), to: exchange, sender)
+            let caller = authorizer.isChecked(Self.policy.right) ? caller(message.sender) : nil
+            let found = try authorizer.lookUp(
+                .app(apps), for: caller, Self.policy, in: context.queue)
+            let now = Int64(clamping: loop.monotonicNanoseconds)
+            // The port is open during the bootstrap, when an app may be there in part.
+            guard found.isComplete else { return .refused }
+            guard let app = found.app else {
+                return now < found.withholdsEmptyUntil ? .refused : .noApp(isSuffix: found.isSuffix)
+            }
+            let query = Operation.query(Query(.apps(batch.store(apps: [(app, 0)]))))
+            if let caller {
+                var encoder = AnyEncoder(StatusEncoder())
+                try authorizer.authorize(
+                    query, Self.policy.right, for: caller, in: &batch, encoder: &encoder)
             }
             let ticket = Ticket(loop: loop.index, message: pending.count)
             batch.inputs.append(.requested(RequestID(ticket.rawValue), query))
-            pending.append((exchange, sender))
+            pending.append(message)
+            return nil
         } catch {
             batch.rewind(to: mark)
-            respond(error.outcome, to: exchange, sender)
+            return .refused
         }
     }
 
-    /// Nil if none of the apps exists for this sender.
-    private func admit(_ apps: [AppKey], from sender: MessageSender, _ batch: inout Batch)
-        throws(Rejection) -> Operation?
-    {
-        if apps.isEmpty { return nil }
-        let caller = authorizer.isChecked(Self.policy.right) ? caller(sender) : nil
-        let found = try authorizer.lookUp(.app(apps), for: caller, Self.policy, in: context.queue)
-        let now = Int64(clamping: loop.monotonicNanoseconds)
-        let isWithheld = found.app == nil && now < found.withholdsEmptyUntil
-        // The port is open during the bootstrap, when an app may be there in part.
-        guard found.isComplete, !isWithheld else {
-            throw Rejection("this node does not know all instances yet", refusal: .notReady)
+    /// Nil if the message waits for the system's resolver.
+    private func resolve(_ names: [String], for message: Message) -> MessageFinding? {
+        var message = message
+        if message.awaited == nil { for name in names { hosts.refresh(name) } }
+        var awaited = message.awaited ?? names
+        while parked.count < Self.parkedMax, let name = awaited.last {
+            if let deadline = hosts.deadline(for: name) {
+                message.awaited = awaited
+                parked.append(message)
+                resumption = min(resumption, deadline)
+                return nil
+            }
+            awaited.removeLast()
         }
-        guard let app = found.app else { return nil }
-        let query = Operation.query(Query(.apps(batch.store(apps: [(app, 0)]))))
-        if let caller {
-            var encoder = AnyEncoder(StatusEncoder())
-            try authorizer.authorize(
-                query, Self.policy.right, for: caller, in: &batch, encoder: &encoder)
-        }
-        return query
+        let scope = message.sender.source.scope
+        return .hosts(Dictionary(names.map { ($0, hosts.addresses(of: $0, for: scope)) }) { $1 })
     }
 
     private func caller(_ sender: MessageSender) -> Caller {
@@ -87,20 +149,31 @@ final class MessageGateway {
     }
 
     func deliver(_ outcome: Outcome, toMessage number: Int) {
-        respond(outcome, to: pending[number].exchange, pending[number].sender)
+        let message = pending[number]
+        if case .apps(let views, _) = outcome {
+            message.exchange.take(views.first.map { .app($0) } ?? .noApp(isSuffix: false))
+        } else {
+            message.exchange.take(.refused)
+        }
+        if case .hosts(let names)? = message.exchange.need {
+            guard let finding = resolve(names, for: message) else { return }
+            message.exchange.take(finding)
+        }
+        if message.exchange.need == nil { return respond(to: message) }
+        // The batch of this turn has run.
+        parked.append(message)
+        resumeSoon()
     }
 
-    private func respond(
-        _ outcome: Outcome, to exchange: any MessageExchange, _ sender: MessageSender
-    ) {
+    private func respond(to message: Message) {
         bytes.removeAll(keepingCapacity: true)
-        let code = exchange.encode(outcome, into: &bytes)
-        loop.reply(to: sender, bytes)
-        responses.append(.init(row: row, code: code, start: loop.monotonicNanoseconds))
+        let code = message.exchange.encode(into: &bytes)
+        loop.reply(to: message.sender, bytes)
+        responses.append(.init(row: row, code: code, start: message.start))
     }
 
     func turnEnded() {
-        if responses.isEmpty { return }
+        if responses.isEmpty, pending.isEmpty { return }
         codec.turnEnded()
         context.counts[loop.index].record(responses, endingAt: Clocks.monotonic)
         pending.removeAll(keepingCapacity: true)

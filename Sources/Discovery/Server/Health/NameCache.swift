@@ -1,11 +1,13 @@
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 
-/// Resolves the host names of checks. Used on the first loop's thread only.
+/// Resolves the host names of checks, or those of instances. Used on the first loop's thread only.
 final class NameCache {
     typealias Addresses = Result<[IPAddress], CallFailure>
+    typealias Owner = @Sendable (LoopDriver) -> NameCache?
 
     private unowned let loop: EventLoop
+    private let owner: Owner
     /// Forgotten all at once at `end`, monotonic. So only names that are in use take memory.
     private var known: [String: Addresses] = [:]
     private var end: UInt64 = 0
@@ -17,7 +19,10 @@ final class NameCache {
     static let threadsMax = 8
     private static let nanoseconds: UInt64 = 10_000_000_000
 
-    init(loop: EventLoop) { self.loop = loop }
+    /// `owner` finds this cache again when a thread has a result for it.
+    init(loop: EventLoop, owner: @escaping Owner = { $0.checker?.names }) {
+        (self.loop, self.owner) = (loop, owner)
+    }
 
     func resolve(_ name: String, then waiter: @escaping (Addresses) -> Void) {
         if loop.monotonicNanoseconds >= end {
@@ -35,9 +40,9 @@ final class NameCache {
     }
 
     private func start(_ name: String) {
-        let isStarted = NameLookup.addresses(of: name) { [handle = loop.handle] found in
+        let isStarted = NameLookup.addresses(of: name) { [handle = loop.handle, owner] found in
             handle.tell {
-                $0.checker?.names.resolved(name, found.map { $0.compactMap(IPAddress.init) })
+                owner($0)?.resolved(name, found.map { $0.compactMap(IPAddress.init) })
             }
         }
         if !isStarted { resolved(name, .failure(.cannotResolve(reason: "no thread is free"))) }

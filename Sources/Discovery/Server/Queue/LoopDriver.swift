@@ -18,7 +18,7 @@ final class LoopDriver: LoopDelegate {
     static let callingLoop = 0
 
     let gateway: Gateway
-    private let messages: MessageGateway?
+    let messages: MessageGateway?
     /// Only `callingLoop` has these three.
     let caller: PeerCaller?
     private let prober: Prober?
@@ -82,6 +82,7 @@ final class LoopDriver: LoopDelegate {
         if context.stalls.isBehindStall(at: now.monotonic) {
             gateway.dropAbandoned(from: &turn.batch)
         }
+        messages?.resume(into: &turn.batch)
         if !turn.batch.inputs.isEmpty { runTurn(at: now) }
         turn.removeAll()
         gateway.turnEnded()
