@@ -115,8 +115,8 @@ chaos: deps .build-interop/installed
 	    Tests/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
 .build-interop/installed: Tests/Interop/install.sh
-	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 nftables python3-dnspython \
-	    python3-pip python3-pytest python3-yaml unbound
+	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 luajit nftables \
+	    python3-dnspython python3-pip python3-pytest python3-yaml unbound
 	Tests/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.

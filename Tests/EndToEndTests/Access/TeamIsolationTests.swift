@@ -83,7 +83,8 @@ extension SideBySideTests {
                 "status/peers", "agent/self", "agent/services", "agent/checks", "agent/service",
                 "agent/service/deregister", "agent/check/warn", "agent/check/fail",
                 "agent/check/deregister", "agent/members", "agent/host", "agent/health/service/id",
-                "agent/health/service/name", "health/node", "catalog/node", "catalog/node-services",
+                "agent/health/service/name", "health/node", "health/connect", "catalog/connect",
+                "catalog/node", "catalog/node-services",
                 "unsupported",
             ].map { "consul/" + $0 }
             + ["heartbeat", "cancel", "apps", "delta", "vips", "instance", "app", "unsupported"]

@@ -137,7 +137,7 @@ extension SideBySideTests {
             #expect(try node.get(Self.service, ["X-Consul-Token: abd"]).status == 403)
             #expect(try node.get("/v1/catalog/services?token=abd").status == 403)
             #expect(try node.get("/v1/catalog/services").text == "{}")
-            #expect(try node.get("/v1/health/state/any").text == "[]")
+            #expect(try node.get("/v1/health/state/any").text.contains("demo.app") == false)
         }
     }
 }

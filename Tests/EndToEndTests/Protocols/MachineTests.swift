@@ -167,11 +167,11 @@ extension SideBySideTests {
             }
             #expect(isShown)
             var outputs: [String] = []
-            for note in 1...20 {
+            for note in 1...40 {
                 try node.agent("check/pass/x?note=\(note)")
                 outputs.append(try checks("Output")[2])
             }
-            #expect(outputs.starts(with: ["1", "2", "3"]) && Set(outputs).count < 10)
+            #expect(outputs.starts(with: (1...20).map { "\($0)" }) && Set(outputs).count < 30)
             try node.agent("service/register", #"{"Name":"web"}"#)
             #expect(try checks("Status") == expected)
             #expect(eventually { node.child.errors.text.contains("a check with headers") })

@@ -26,6 +26,18 @@ extension SideBySideTests {
                 return recorded.filter { !times.contains($0.key) }.flatMap { name, value in
                     losses(of: value, in: present[name], at: "\(path).\(name)")
                 }
+            // Consul's entries are sorted in another way, and have the check of their agent.
+            case (let old as [[String: Any]], let new as [[String: Any]])
+            where path.hasPrefix("/v1/"):
+                func id(_ item: [String: Any]) -> String? {
+                    item["CheckID"] as? String ?? (item["Service"] as? [String: Any])?["ID"]
+                        as? String
+                }
+                let own = new.filter { id($0) != "serfHealth" }
+                guard own.count == old.count else { return ["\(path) has \(own.count) items"] }
+                return old.flatMap { item in
+                    losses(of: item, in: own.first { id($0) == id(item) }, at: "\(path)[]")
+                }
             case (let old as [Any], let new as [Any]) where old.count == new.count:
                 return old.indices.flatMap {
                     losses(of: old[$0], in: new[$0], at: "\(path)[\($0)]")

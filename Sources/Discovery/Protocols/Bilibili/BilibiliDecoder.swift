@@ -41,6 +41,13 @@ package final class BilibiliDecoder {
                     let (operation, format) = try reader.read(
                         route: route, query: query, body: body, contentType: header,
                         holdHeader: header, into: &batch)
+                    if route == .register, reader.hasSkippedParameter,
+                        let slip = reader.slip(query, body, header)
+                    {
+                        return .logging(
+                            "a likely mistake in a register of the native API: \(slip)",
+                            .operation(operation))
+                    }
                     return .operation(operation, Self.encoder(format, for: request))
                 }
             }

@@ -78,7 +78,10 @@ struct ConsulCluster: ResponseEncoder {
                 "NodeName": .text(caller.name), "NodeID": .text(caller.uuid(in: own.zone)),
                 "Revision": .text(""), "Server": .boolean(isOnNode), "Version": .text(Self.version),
             ]),
-            "DebugConfig": .record(["ConnectEnabled": .boolean(false), "GRPCPort": .integer(-1)]),
+            "DebugConfig": .record([
+                "ConnectEnabled": .boolean(false), "GRPCPort": .integer(-1),
+                "DNSPort": .integer(-1), "DNSAddrs": .list([]),
+            ]),
             "Coord": .null, "Meta": .map([:]), "Stats": .record(["consul": .texts(stats)]),
             "Member": isOnNode ? member(own, isOwn: true) : client(of: own),
         ])

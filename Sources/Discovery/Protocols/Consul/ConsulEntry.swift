@@ -171,6 +171,9 @@ extension ConsulEntry.Service {
 
     /// As it was sent: Nomad registers a service again as long as its agent shows another.
     var agentValue: ConsulValue {
-        ConsulValue.record(fields).adding(isAddressImplied ? ["Address": .text("")] : [:])
+        var fields = fields
+        if isAddressImplied { fields["Address"] = .text("") }
+        if taggedAddresses.isEmpty { fields["TaggedAddresses"] = nil }
+        return .record(fields)
     }
 }

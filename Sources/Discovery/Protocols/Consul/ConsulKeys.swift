@@ -1,4 +1,3 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The keys that Consul knows in a body. Others are ignored, because newer clients have more, and

@@ -39,6 +39,8 @@ struct ConsulList: ResponseEncoder {
     var nodeMeta: [[String]] = []
     /// Whether the query is for the services of a cluster peering, of which there are none.
     var isForPeer = false
+    /// Whether only services that speak Connect themselves are listed. There are no proxies.
+    var isForConnect = false
     var env: [UInt8] = []
     /// The service or the node.
     var name = ""
@@ -78,10 +80,7 @@ struct ConsulList: ResponseEncoder {
     private func chosen(from view: AppView) -> [(Instance, Int64)] {
         let all = view.zones.flatMap(\.rows).map(\.instance)
         if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.weight) } }
-        let used = view.balanced(for: zone) {
-            $0.isFromConsul || !InstanceFacts($0).addresses.isEmpty
-        }
-        .rows
+        let used = view.balanced(for: zone) { $0.hasEntry(InstanceFacts($0)) }.rows
         let zones = Set(used.map(\.instance.zone) + [zone])
         return used.map { ($0.instance, $0.weight) }
             + all.filter { $0.status != .up && zones.contains($0.zone) }.map { ($0, $0.weight) }
@@ -109,6 +108,7 @@ struct ConsulList: ResponseEncoder {
         let divisor = ConsulWeights.divisor(of: instances.lazy.map(\.1))
         let entries = instances.compactMap { entry($0, weight: $1 / divisor) }
             .filter { admits($0.node) && (state == nil || $0.isPassing) }
+            .filter { !isForConnect || $0.service.isConnectNative }
             .sorted {
                 ($0.node.name, $0.service.id, $0.zone) < ($1.node.name, $1.service.id, $1.zone)
             }
@@ -166,7 +166,7 @@ struct ConsulList: ResponseEncoder {
             case .drain, .override: false
             }
         }
-        guard isShown, instance.isFromConsul || !facts.addresses.isEmpty else { return false }
+        guard isShown, instance.hasEntry(facts) else { return false }
         return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
 }

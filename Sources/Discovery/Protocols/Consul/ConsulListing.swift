@@ -9,10 +9,13 @@ package struct ConsulListing: Sendable {
 
     package init(_ instance: Instance, _ facts: InstanceFacts) {
         let content = instance.shown
-        isListed = !facts.addresses.isEmpty || content.value(for: ConsulRecord.key) != nil
+        isListed = instance.hasEntry(facts)
         mayWarn =
             instance.conditions.health?.state == .warning
-            || content.text(for: Orders.reportsKey)?.contains(Health.State.warning.name) == true
+            || instance.conditions.machine != nil
+            || [ConsulChecks.reportsKey, ConsulChecks.fixedKey].contains {
+                content.value(for: $0) != nil
+            }
     }
 
     /// `Weights.Warning` while a check warns. `passing`: the weight that Consul's API shows.

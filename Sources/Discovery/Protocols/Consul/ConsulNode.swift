@@ -44,7 +44,9 @@ struct ConsulNode: Codable, Hashable {
     }
 
     func value(in zone: String) -> ConsulValue {
-        let usual = isExternal == true ? [:] : ["lan": address, "wan": address]
+        let family = address.contains(":") ? "_ipv6" : "_ipv4"
+        let names = isExternal == true ? [] : ["lan", "wan", "lan" + family, "wan" + family]
+        let usual = Dictionary(names.map { ($0, address) }) { $1 }
         return .record([
             "ID": .text(uuid(in: zone)), "Node": .text(name), "Address": .text(address),
             "Datacenter": .text(zone), "TaggedAddresses": .texts(taggedAddresses ?? usual),
@@ -56,6 +58,9 @@ struct ConsulNode: Codable, Hashable {
 extension Instance {
     var zone: [UInt8] { Array(key.packed[key.zone.range]) }
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
+
+    /// Whether Consul's clients can be told where it is.
+    func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.isEmpty }
 
     /// Whether a client of Consul has registered it for this host, or from it.
     func isRegistered(at host: String) -> Bool {

@@ -14,7 +14,9 @@ struct ConsulRead {
 
     static let tagsMax = 32
 
-    init(_ kind: ConsulList.Kind, _ path: Parameters, _ caller: ConsulCaller) throws(Rejection) {
+    init(_ kind: ConsulList.Kind, _ path: Parameters, _ caller: ConsulCaller, isForConnect: Bool)
+        throws(Rejection)
+    {
         let (query, context) = (caller.query, caller.context)
         let (datacenter, name) = (try query.name("dc"), try path.name("name"))
         list = ConsulList(
@@ -22,6 +24,7 @@ struct ConsulRead {
             zone: datacenter.isEmpty ? caller.zone : datacenter,
             isOnlyZone: !datacenter.isEmpty)
         (list.env, list.name) = (try caller.env(), path.text("name") ?? "")
+        list.isForConnect = isForConnect
         switch kind {
         case .state, .services, .nodes: app = nil
         case .nodeChecks, .nodeMap, .nodeList:

@@ -18,13 +18,17 @@ struct ConsulRoutes {
             (.catalog, "catalog/service/{name...}"), (.state, "health/state/{state}"),
             (.services, "catalog/services"), (.nodes, "catalog/nodes"), (.keys, "kv/{key...}"),
             (.nodeChecks, "health/node/{name...}"), (.nodeMap, "catalog/node/{name...}"),
-            (.nodeList, "catalog/node-services/{name...}"),
+            (.nodeList, "catalog/node-services/{name...}"), (.health, "health/connect/{name...}"),
+            (.catalog, "catalog/connect/{name...}"),
         ]
         return paths.map { kind, path in
-            HTTPRoute(
+            let isForConnect = path.contains("/connect/")
+            return HTTPRoute(
                 "consul/\(Self.name(of: path))", [.get], "/v1/\(path)", .query, encoder: Self.errors
             ) { request, path, batch throws(Rejection) in
-                try ConsulRead(kind, path, ConsulCaller(request, context)).decoded(&batch)
+                try ConsulRead(
+                    kind, path, ConsulCaller(request, context), isForConnect: isForConnect
+                ).decoded(&batch)
             }
         }
     }

@@ -74,6 +74,9 @@ struct ConsulService {
             throw Rejection("Missing service name: \(object.path(of: nameKey)) is required")
         }
         let address = try Self.address(in: object)
+        guard address != nil || InstanceFacts.isHost(node.address) else {
+            throw Rejection("\(object.path(of: "Address")) is required: the machine has none")
+        }
         (self.name, meta) = (name, try object.meta("Meta"))
         (namespace, tags) = (try object.name("Namespace"), try object.texts("Tags"))
         record = ConsulRecord(

@@ -74,7 +74,7 @@ struct EurekaList: ResponseEncoder {
     /// and a client that kept only one would never agree with the hash.
     private static func apps(_ groups: [(key: AppKey, instances: [Instance])]) -> [App] {
         var byName: [String: [Instance]] = [:]
-        for (key, instances) in groups where !Node.isNodesApp(key.packed.span) {
+        for (key, instances) in groups where isListed(key) {
             byName[name(of: key), default: []] += instances
         }
         return byName.sorted { $0.key < $1.key }.map { name, instances in
@@ -83,6 +83,11 @@ struct EurekaList: ResponseEncoder {
                 instances.filter { $0.status == .up } + instances.filter { $0.status != .up }
             return App(name: name, instances: ordered.filter { seen.insert($0.id).inserted })
         }
+    }
+
+    /// The apps of the registry itself are no services.
+    private static func isListed(_ key: AppKey) -> Bool {
+        !Node.isNodesApp(key.packed.span) && !MachineRecords.isRecord(key.packed.span)
     }
 
     private static func name(of key: AppKey) -> String {
@@ -94,7 +99,7 @@ struct EurekaList: ResponseEncoder {
     private static func changed(_ apps: [App], by outcome: Outcome) -> [App] {
         guard case .catalog(let view) = outcome, let changes = view.changes else { return apps }
         var ids: [String: [ArraySlice<UInt8>: RecentChanges.Change]] = [:]
-        for change in changes.all.reversed() where !Node.isNodesApp(change.key.packed.span) {
+        for change in changes.all.reversed() where isListed(change.key.app) {
             let key = change.key
             ids[name(of: key.app), default: [:]][key.packed[key.hostname.range]] = change
         }

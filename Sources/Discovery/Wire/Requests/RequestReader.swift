@@ -52,7 +52,11 @@ package struct RequestReader: ~Copyable {
         }
     }
 
-    private func slip(_ query: Span<UInt8>, _ body: Span<UInt8>, _ contentType: Span<UInt8>?)
+    /// Whether the last request had a parameter that no route knows.
+    package var hasSkippedParameter: Bool { fields.pairCount > fields.pairs.count }
+
+    /// What looks like a typing mistake in a request; nil if nothing does.
+    package func slip(_ query: Span<UInt8>, _ body: Span<UInt8>, _ contentType: Span<UInt8>?)
         -> String?
     {
         let type = if let contentType { BodyType.of(contentType) } else { BodyType.form }

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// Finds the slip in a request that somebody has typed. Readers skip unknown parameters, so their
-/// own errors name only the consequence. Used after a rejection, never for a request that is good.
+/// own errors name only the consequence. Too slow for requests that show no sign of one.
 enum TypingSlip {
     /// Each is compared with all known names.
     private static let unknownNamesMax = 16
