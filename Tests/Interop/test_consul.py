@@ -73,6 +73,11 @@ def client_of(registry):
     return consul.Consul(port=int(registry.address.split(":")[1]))
 
 
+def add_node(registry, name, address, **more):
+    body = {"Node": name, "Address": address, **more}
+    assert status_of("PUT", f"http://{registry.address}/v1/catalog/register", body) == 200
+
+
 def test_py_consul_reads_and_blocks(registry):
     client = client_of(registry)
     index, entries = client.health.service("web")
@@ -258,8 +263,8 @@ def test_prometheus_finds_targets(registry, programs, tmp_path):
         "job_name": "web", "consul_sd_configs": [
             {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"},
             {"server": registry.address, "node_meta": {"os": "bsd"}, "refresh_interval": "1s"}]}]}))
-    client_of(registry).catalog.register(
-        "n1", "127.0.0.2", {"service": "db", "port": 82}, node_meta={"os": "bsd"})
+    add_node(registry, "n1", "127.0.0.2", NodeMeta={"os": "bsd"},
+             Service={"Service": "db", "Port": 82})
     address = f"127.0.0.1:{free_port()}"
     programs.start(
         "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",
@@ -316,10 +321,9 @@ def test_a_machine_has_checks_and_a_maintenance(registry):
 def test_the_catalog_takes_nodes_and_filters(registry):
     catalog = client_of(registry).catalog
     for node, os, tags in [("n2", "bsd", ["old"]), ("n1", "linux", ["new", "v=2"])]:
-        assert catalog.register(
-            node, f"192.0.2.{node[1]}", {"service": "db", "tags": tags, "port": 5432},
-            {"name": "up", "status": "passing" if os == "linux" else "warning"},
-            node_meta={"os": os})
+        add_node(registry, node, f"192.0.2.{node[1]}", NodeMeta={"os": os},
+                 Service={"Service": "db", "Tags": tags, "Port": 5432},
+                 Check={"Name": "up", "Status": "passing" if os == "linux" else "warning"})
 
     def nodes(path, **query):
         url = f"http://{registry.address}/v1/{path}?{urllib.parse.urlencode(query)}"

@@ -6,7 +6,7 @@ import Testing
 @Suite struct ConsulCheckTests {
     private func check(_ members: String) throws -> ConsulCheck {
         let body = Array("{\(members)}".utf8)
-        return try ConsulCheck(ConsulObject(body: body.span), id: "c")
+        return try ConsulCheck(ConsulObject(ConsulObject.tree(body.span), at: ""), id: "c")
     }
 
     @Test(arguments: [

@@ -29,8 +29,12 @@ struct ConsulCatalog {
             guard found.zones.contains(where: { $0.utf8.elementsEqual(zone) }) else {
                 return .text(500, ConsulList.unknownZone)
             }
-            let writes = try step(ConsulMachine(found, env: env, zone: zone, context), found)
-            return .writes(writes.first ?? .cancel(nil), then: Array(writes.dropFirst()))
+            do throws(Rejection) {
+                let writes = try step(ConsulMachine(found, env: env, zone: zone, context), found)
+                return .writes(writes.first ?? .cancel(nil), then: Array(writes.dropFirst()))
+            } catch {
+                return try .ifMalformed(error)
+            }
         }
     }
 

@@ -143,9 +143,8 @@ struct ConsulRoutes {
             do throws(Rejection) {
                 return try decode(agent, parameters, request)
             } catch {
-                guard kind == .register, !error.isUnsupported else { throw error }
-                return .logging(
-                    "a write refused: \(error.message)", .text(400, error.message + "\n"))
+                guard kind == .register else { throw error }
+                return try .ifMalformed(error)
             }
         }
         route.logsRefusals = isWrite
@@ -174,6 +173,15 @@ private struct ConsulWriteEncoder: ResponseEncoder {
             return ResponseHead(status: 500, contentType: ResponseHead.text)
         default: return StatusEncoder().encode(outcome, into: &body)
         }
+    }
+}
+
+extension Decoded {
+    /// Refuses a malformed write with 400, and throws any other rejection again.
+    static func ifMalformed(_ rejection: Rejection) throws(Rejection) -> Decoded {
+        guard rejection.refusal == .invalid, !rejection.isUnsupported else { throw rejection }
+        return .logging(
+            "a write refused: \(rejection.message)", .text(400, rejection.message + "\n"))
     }
 }
 
