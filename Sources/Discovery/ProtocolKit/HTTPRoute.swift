@@ -60,7 +60,8 @@ package enum Decoded {
     /// The same as the other, after these heartbeats, which need no right and get no response.
     indirect case renewing([Renewal], Decoded)
     /// Carried out in order, until one is refused. None is unless the caller may ask for all.
-    case writes(Write, then: [Write])
+    /// `ending`: the outcome in place of a success, if they may not have been all that is needed.
+    indirect case writes(Write, then: [Write], ending: Rejection? = nil)
     indirect case blocking(Watched, any BlockingQuery, AnyEncoder)
     /// The same as the other, with a warning in the log.
     indirect case logging(String, Decoded)

@@ -166,6 +166,15 @@ extension SideBySideTests {
             #expect(try DNSClient(node).ask("pay.api.service.consul").answers.isEmpty)
         }
 
+        @Test func `a team sees the maintenance of its machine, and cannot end it`() throws {
+            let operators = ["Discovery-Token: \(GuardedNode.clusterToken)"]
+            let path = "/v1/agent/maintenance?enable="
+            #expect(try send("PUT", path + "true", as: operators).status == 200)
+            #expect(try send("PUT", path + "false", as: Self.pay).status == 403)
+            let critical = try send("GET", "/v1/health/state/critical", as: Self.pay)
+            #expect(try critical.json[0]["CheckID"].string == "_node_maintenance")
+        }
+
         @Test func `a VIP needs the right to the app of its name, in every protocol`() throws {
             func register(vip: String) throws -> Int {
                 let body = Self.instance(of: "DEMO.APP", vip: vip)

@@ -70,7 +70,9 @@ extension SideBySideTests {
             try group.waitUntilMet()
             try register(on: 2...2, at: group[0])
             #expect(try eventually { try group[1].hostnames("web").count == 1 })
-            let (path, header) = ("maintenance?enable=true", ["X-Forwarded-For: 192.0.2.1"])
+            let (path, header) = (
+                "maintenance?enable=true", ["X-Forwarded-For: 127.0.0.2, 192.0.2.1"]
+            )
             #expect(try group[0].agent(path, source: 2, header).text.contains("trusted_proxies"))
             #expect(try group[1].agent(path, source: 2).text.contains("only in the zone sh001"))
             #expect(try up(at: group[0]) == ["127.0.0.2"])
@@ -123,6 +125,40 @@ extension SideBySideTests {
             #expect(try node.hostnames("web") == [])
         }
 
+        @Test func `a service without an address moves with its node`() throws {
+            let node = try NodeProcess(Self.settings)
+            try catalog(
+                "register",
+                #"{"Node":"db","Address":"192.0.2.1","Service":{"Service":"web","Port":80}}"#,
+                at: node)
+            try catalog("register", #"{"Node":"db","Address":"192.0.2.2"}"#, at: node)
+            #expect(try up(at: node) == ["192.0.2.2"])
+        }
+
+        @Test func `the machine of a node that has gone is reached by its name`() throws {
+            let group = try NodeGroup(["sh001", "sh001", "sh001"], more: Self.settings)
+            try group.waitUntilMet()
+            let name = try group[1].get("/v1/agent/self").json["Config"]["NodeName"].string
+            for id in ["a", "b"] {
+                try group[1].agent("service/register", #"{"ID":"\#(id)","Name":"web"}"#)
+            }
+            #expect(try eventually { try group[0].hostnames("web").count == 2 })
+            #expect(try group[1].stop() == .exited(0))
+            #expect(
+                try group[0].get("/v1/catalog/node/\(name)").json["Services"]["a"]["ID"].string
+                    == "a")
+            try catalog("deregister", #"{"Node":"\#(name)","ServiceID":"a"}"#, at: group[0])
+            #expect(try group[0].hostnames("web") == ["b@127.0.0.1"])
+            // A missed peer may know of further services.
+            try group.kill(2)
+            let whole = #"{"Node":"\#(name)"}"#
+            #expect(
+                try eventually {
+                    try group[0].send("PUT", "/v1/catalog/deregister", whole).status == 503
+                })
+            #expect(try group[0].hostnames("web") == [])
+        }
+
         @Test func `the nodes are the service consul, which no list of services has`() throws {
             let node = try NodeProcess(Self.settings)
             let entry = try node.get("/v1/health/service/consul?passing").json[0]
@@ -139,6 +175,7 @@ extension SideBySideTests {
                 #"Checks[1].TTL must be like "10s""#
             ),
             (#"{"Name":"a","Tags":["b",3]}"#, 400, "Tags[1] must be a string, got 3"),
+            (#"{"Name":"a","Check":{"CheckID":"serfHealth","TTL":"1h"}}"#, 500, "may have the ID"),
             (#"{"Nme":"a"}"#, 400, #""Nme" (Name?)"#),
             (
                 #"{"Name":"a","Check":{"TTL":"1h","Staus":"passing"}}"#, 200,

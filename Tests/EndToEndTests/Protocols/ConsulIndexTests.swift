@@ -59,6 +59,8 @@ extension SideBySideTests {
             let held = try hold(target, try node.latest(), at: node)
             #expect(try node.register("b").code == 0)
             #expect(try held.reply(within: 20).json.list.count == 2)
+            let outdated = "\(target)&index=\(try node.latest() - (1 << 21) + 1)"
+            #expect(try seconds { _ = try node.get(outdated) } >= 0.4)
         }
 
         @Test func `a client with a newer list waits, and one with the same keeps its index`()
@@ -71,6 +73,25 @@ extension SideBySideTests {
             let held = try hold(target, later ^ 2, at: node)
             try node.agent("check/pass/service:web")
             #expect(try held.reply(within: 20).text.contains("critical") == false)
+        }
+
+        @Test func `a node that was not asked while a list went and came back ends the wait`()
+            throws
+        {
+            let group = try NodeGroup(["sh001", "sh001"], more: Self.settings)
+            try group.waitUntilMet()
+            let (one, other, target) = (
+                try group[0], try group[1], "/v1/health/service/web?passing"
+            )
+            try one.agent("service/register", #"{"Name":"web"}"#)
+            #expect(try eventually { try other.get(target).json.list.count == 1 })
+            try one.agent("service/maintenance/web?enable=true")
+            let empty = try index(one.get(target))
+            try one.agent("service/maintenance/web?enable=false")
+            let held = try other.connect()
+            try held.send(HTTPRequest.get("\(target)&index=\(empty)"))
+            let reply = try held.reply(within: 20)
+            #expect(try reply.json.list.count == 1 && index(reply) != empty)
         }
 
         /// As kratos does, which gives up after 10 s, and looks only at the last index.

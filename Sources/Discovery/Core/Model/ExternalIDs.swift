@@ -4,6 +4,8 @@ package struct ExternalIDs {
     /// The metadata keys of `ids` and `hosts`, with one in a line.
     package static let idsKey = "discovery.ids"
     package static let hostsKey = "discovery.hosts"
+    /// The metadata key of a further name of the machine.
+    package static let aliasKey = "discovery.alias"
     private static let hostsMax = 2
     private static let idsMax = 1 + Declarations.checksMax
 

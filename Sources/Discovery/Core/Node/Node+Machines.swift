@@ -16,14 +16,25 @@ extension Node {
         }
     }
 
-    /// The name of a node stands for the address of its machine.
+    /// The name of a node stands for the address of its machine, also after the node has gone.
+    private mutating func host(named name: [UInt8], env: [UInt8]) -> ArraySlice<UInt8> {
+        if let node = registry.slots(of: name, in: watches.nodesAppKey).first {
+            return registry[node].content.unpacked.addrs.first.flatMap { URLParts($0)?.host }
+                ?? name[...]
+        }
+        let machines = registry.machines
+        guard let slot = machines.instance(withAlias: name[...], env: env),
+            machines.services(of: name[...], env: env).isEmpty,
+            machines.records(of: name[...], env: env).isEmpty
+        else { return name[...] }
+        return ExternalIDs(registry[slot].content)?.machine ?? name[...]
+    }
+
     mutating func lookUp(
         machine name: [UInt8], env: [UInt8], _ result: inout LookupResult,
         _ admits: (AppKey) -> Bool
     ) {
-        let node = registry.slots(of: name, in: watches.nodesAppKey).first
-        let address = node.flatMap { registry[$0].content.unpacked.addrs.first }
-        let host = address.flatMap { URLParts($0)?.host } ?? name[...]
+        let host = host(named: name, env: env)
         result.machine = Array(host)
         let slots =
             registry.machines.services(of: host, env: env)

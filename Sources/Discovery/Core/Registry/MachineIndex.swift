@@ -4,6 +4,8 @@ struct MachineIndex {
     /// By the hash of an env and a host. Never walked.
     private var services: [UInt64: Set<Slot>] = [:]
     private var records: [UInt64: Set<Slot>] = [:]
+    /// The same for `ExternalIDs.aliasKey`.
+    private var aliases: [UInt64: Set<Slot>] = [:]
     private var entryCount = 0
 
     init(hashSeed: UInt64) { hash = ByteHash(seed: hashSeed) }
@@ -14,11 +16,15 @@ struct MachineIndex {
 
     /// Of all zones, sorted.
     func services(of host: ArraySlice<UInt8>, env: [UInt8]) -> [Slot] {
-        services[name(host, env)]?.sorted { $0.index < $1.index } ?? []
+        services[name(host, env)]?.sorted() ?? []
     }
 
     func records(of host: ArraySlice<UInt8>, env: [UInt8]) -> [Slot] {
-        records[name(host, env)]?.sorted { $0.index < $1.index } ?? []
+        records[name(host, env)]?.sorted() ?? []
+    }
+
+    func instance(withAlias alias: ArraySlice<UInt8>, env: [UInt8]) -> Slot? {
+        aliases[name(alias, env)]?.min()
     }
 
     /// `old` is nil for a new instance, and `new` for one that goes.
@@ -27,7 +33,11 @@ struct MachineIndex {
     ) {
         let env = key.packed.copy(key.env)
         let (before, after) = (names(in: old, env), names(in: new, env))
-        entryCount += after.count - before.count
+        let named = [old, new].map {
+            $0?.value(for: ExternalIDs.aliasKey).map { [name($0, env)] } ?? []
+        }
+        Self.move(slot, from: named[0], to: named[1], in: &aliases)
+        entryCount += after.count + named[1].count - before.count - named[0].count
         if key.isOfMachine {
             Self.move(slot, from: before, to: after, in: &records)
         } else {

@@ -100,6 +100,9 @@ package enum Method: String, Sendable {
     /// The client's address as a literal, without the port.
     package var remoteAddress: String { forwarded?.address.host ?? connection.remoteAddress }
 
+    /// Whether a trusted proxy has named the client.
+    package var isForwarded: Bool { forwarded != nil }
+
     package var source: SourceAddress { forwarded?.address.source ?? connection.source }
 
     /// The client's whole IPv6 address, or its IPv4 address mapped to one.

@@ -25,7 +25,7 @@ extension ConsulAgent {
     private func changeMachine(_ write: @escaping (ConsulMachine) throws(Rejection) -> Write)
         throws(Rejection) -> Decoded
     {
-        if caller.isProxy || !InstanceFacts.isHost(caller.address) {
+        if caller.isProxy || !ConsulService.isAddress(caller.address) {
             throw .unsupported(
                 "this would affect every service behind the proxy \(caller.address): name it in "
                     + "httpServer.trusted_proxies")

@@ -14,15 +14,21 @@ struct ConsulCaller {
     init(_ request: borrowing Request, _ context: ProtocolContext) {
         let address = request.clientAddress
         self.init(address: address, query: Parameters(queryOf: request), context)
-        isProxy = request.withHeader("X-Forwarded-For") { value in
-            guard let value else { return false }
-            return !String(decoding: value.copied, as: UTF8.self).contains(address)
+        let header = request.withHeader("X-Forwarded-For") { value -> [UInt8] in
+            if let value { value.copied } else { [] }
         }
+        // A proxy on the client's own machine names loopback, or that machine.
+        let last = String(decoding: header, as: UTF8.self).split { $0 == "," || $0 == " " }.last
+        isProxy = !request.isForwarded && last.map { !Self.isLoopback($0) && $0 != address } == true
+    }
+
+    private static func isLoopback(_ address: some StringProtocol) -> Bool {
+        address.hasPrefix("127.") || address == "::1"
     }
 
     init(address: String, query: Parameters, _ context: ProtocolContext) {
         // With a node on each host, every client calls from loopback.
-        let isLocal = address.hasPrefix("127.") || address == "::1"
+        let isLocal = Self.isLoopback(address)
         (self.address, self.query) = (isLocal ? context.host ?? address : address, query)
         self.context = context
     }

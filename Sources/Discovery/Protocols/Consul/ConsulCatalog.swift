@@ -22,7 +22,11 @@ struct ConsulCatalog {
         zone = datacenter.map { Array($0.utf8) } ?? caller.zone
     }
 
-    private func find(_ step: @escaping (ConsulMachine, LookupResult) throws(Rejection) -> [Write])
+    /// `isWhole`: whether the writes are meant for all that the machine has.
+    private func find(
+        isWhole: Bool = false,
+        _ step: @escaping (ConsulMachine, LookupResult) throws(Rejection) -> [Write]
+    )
         -> Decoded
     {
         .lookup(.machine(Array(name.utf8), env: env)) { found, _ throws(Rejection) in
@@ -31,7 +35,12 @@ struct ConsulCatalog {
             }
             do throws(Rejection) {
                 let writes = try step(ConsulMachine(found, env: env, zone: zone, context), found)
-                return .writes(writes.first ?? .cancel(nil), then: Array(writes.dropFirst()))
+                let partial = Rejection(
+                    "all that this node knows of is removed, but it misses a peer that may know "
+                        + "more: try again", refusal: .notReady)
+                return .writes(
+                    writes.first ?? .cancel(nil), then: Array(writes.dropFirst()),
+                    ending: isWhole && found.missesPeer ? partial : nil)
             } catch {
                 return try .ifMalformed(error)
             }
@@ -59,7 +68,8 @@ struct ConsulCatalog {
                 machine.isWritable ? !skips || machine.description == nil : needsRight && !skips
             var writes = describes ? [try machine.describe(node)] : []
             // The checks of the machine come first, so that no service is up before they count.
-            let own = checks.filter { $0.service == nil }.map(\.check)
+            let sentChecks = checks.filter { $0.service == nil }.map { ($0.check.id, $0.check) }
+            let own = Dictionary(sentChecks) { $1 }.values.sorted { $0.id < $1.id }
             if !own.isEmpty { try machine.checkRoom(for: own.map(\.id)) }
             for check in own {
                 writes.append(
@@ -86,7 +96,8 @@ struct ConsulCatalog {
         return node
     }
 
-    /// The service of the body, and the others for which it has checks.
+    /// The service of the body, the others for which it has checks, and those that have the address
+    /// of their node if that changes.
     private func services(
         on node: ConsulNode, _ checks: [(check: FixedCheck, service: String?)],
         _ machine: ConsulMachine, _ found: LookupResult
@@ -95,22 +106,26 @@ struct ConsulCatalog {
             .map { object throws(Rejection) in
                 try ConsulService(object, on: node, host: machine.host)
             }
-        var writes: [Write] = []
-        for id in Set(checks.compactMap(\.service) + [sent?.record.id].compactMap(\.self)).sorted()
-        {
+        let byService = Dictionary(grouping: checks, by: \.service)
+        var ids = Set(byService.keys.compactMap(\.self) + [sent?.record.id].compactMap(\.self))
+        var changed: [String: ConsulService] = [:]
+        for held in try body.flag("SkipNodeUpdate") ? [] : machine.instances {
+            guard let service = ConsulService(held, movedWith: node) else { continue }
+            changed[service.record.id] = service
+            ids.insert(service.record.id)
+        }
+        if let sent { changed[sent.record.id] = sent }
+        return try ids.sorted().map { id throws(Rejection) in
             let held = machine.service(id)
             var all = held.map(ConsulChecks.init) ?? ConsulChecks()
-            for (check, service) in checks where service == id { try all.add(check) }
-            if let sent, sent.record.id == id {
-                writes.append(.register(try registration(of: sent, all, replacing: held)))
-            } else if let held {
-                writes.append(.register(try all.amendment(of: held, context)))
-            } else {
-                try found.checkNotElsewhere()
-                throw Rejection("Missing service registration for ServiceID \(Message.quote(id))")
+            for (check, _) in byService[id] ?? [] { try all.add(check) }
+            if let service = changed[id] {
+                return .register(try registration(of: service, all, replacing: held))
             }
+            if let held { return .register(try all.amendment(of: held, context)) }
+            try found.checkNotElsewhere()
+            throw Rejection("Missing service registration for ServiceID \(Message.quote(id))")
         }
-        return writes
     }
 
     /// A service that its agent has registered stays that agent's: its checks go on as they are,
@@ -120,7 +135,7 @@ struct ConsulCatalog {
     ) throws(Rejection) -> Registration {
         var service = sent
         if let held, let record = ConsulRecord.of(held), record.node?.isExternal != true {
-            service.keepPlace(of: held, record)
+            try service.keepPlace(of: held, record)
             var registration = try checks.registration(
                 of: held.key, as: .service(record.id), service.parts, context)
             registration.basis = held.version
@@ -137,19 +152,16 @@ struct ConsulCatalog {
 
     func deregister() throws(Rejection) -> Decoded {
         let (serviceID, checkID) = (try body.name("ServiceID"), try body.name("CheckID"))
-        return find { machine, found throws(Rejection) in
+        return find(isWhole: serviceID == nil && checkID == nil) {
+            machine, found throws(Rejection) in
             if let serviceID { return [cancel(service: serviceID, machine, found)] }
             if let checkID { return [try cancel(check: checkID, machine, found)] }
-            if machine.instances.isEmpty { try found.checkNotElsewhere() }
             // The services go first, or they would be up for a moment without their machine's
             // checks.
             let (services, checks) = (
                 machine.instances.filter { !$0.key.isOfMachine },
                 machine.instances.filter { $0.key.isOfMachine && !$0.describesMachine }
             )
-            guard machine.isWritable else {
-                throw Rejection("Permission denied", refusal: .forbidden)
-            }
             return (services + checks).map { .cancel($0.key) } + [try machine.remove("")]
         }
     }

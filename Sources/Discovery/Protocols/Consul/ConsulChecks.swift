@@ -58,6 +58,7 @@ struct ConsulChecks {
                 "the check \(Message.quote(check.id)) is an agent's, and has no fixed status")
         }
         fixed = (fixed.filter { $0.id != check.id } + [check]).sorted { $0.id < $1.id }
+        try checkCount()
     }
 
     /// Returns whether there was such a check.
@@ -96,8 +97,12 @@ struct ConsulChecks {
     func registration(
         of key: InstanceKey, as id: ConsulID, _ parts: ConsulParts, _ context: ProtocolContext
     ) throws(Rejection) -> Registration {
-        guard max(all.count, fixed.count) <= Declarations.checksMax else {
-            throw Rejection("a service may have at most \(Declarations.checksMax) checks")
+        try checkCount()
+        if !key.isOfMachine,
+            let reserved = (all.filter { $0.position == nil }.map(\.id) + fixed.map(\.id)).first(
+                where: HealthCheck.isReserved)
+        {
+            throw .unsupported("no check of a service may have the ID \(Message.quote(reserved))")
         }
         let own = entries(id, isRemovable: !key.isOfMachine)
         let others = parts.metadata.filter { entry in
@@ -114,6 +119,11 @@ struct ConsulChecks {
         }
         registration.keepsExpiredTTL = true
         return registration
+    }
+
+    private func checkCount() throws(Rejection) {
+        if max(all.count, fixed.count) <= Declarations.checksMax { return }
+        throw .unsupported("a service may have at most \(Declarations.checksMax) checks")
     }
 
     /// `isRemovable`: false for a check of a machine, whose services would get traffic again.

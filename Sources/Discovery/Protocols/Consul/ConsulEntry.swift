@@ -38,6 +38,8 @@ struct ConsulEntry {
     var machineChecks: [HealthCheck] = []
     /// False for a service of the catalog, or of another protocol.
     var hasAgent = false
+    /// Whether it is listed under its address, and another machine has registered it.
+    var isAway = false
 
     var isPassing: Bool { (checks + machineChecks).allSatisfy { $0.state == .passing } }
 }
@@ -81,6 +83,7 @@ extension ConsulEntry {
                 isAddressImplied: record.isAddressImplied ?? false,
                 isConnectNative: record.isConnectNative ?? false))
         hasAgent = node.isExternal != true
+        isAway = ExternalIDs(instance.content)?.hosts.count != 1
         let host = hasAgent ? record.address : node.name
         for other in instance.conditions.machine?.records ?? [] {
             machineChecks += HealthCheck.all(ofRecord: other)

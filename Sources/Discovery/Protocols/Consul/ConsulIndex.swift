@@ -39,6 +39,17 @@ struct ConsulIndex: Comparable {
         ConsulIndex(other.tick * Self.hashCount + hash)
     }
 
+    /// Whether a view may be as new as the list with this index. An index can be some ticks ahead
+    /// of its own view.
+    func isReached(by latest: Int64) -> Bool { ConsulIndex(at: latest).tick + 3 >= tick }
+
+    /// The same list with an index above `other`, and no earlier than the view.
+    func following(_ other: ConsulIndex, viewAt latest: Int64) -> ConsulIndex {
+        var index = self
+        index.tick = max(ConsulIndex(at: latest).tick, other.tick + (hash > other.hash ? 0 : 1))
+        return index
+    }
+
     static func < (one: ConsulIndex, other: ConsulIndex) -> Bool { one.value < other.value }
 
     /// On one node an unchanged response keeps its index, and a changed one gets a greater one.
@@ -49,8 +60,7 @@ struct ConsulIndex: Comparable {
         if let last, last.digest == digest {
             index = ConsulIndex(last.index)
         } else if let last, !LatestTimestamp.isEarlier(latest, than: last.latest) {
-            let previous = ConsulIndex(last.index)
-            index.tick = max(index.tick, previous.tick + (index.hash > previous.hash ? 0 : 1))
+            index = index.following(ConsulIndex(last.index), viewAt: latest)
         }
         return ListVersion(latest: latest, digest: digest, index: index.value)
     }
@@ -60,12 +70,15 @@ struct ConsulIndex: Comparable {
 struct ConsulWait: BlockingQuery {
     /// How long a client waits whose index may be that of another data centre: kratos passes each
     /// one's to the next. It is long enough for this node to catch up with another.
-    private static let grace = 500 * Duration.millisecond
+    fileprivate static let grace = 500 * Duration.millisecond
 
     private let known: ConsulIndex
     private let namesZone: Bool
     private var hold: Int64
     private var hasRead = false
+    /// Whether the client's list is older than this node's, whatever their indexes say. A node that
+    /// was not asked while a list went from A to B and back still has the first index of A.
+    private var isOutdated = false
     /// The digest of the client's list, if that is this node's too.
     private var digest: UInt64?
 
@@ -78,6 +91,9 @@ struct ConsulWait: BlockingQuery {
         guard let version = head.version else { return .respond() }
         let (own, isSame) = (ConsulIndex(version.index), version.digest == digest)
         if isSame, waited < hold { return .wait(latest: version.latest, hold: hold - waited) }
+        if isOutdated, own < known {
+            return .respond(head.withIndex(own.following(known, viewAt: version.latest)))
+        }
         guard own < known, isSame || namesZone else { return .respond() }
         return .respond(head.withIndex(own.dated(like: known)))
     }
@@ -98,13 +114,37 @@ struct ConsulWait: BlockingQuery {
             return .wait(latest: version.latest, hold: hold)
         }
         if namesZone { hold = min(hold, Self.grace) }
-        return wait(isOlder: false, than: version.latest)
+        isOutdated = !namesZone && known.isReached(by: version.latest)
+        return wait(isOlder: isOutdated, than: version.latest)
     }
 
     private func wait(isOlder: Bool, than latest: Int64) -> BlockingStep {
         .wait(
             latest: LatestTimestamp.standIn(at: known.time, isOlder: isOlder, than: latest),
             hold: hold)
+    }
+}
+
+/// Holds a query with an index of release 1.1, which is the timestamp of a view. Such a node
+/// answers any shorter index at once, so a client that goes to and fro has to pause here.
+struct TimestampWait: BlockingQuery {
+    let known: Int64
+    let hold: Int64
+    var stage = Stage.reading
+
+    enum Stage { case reading, pausing, waiting }
+
+    mutating func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+        if stage == .waiting { return .respond() }
+        if stage == .reading, let latest = head.version?.latest, latest > known,
+            LatestTimestamp.differ(latest, known)
+        {
+            stage = .pausing
+            let later = LatestTimestamp.standIn(at: latest, isOlder: false, than: latest)
+            return .wait(latest: later, hold: min(hold, ConsulWait.grace))
+        }
+        stage = .waiting
+        return .wait(latest: known, hold: hold - waited)
     }
 }
 

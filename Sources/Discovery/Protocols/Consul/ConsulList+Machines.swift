@@ -16,9 +16,9 @@ extension ConsulList {
                 guard let entry = entry(instance) else { continue }
                 table.add(entry)
                 guard kind == .state, admits(entry.node) else { continue }
-                // A client joins checks by their node, and this service is listed under another.
-                let isAway = !entry.machineChecks.isEmpty && !instance.isOnOneMachine
-                let checks = entry.checks + (isAway ? entry.machineChecks : [])
+                // Clients join checks by their node, and the others on this one are not affected.
+                let checks =
+                    entry.checks + (entry.isAway ? entry.machineChecks.map(\.forOneService) : [])
                 for value in values(of: checks, on: entry.node, of: entry.service, sieve) {
                     isBlank = false
                     try add(value)
@@ -72,13 +72,22 @@ extension ConsulList {
         return Summary(digest: body.append(value), isBlank: entries.isEmpty)
     }
 
+    /// The name itself, unless it is that of a node which has gone.
+    private func host(among instances: [Instance]) -> String {
+        if instances.contains(where: { $0.isRegistered(at: name) }) { return name }
+        let aliased = instances.first { $0.content.text(for: ExternalIDs.aliasKey) == name }
+        let host = aliased.flatMap { ExternalIDs($0.content)?.hosts.last }
+        return host.map { String(decoding: $0, as: UTF8.self) } ?? name
+    }
+
     /// A machine has what it has registered, and what is at its address. Of machines with one name,
     /// that in the node's zone is meant.
     private func machine(among instances: [Instance]) -> (MachineTable.Row?, [ConsulEntry]) {
         let named = instances.filter {
             !$0.isFromConsul && $0.key.packed[$0.key.hostname.range].elementsEqual(name.utf8)
         }
-        let host = named.lazy.compactMap(ConsulNode.init(of:)).first?.address ?? name
+        let host =
+            named.lazy.compactMap(ConsulNode.init(of:)).first?.address ?? host(among: instances)
         let all = named + instances.filter { $0.isRegistered(at: host) }
         let isHere = agent != nil || all.contains { $0.zone == self.zone }
         let zone = isHere ? self.zone : all.first?.zone ?? self.zone
@@ -96,8 +105,4 @@ extension ConsulList {
         table.add(agent: ConsulNode(name: name, address: host), in: zoneName)
         return (table.rows.first { $0.node.name == name }, entries)
     }
-}
-
-extension Instance {
-    fileprivate var isOnOneMachine: Bool { ExternalIDs(content)?.hosts.count == 1 }
 }

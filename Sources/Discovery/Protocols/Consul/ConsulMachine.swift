@@ -63,6 +63,8 @@ struct ConsulMachine {
     /// The tombstone holds for a record that this node has not heard of yet. An empty ID is that of
     /// the description.
     func remove(_ checkID: String) throws(Rejection) -> Write {
+        // The gateway judges a cancel by its instance, and a tombstone alone has none.
+        guard isWritable else { throw Rejection("Permission denied", refusal: .forbidden) }
         let key = try key(checkID)
         return instances.contains { $0.key == key } ? .cancel(key) : .cancel(nil, tombstones: [key])
     }
@@ -79,9 +81,10 @@ struct ConsulMachine {
     private func record(_ checkID: String, _ checks: ConsulChecks, _ node: ConsulNode)
         throws(Rejection) -> Write
     {
-        let metadata: [InstanceContent.Entry] = [
-            .init(ConsulNode.key, json: node), .init(ExternalIDs.hostsKey, host),
-        ]
+        let metadata: [InstanceContent.Entry] =
+            [
+                .init(ConsulNode.key, json: node), .init(ExternalIDs.hostsKey, host),
+            ] + node.alias(of: host)
         return .register(
             try checks.registration(
                 of: try key(checkID), as: .check(checkID),
@@ -91,6 +94,11 @@ struct ConsulMachine {
 }
 
 extension ConsulNode {
+    /// Keeps the name of a node's machine known after that node has gone.
+    func alias(of host: String) -> [InstanceContent.Entry] {
+        name == host ? [] : [.init(ExternalIDs.aliasKey, name)]
+    }
+
     /// Enough to show the machine if it has no description.
     var reference: ConsulNode {
         var node = ConsulNode(name: name, address: address)

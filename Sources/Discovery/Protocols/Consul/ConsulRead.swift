@@ -86,9 +86,11 @@ struct ConsulRead {
     }
 
     private func read(_ watched: Watched, _ batch: inout Batch) -> Decoded {
-        guard (1..<ConsulIndex.limit).contains(index) else {
-            let query = watched.query(latest: index, hold: hold, in: &batch)
-            return .operation(.query(query), AnyEncoder(list))
+        if index == 0 {
+            return .operation(.query(watched.query(hold: hold, in: &batch)), AnyEncoder(list))
+        }
+        if index >= ConsulIndex.limit {
+            return .blocking(watched, TimestampWait(known: index, hold: hold), AnyEncoder(list))
         }
         let wait = ConsulWait(ConsulIndex(index), hold: hold, namesZone: list.isOnlyZone)
         return .blocking(watched, wait, AnyEncoder(list))

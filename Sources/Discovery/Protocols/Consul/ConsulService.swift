@@ -61,6 +61,19 @@ struct ConsulService {
         record.node = node.reference
     }
 
+    /// A service of the catalog at the new address of its node. Nil if it has an address of its
+    /// own, or is there already.
+    init?(_ held: Instance, movedWith node: ConsulNode) {
+        guard let old = ConsulRecord.of(held), old.node?.isExternal == true,
+            old.isAddressImplied == true, old.address != node.address,
+            let host = held.content.text(for: ExternalIDs.hostsKey)
+        else { return nil }
+        let facts = InstanceFacts(held)
+        (name, namespace, tags) = (facts.appid, nil, facts.tags)
+        (record, meta, hosts, place) = (old, Dictionary(facts.metadata) { $1 }, host, host)
+        (record.address, record.node) = (node.address, node.reference)
+    }
+
     private init(_ object: ConsulObject, nameKey: String, _ node: ConsulNode, host: String?)
         throws(Rejection)
     {
@@ -74,7 +87,7 @@ struct ConsulService {
             throw Rejection("Missing service name: \(object.path(of: nameKey)) is required")
         }
         let address = try Self.address(in: object)
-        guard address != nil || InstanceFacts.isHost(node.address) else {
+        guard address != nil || Self.isAddress(node.address) else {
             throw Rejection("\(object.path(of: "Address")) is required: the machine has none")
         }
         (self.name, meta) = (name, try object.meta("Meta"))
@@ -91,12 +104,16 @@ struct ConsulService {
         try readTaggedAddresses(object)
     }
 
+    static func isAddress(_ host: String) -> Bool {
+        InstanceFacts.isHost(host) && host != "0.0.0.0" && host != "::"
+    }
+
     private static func address(in object: ConsulObject) throws(Rejection) -> String? {
         guard let address = try object.text("Address") else { return nil }
         let host =
             address.first == "[" && address.last == "]"
             ? String(address.dropFirst().dropLast()) : address
-        guard InstanceFacts.isHost(host), host != "0.0.0.0", host != "::" else {
+        guard isAddress(host) else {
             throw Rejection(
                 "Invalid service address: \(object.path(of: "Address")) must be an IP address or a "
                     + "host name at which others reach it, got \(Message.quote(address))")
@@ -105,7 +122,12 @@ struct ConsulService {
     }
 
     /// Takes the address, the port and the machine of a service that is registered.
-    mutating func keepPlace(of held: Instance, _ old: ConsulRecord) {
+    mutating func keepPlace(of held: Instance, _ old: ConsulRecord) throws(Rejection) {
+        guard record.isAddressImplied == true || record.address == old.address,
+            [0, old.port].contains(record.port)
+        else {
+            throw .unsupported("only its agent can change the address or the port of a service")
+        }
         (record.address, record.port, record.node) = (old.address, old.port, old.node)
         record.isAddressImplied = old.isAddressImplied
         hosts = held.content.text(for: ExternalIDs.hostsKey) ?? hosts
@@ -176,10 +198,11 @@ struct ConsulService {
         let version =
             meta["version"]
             ?? tags.first { $0.hasPrefix("version=") }.map { String($0.dropFirst(8)) }
-        let own: [InstanceContent.Entry] = [
-            .init(ConsulRecord.key, json: record), .init(InstanceFacts.tagsKey, json: tags),
-            .init(ExternalIDs.hostsKey, hosts),
-        ]
+        let own: [InstanceContent.Entry] =
+            [
+                .init(ConsulRecord.key, json: record), .init(InstanceFacts.tagsKey, json: tags),
+                .init(ExternalIDs.hostsKey, hosts),
+            ] + (record.node?.alias(of: hosts) ?? [])
         return (
             Array((version ?? "").unicodeScalars.prefix(250).flatMap(\.utf8)),
             urls.map { Array($0.utf8) }, meta.map { .init($0, $1) } + own

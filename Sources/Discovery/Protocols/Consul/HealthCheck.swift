@@ -7,7 +7,7 @@ struct HealthCheck {
     static let machineMaintenanceID = "_node_maintenance"
     static let serviceMaintenancePrefix = "_service_maintenance:"
 
-    let id: String
+    var id: String
     var name = ""
     var state = Health.State.passing
     var notes = ""
@@ -20,6 +20,18 @@ struct HealthCheck {
 
     var isMaintenance: Bool {
         id == Self.machineMaintenanceID || id.hasPrefix(Self.serviceMaintenancePrefix)
+    }
+
+    /// A check of a machine, under an ID that clients apply to no whole node.
+    var forOneService: HealthCheck {
+        var check = self
+        check.id = "machine:" + id
+        return check
+    }
+
+    /// Whether clients take a check with this ID for the state of others on its node.
+    static func isReserved(_ id: String) -> Bool {
+        id == agent.id || HealthCheck(id: id).isMaintenance
     }
 
     /// Stands for the agent of a machine. There is none that could fail.

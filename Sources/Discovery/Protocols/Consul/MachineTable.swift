@@ -9,6 +9,7 @@ struct MachineTable {
         let zone: String
         /// False for a machine with nothing but a node of the registry.
         var isInUse = false
+        fileprivate var isDescribed = false
         fileprivate var hasAgent = false
         fileprivate var ownChecks: [String: HealthCheck] = [:]
         /// The exclusive or of the digests of its services.
@@ -35,7 +36,11 @@ struct MachineTable {
     mutating func add(_ entry: ConsulEntry) {
         update(entry.node, in: entry.zone) { row in
             row.isInUse = true
+            // ACLs may hide the records themselves.
+            for check in entry.isAway ? [] : entry.machineChecks { row.ownChecks[check.id] = check }
             guard entry.hasAgent else { return }
+            // Any team can name a node in the catalog, with any address.
+            if !row.isDescribed { row.node = entry.node }
             row.hasAgent = true
             var service = entry.service
             service.index = 1
@@ -51,7 +56,7 @@ struct MachineTable {
             guard instance.key.isOfMachine else { return }
             row.isInUse = true
             for check in HealthCheck.all(ofRecord: instance) { row.ownChecks[check.id] = check }
-            if instance.describesMachine { row.node = node }
+            if instance.describesMachine { (row.node, row.isDescribed) = (node, true) }
         }
         return true
     }

@@ -108,7 +108,7 @@ final class Gateway {
             let admission = try admit(next, of: request, entry, &entered, &batch)
             if case .submitted = admission { batch.inputs += renewals.map(Input.heard) }
             return admission
-        case .writes(let first, let rest):
+        case .writes(let first, let rest, let ending):
             let mark = batch.mark
             for write in rest {
                 var operation = write.operation(in: &batch)
@@ -118,7 +118,8 @@ final class Gateway {
             let next = Decoded.operation(first.operation(in: &batch))
             let admission = try admit(next, of: request, entry, &entered, &batch)
             entered.sequel = Sequel(
-                writes: rest[...], author: Array(request.remoteAddress.utf8),
+                writes: rest[...], ending: ending?.outcome,
+                author: Array(request.remoteAddress.utf8),
                 channel: Channel(id: request.watchConnection(), source: request.clientBits))
             return admission
         case .blocking(let watched, let query, let encoder):
@@ -281,7 +282,9 @@ final class Gateway {
 
     /// Responds to a request of this loop, unless it is over.
     func deliver(_ outcome: Outcome, to ticket: Ticket) {
-        if let request = pending.remove(ticket) { finish(request, with: outcome) }
+        guard let request = pending.remove(ticket) else { return }
+        guard let sequel = request.sequel else { return finish(request, with: outcome) }
+        finish(request, with: sequel.replacing(outcome))
     }
 
     /// Takes a response that `LargeResponses` has encoded.

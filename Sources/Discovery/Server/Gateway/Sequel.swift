@@ -10,13 +10,22 @@ final class Sequel {
 
     private var kind: Kind
     private var wait: (latest: Int64, hold: Int64) = (0, 0)
+    private var ending: Outcome?
 
-    init(writes: ArraySlice<Write>, author: [UInt8], channel: Channel) {
+    init(writes: ArraySlice<Write>, ending: Outcome?, author: [UInt8], channel: Channel) {
+        self.ending = ending
         kind = .writes(writes, author: author, channel)
     }
 
     init(watching watched: Watched, _ query: any BlockingQuery, isCompressed: Bool) {
         kind = .blocking(watched, query, isCompressed: isCompressed)
+    }
+
+    /// The outcome to encode in place of that of the last operation.
+    func replacing(_ outcome: Outcome) -> Outcome {
+        if case .refused = outcome { return outcome }
+        guard case .writes(let rest, _, _) = kind, rest.isEmpty else { return outcome }
+        return ending ?? outcome
     }
 
     /// Returns the head to respond with, or nil if `operation` is to follow.
