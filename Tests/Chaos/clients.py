@@ -127,4 +127,7 @@ class Eureka:
 
     def hold(self, is_on: bool) -> None:
         path = f"/eureka/apps/{APP.upper()}/{self.instance.name}/status"
-        self.connection.json("PUT" if is_on else "DELETE", f"{path}?value=OUT_OF_SERVICE")
+        if is_on:
+            self.connection.json("PUT", f"{path}?value=OUT_OF_SERVICE")
+        else:
+            self.connection.json("DELETE", path)
