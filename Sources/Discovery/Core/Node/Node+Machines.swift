@@ -16,30 +16,22 @@ extension Node {
         }
     }
 
-    /// The name of a node stands for the address of its machine, also after the node has gone.
-    private mutating func host(named name: [UInt8], env: [UInt8]) -> ArraySlice<UInt8> {
-        if let node = registry.slots(of: name, in: watches.nodesAppKey).first {
-            return registry[node].content.unpacked.addrs.first.flatMap { URLParts($0)?.host }
-                ?? name[...]
-        }
-        let machines = registry.machines
-        guard let slot = machines.instance(withAlias: name[...], env: env),
-            machines.services(of: name[...], env: env).isEmpty,
-            machines.records(of: name[...], env: env).isEmpty
-        else { return name[...] }
-        return ExternalIDs(registry[slot].content)?.machine ?? name[...]
-    }
-
+    /// The name of a node stands for the address of its machine. Once the node has gone, it finds
+    /// only the instances that have it as their alias: any client can write one.
     mutating func lookUp(
         machine name: [UInt8], env: [UInt8], _ result: inout LookupResult,
         _ admits: (AppKey) -> Bool
     ) {
-        let host = host(named: name, env: env)
+        let node = registry.slots(of: name, in: watches.nodesAppKey).first
+        let address = node.flatMap { registry[$0].content.unpacked.addrs.first }
+        let (host, machines) = (
+            address.flatMap { URLParts($0)?.host } ?? name[...], registry.machines
+        )
         result.machine = Array(host)
         let slots =
-            registry.machines.services(of: host, env: env)
-            + registry.machines.records(of: host, env: env)
-        for slot in slots where admits(registry[slot].key.app) {
+            machines.services(of: host, env: env) + machines.records(of: host, env: env)
+            + machines.instances(withAlias: name[...], env: env)
+        for slot in Set(slots).sorted() where admits(registry[slot].key.app) {
             result.instances.append(registry[slot])
         }
     }

@@ -23,8 +23,8 @@ struct MachineIndex {
         records[name(host, env)]?.sorted() ?? []
     }
 
-    func instance(withAlias alias: ArraySlice<UInt8>, env: [UInt8]) -> Slot? {
-        aliases[name(alias, env)]?.min()
+    func instances(withAlias alias: ArraySlice<UInt8>, env: [UInt8]) -> [Slot] {
+        aliases[name(alias, env)]?.sorted() ?? []
     }
 
     /// `old` is nil for a new instance, and `new` for one that goes.

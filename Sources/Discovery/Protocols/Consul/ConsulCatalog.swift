@@ -158,11 +158,9 @@ struct ConsulCatalog {
             if let checkID { return [try cancel(check: checkID, machine, found)] }
             // The services go first, or they would be up for a moment without their machine's
             // checks.
-            let (services, checks) = (
-                machine.instances.filter { !$0.key.isOfMachine },
-                machine.instances.filter { $0.key.isOfMachine && !$0.describesMachine }
-            )
-            return (services + checks).map { .cancel($0.key) } + [try machine.remove("")]
+            let keys = machine.instances.map(\.key)
+            let ordered = keys.filter { !$0.isOfMachine } + keys.filter(\.isOfMachine)
+            return ordered.map { .cancel($0) } + [try machine.remove("")]
         }
     }
 

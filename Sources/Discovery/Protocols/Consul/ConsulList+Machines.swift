@@ -72,14 +72,6 @@ extension ConsulList {
         return Summary(digest: body.append(value), isBlank: entries.isEmpty)
     }
 
-    /// The name itself, unless it is that of a node which has gone.
-    private func host(among instances: [Instance]) -> String {
-        if instances.contains(where: { $0.isRegistered(at: name) }) { return name }
-        let aliased = instances.first { $0.content.text(for: ExternalIDs.aliasKey) == name }
-        let host = aliased.flatMap { ExternalIDs($0.content)?.hosts.last }
-        return host.map { String(decoding: $0, as: UTF8.self) } ?? name
-    }
-
     /// A machine has what it has registered, and what is at its address. Of machines with one name,
     /// that in the node's zone is meant.
     private func machine(among instances: [Instance]) -> (MachineTable.Row?, [ConsulEntry]) {
@@ -87,8 +79,12 @@ extension ConsulList {
             !$0.isFromConsul && $0.key.packed[$0.key.hostname.range].elementsEqual(name.utf8)
         }
         let host =
-            named.lazy.compactMap(ConsulNode.init(of:)).first?.address ?? host(among: instances)
-        let all = named + instances.filter { $0.isRegistered(at: host) }
+            named.lazy.compactMap(ConsulNode.init(of:)).first?.address ?? name
+        let all =
+            named
+            + instances.filter {
+                $0.isRegistered(at: host) || $0.content.text(for: ExternalIDs.aliasKey) == name
+            }
         let isHere = agent != nil || all.contains { $0.zone == self.zone }
         let zone = isHere ? self.zone : all.first?.zone ?? self.zone
         let zoneName = String(decoding: zone, as: UTF8.self)
