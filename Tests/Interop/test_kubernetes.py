@@ -99,6 +99,12 @@ def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
     settle()
 
 
+def test_scaling_keeps_the_stores_and_the_guide_names_their_claims():
+    assert set(STATEFUL_SET["persistentVolumeClaimRetentionPolicy"].values()) == {"Retain"}
+    claim = STATEFUL_SET["volumeClaimTemplates"][0]["metadata"]["name"]
+    assert f"delete pvc {claim}-discovery-" in (ROOT / "docs/guides/kubernetes.md").read_text()
+
+
 def test_every_port_for_clients_is_served_admitted_and_documented():
     def ports(items, name, number):
         return {(each[name], each.get("protocol", "TCP"), each.get(number)) for each in items}

@@ -9,9 +9,9 @@ spec:
   podManagementPolicy: Parallel
   # Time for clients to learn a new pod's address before the next pod goes.
   minReadySeconds: 10
-  # A store that has been away for over 30 days would bring cancelled instances back.
+  # With Delete, scaling to 0 would delete every store.
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   selector:
     matchLabels:
