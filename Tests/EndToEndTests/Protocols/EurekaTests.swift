@@ -235,6 +235,45 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains(line) })
         }
 
+        @Test(arguments: [
+            (#""securePort":{"enabled":false,"port":443}"#, #"under the key "$""#),
+            (#""securePort":{"$":1,"@enabled":"yes"}"#, "true or false"),
+            (#""leaseInfo":30"#, "instance.leaseInfo is 30; it must be an object"),
+            (#""metadata":"{}""#, "instance.metadata is"),
+            (#""homePageUrl":{}"#, "instance.homePageUrl is an object; it must be a text"),
+        ])
+        func `an optional value of the wrong type is logged`(member: String, line: String) throws {
+            #expect(try node.eureka("a", "," + member).status == 204)
+            #expect(eventually { node.child.errors.text.contains(line) })
+        }
+
+        @Test func `a port is enabled by 1, and not by 0`() throws {
+            for (flag, expected) in [(0, "false"), (1, "true")] {
+                let member = #","securePort":{"$":443,"@enabled":\#(flag)}"#
+                #expect(try node.eureka("a", member).status == 204)
+                let port = try node.eurekaJSON("instances/a")["instance"]["securePort"]
+                #expect(try port["@enabled"].string == expected)
+            }
+        }
+
+        @Test(arguments: [
+            ("127.0.0.2", "127.0.0.1", "/x interval=1h", "http://127.0.0.1:1/x interval=1h"),
+            ("127.0.0.2", "127.0.0.1", "tcp interval=1h", "tcp://127.0.0.1:1 interval=1h"),
+            ("127.0.0.1", "127.0.0.2", "/x", "/x"),
+        ])
+        func `a check stays on ipAddr, unless the register comes from hostName`(
+            name: String, address: String, check: String, held: String
+        ) throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols + NodeProcess.allowsLoopback)
+            let body = """
+                {"instance":{"app":"DEMO.APP","hostName":"\(name)","ipAddr":"\(address)","port":1,
+                "dataCenterInfo":{"name":"MyOwn"},"metadata":{"discovery.check":"\(check)"}}}
+                """
+            #expect(try node.send("POST", "/eureka/apps/DEMO.APP", body).status == 204)
+            let all = try node.get("/discovery/fetch/all").text
+            #expect(all.contains(#""discovery.check":"\#(held)""#), "\(all)")
+        }
+
         @Test func `a wrong instance is refused with its cause, and changes nothing`() throws {
             let bodies = [
                 ("", "the body"), ("{}", "instance is missing"),
@@ -254,10 +293,7 @@ extension SideBySideTests {
             }
             let members = [
                 (#""securePort":{"$":70000}"#, "instance.securePort is 70000; it must be a whole"),
-                (#""securePort":{"value":1}"#, #"under the key "$""#),
-                (#""securePort":{"$":1,"@enabled":"yes"}"#, "true or false"),
-                (#""leaseInfo":30"#, "instance.leaseInfo is 30; it must be an object"),
-                (#""vipAddress":["a"]"#, "instance.vipAddress is a list; it must be a text"),
+                (#""countryId":"x""#, "instance.countryId is"),
             ]
             for (member, cause) in members {
                 let reply = try node.eureka("a", "," + member)

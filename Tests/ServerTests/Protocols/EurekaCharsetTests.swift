@@ -19,6 +19,14 @@ import Testing
         #expect(try text("{é", [], type: latin) == "{é" && text("{", [0xE9], type: latin) == "{é")
     }
 
+    @Test func `a wrong label and stray bytes in JSON are only mistakes`() throws {
+        let xml = try BodyText.lenientUTF8(Array("<é".utf8), contentType: "a;charset=us-ascii")
+        #expect(xml.text == Array("<é".utf8) && xml.mistake != nil)
+        let json = try BodyText.lenientUTF8([0x7B, 0xE9], contentType: "")
+        #expect(json.text == Array("{\u{FFFD}".utf8) && json.mistake != nil)
+        #expect(throws: Rejection.self) { try BodyText.lenientUTF8([0x3C, 0xE9], contentType: "") }
+    }
+
     @Test func `bytes of another charset are refused with their place`() {
         let wrong = #expect(throws: Rejection.self) { try text("{\n é", [0xE9, 0x20]) }
         #expect(wrong?.message.hasPrefix("the body is not valid UTF-8: line 2, column 3") == true)

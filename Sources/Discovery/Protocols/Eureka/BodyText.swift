@@ -42,6 +42,27 @@ enum BodyText {
         return try convert(body, from: charset)
     }
 
+    /// As `utf8`, but takes what release 1.1 does, and says what is wrong with it: XML whose
+    /// `Content-Type` does not fit, and JSON with stray bytes.
+    static func lenientUTF8(_ body: [UInt8], contentType: String) throws(Rejection)
+        -> (text: [UInt8], mistake: String?)
+    {
+        do {
+            return (try utf8(body, contentType: contentType), nil)
+        } catch {
+            let text = body.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(body[3...]) : body
+            if text.first(where: { $0 > 0x20 }) == UInt8(ascii: "{") {
+                return (Array(String(decoding: text, as: UTF8.self).utf8), error.message)
+            }
+            let mistake = error
+            do {
+                return (try utf8(text, contentType: ""), mistake.message)
+            } catch {
+                throw mistake
+            }
+        }
+    }
+
     static func isXML(_ text: [UInt8]) -> Bool { text.first { $0 > 0x20 } == UInt8(ascii: "<") }
 
     /// In capitals.

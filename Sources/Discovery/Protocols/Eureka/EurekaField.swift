@@ -4,21 +4,42 @@ internal import DiscoveryWire
 /// A value in the body of a register, with its place for error messages.
 ///
 /// Clients send numbers and booleans as text too. In XML, an empty element is an empty text.
+/// An optional value of the wrong type counts as missing and is noted: release 1.1 takes it.
 struct EurekaField {
+    /// What is probably a mistake in one body.
+    final class Notes { var sentences: [String] = [] }
+
+    let notes: Notes
     let tree: JSONTree
     /// Such as `instance.leaseInfo.durationInSecs`; empty for the whole body.
     let path: String
 
-    init(body: JSONTree) { (tree, path) = (body, "") }
+    init(body: JSONTree) { self.init(body, path: "", notes: Notes()) }
 
-    private init(_ tree: JSONTree, path: String) { (self.tree, self.path) = (tree, path) }
+    private init(_ tree: JSONTree, path: String, notes: Notes) {
+        (self.tree, self.path, self.notes) = (tree, path, notes)
+    }
 
     subscript(name: String) -> EurekaField {
-        EurekaField(tree[name], path: path.isEmpty ? name : "\(path).\(name)")
+        EurekaField(tree[name], path: path.isEmpty ? name : "\(path).\(name)", notes: notes)
+    }
+
+    func requiredObject(_ name: String, _ expected: String) throws(Rejection) -> EurekaField {
+        let field = try required(name, expected)
+        guard field.tree.membersIfAny != nil else { throw field.wrong(mustBe: expected) }
+        return field
+    }
+
+    /// Without blanks around it, unless it has nothing else.
+    func requiredText(_ name: String, _ expected: String) throws(Rejection) -> String {
+        if let text = self[name].scalar, !text.isEmpty {
+            return text.trimmed.isEmpty ? text : text.trimmed
+        }
+        throw try required(name, expected).wrong(mustBe: expected)
     }
 
     /// The member, which has to be there. `expected` completes "it must be".
-    func required(_ name: String, _ expected: String) throws(Rejection) -> EurekaField {
+    private func required(_ name: String, _ expected: String) throws(Rejection) -> EurekaField {
         let field = self[name]
         guard field.isBlank else { return field }
         let found = tree.members.first { Self.meant(by: $0.name, among: [name]) != nil }
@@ -31,11 +52,13 @@ struct EurekaField {
         Rejection(Message.wrong(path, (isLeaf ? tree["$"] : tree).found, mustBe: expected))
     }
 
-    /// Sentences about the keys that are not known, but nearly one that is and that is missing.
+    func note(mustBe expected: String) { notes.sentences.append(wrong(mustBe: expected).message) }
+
+    /// Notes the keys that are not known, but nearly one that is and that is missing.
     /// Eureka ignores unknown keys, and newer clients have more.
-    func misspellings(known: [String], ignored: Set<String> = []) -> [String] {
+    func noteMisspellings(known: [String], ignored: Set<String> = []) {
         let missing = known.filter { tree[$0] == .null }
-        return tree.members.prefix(64).map(\.name)
+        notes.sentences += tree.members.prefix(64).map(\.name)
             .filter { !known.contains($0) && !ignored.contains($0) }
             .compactMap { name in
                 Self.meant(by: name, among: missing).map {
@@ -61,12 +84,12 @@ struct EurekaField {
     }
 
     /// Without blanks around it. Nil if it is missing or empty.
-    func text() throws(Rejection) -> String? {
-        if isBlank { return nil }
-        guard let text = scalar?.trimmed else { throw wrong(mustBe: "a text") }
-        return text.isEmpty ? nil : text
+    func text() -> String? {
+        if scalar == nil, !isBlank { note(mustBe: "a text") }
+        return (scalar?.trimmed).flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    /// Throws for a text or a number that does not fit.
     func number<Number: FixedWidthInteger>() throws(Rejection) -> Number? {
         // An object with attributes alone has no value.
         if isBlank || scalar?.trimmed.isEmpty == true
@@ -75,33 +98,34 @@ struct EurekaField {
         {
             return nil
         }
+        let expected = "a whole number up to \(Number.max)"
+        guard let digits = scalar?.filter({ !$0.isWhitespace }) else {
+            note(mustBe: expected + #", alone or under the key "$""#)
+            return nil
+        }
         // Some languages write every number with a point.
-        let digits = scalar?.trimmed ?? ""
         guard let number = Number(digits.dropLast(digits.hasSuffix(".0") ? 2 : 0)) else {
-            let form = tree.membersIfAny != nil && !isLeaf ? #", alone or under the key "$""# : ""
-            throw wrong(mustBe: "a whole number up to \(Number.max)\(form)")
+            throw wrong(mustBe: expected)
         }
         return number
     }
 
-    func flag() throws(Rejection) -> Bool? {
-        switch try text()?.lowercased() {
-        case nil: nil
-        case "true": true
-        case "false": false
-        default: throw wrong(mustBe: "true or false")
-        }
+    /// An unknown word is false, as in Java.
+    func flag() -> Bool? {
+        guard let word = text()?.lowercased() else { return nil }
+        if !["true", "1", "false", "0"].contains(word) { note(mustBe: "true or false") }
+        return word == "true" || word == "1"
     }
 
-    /// Itself, unless it is there and is no object.
-    func object() throws(Rejection) -> EurekaField {
-        guard isBlank || tree.membersIfAny != nil else { throw wrong(mustBe: "an object") }
+    /// Itself. What is no object has no members.
+    func object() -> EurekaField {
+        if !isBlank, tree.membersIfAny == nil { note(mustBe: "an object") }
         return self
     }
 
     /// Java marks an empty map with `@class`.
-    func map() throws(Rejection) -> [String: String] {
-        let pairs = try object().tree.members.filter { $0.name != "@class" && $0.name != "$" }
+    func map() -> [String: String] {
+        let pairs = object().tree.members.filter { $0.name != "@class" && $0.name != "$" }
             .map { ($0.name, $0.value.scalarText ?? ($0.value == .null ? "" : $0.value.json)) }
         return Dictionary(pairs) { $1 }
     }

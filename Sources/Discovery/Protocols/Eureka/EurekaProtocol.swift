@@ -72,8 +72,9 @@ private struct EurekaRoutes {
             },
             write("register", .post, "apps/{app}", .register) { request, path throws(Rejection) in
                 let type = request.text(of: "Content-Type") ?? ""
+                let caller = IPAddress(request.clientAddress)
                 return try request.withBody { body throws(Rejection) in
-                    try decoder.register(path, body: body, contentType: type)
+                    try decoder.register(path, body: body, contentType: type, caller: caller)
                 }
             },
             write("cancel", .delete, instance, .cancel) { _, path throws(Rejection) in

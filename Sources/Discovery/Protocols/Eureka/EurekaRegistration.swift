@@ -28,54 +28,55 @@ struct EurekaRegistration {
 
     /// `app`: the name in the path, in lower case.
     init(body: Span<UInt8>, contentType: String, app: String) throws(Rejection) {
-        let text = try BodyText.utf8(body.copied, contentType: contentType)
+        let (text, mistake) = try BodyText.lenientUTF8(body.copied, contentType: contentType)
         let tree =
             BodyText.isXML(text)
             ? try XMLReader.read(text.span, valuesMax: Self.valuesMax)
             : try JSONTree.read(
                 text.span, "the body", valuesMax: Self.valuesMax)
         let form = #"the root of the body, as in {"instance": {...}} or <instance>"#
-        try self.init(EurekaField(body: tree).required("instance", form).object(), app: app)
+        let root = EurekaField(body: tree)
+        if let mistake { root.notes.sentences.append(mistake) }
+        try self.init(root.requiredObject("instance", form), app: app)
     }
 
     private init(_ instance: EurekaField, app: String) throws(Rejection) {
         let expected = "the app in the path, \(Message.quote(app.uppercased()))"
-        guard try instance.required("app", expected).text()?.lowercased() == app else {
+        guard try instance.requiredText("app", expected).lowercased() == app else {
             throw instance["app"].wrong(mustBe: expected)
         }
         record = EurekaRecord(
-            hostName: try instance.required("hostName", Self.hostForm).text() ?? "",
-            ipAddr: try instance.required("ipAddr", "an IP address").text() ?? "")
-        let center = try instance.required("dataCenterInfo", "an object with a name").object()
-        let centerName = try center.required("name", "MyOwn or Amazon").text() ?? ""
+            hostName: try instance.requiredText("hostName", Self.hostForm),
+            ipAddr: try instance.requiredText("ipAddr", "an IP address"))
+        let center = try instance.requiredObject("dataCenterInfo", "an object with a name")
+        let centerName = try center.requiredText("name", "MyOwn or Amazon")
         // Java reads the name as an enum, and fails on a whole list for any other.
         record.dataCenter = ["Amazon", "Netflix"].contains(centerName) ? centerName : "MyOwn"
-        let centerMetadata = try center["metadata"].map()
+        let centerMetadata = center["metadata"].map()
         record.dataCenterMetadata = centerMetadata.isEmpty ? nil : centerMetadata
         let name =
-            try instance["instanceId"].text()
+            instance["instanceId"].text()
             ?? (centerName == "Amazon" ? centerMetadata["instance-id"] : nil) ?? record.hostName
         id = try Parameters([("instance.instanceId", name)]).name("instance.instanceId")
         if id.isEmpty { throw instance["instanceId"].wrong(mustBe: "a text") }
-        let sent = EurekaStatus(rawValue: try instance["status"].text()?.uppercased() ?? "UP")
+        let sent = EurekaStatus(rawValue: instance["status"].text()?.uppercased() ?? "UP")
         status = sent ?? .unknown
         let spellings = [
-            try instance["overriddenStatus"].text(), try instance["overriddenstatus"].text(),
+            instance["overriddenStatus"].text(), instance["overriddenstatus"].text(),
         ]
         let given = spellings[0] ?? spellings[1]
         override = given.flatMap(EurekaStatus.init).flatMap { $0 == .unknown ? nil : $0 }
         dirtyTime = try instance["lastDirtyTimestamp"].number()
-        metadata = try instance["metadata"].map()
+        metadata = instance["metadata"].map()
         try Self.refuseReserved(metadata.keys)
-        for key in EurekaRecord.textKeys { record.texts[key] = try instance[key].text() }
-        if sent == nil {
-            warnings.append(instance["status"].wrong(mustBe: EurekaStatus.choice).message)
-        }
-        warnings += instance.misspellings(known: Self.keys, ignored: Self.otherKeys)
+        for key in EurekaRecord.textKeys { record.texts[key] = instance[key].text() }
+        if sent == nil { instance["status"].note(mustBe: EurekaStatus.choice) }
+        instance.noteMisspellings(known: Self.keys, ignored: Self.otherKeys)
         if !InstanceFacts.isHost(record.hostName) {
-            warnings.append(instance["hostName"].wrong(mustBe: Self.hostForm).message)
+            instance["hostName"].note(mustBe: Self.hostForm)
         }
         try readNumbers(instance)
+        warnings = instance.notes.sentences
         if !record.port.isEnabled, !record.securePort.isEnabled {
             warnings.append("neither instance.port nor instance.securePort is an enabled number")
         }
@@ -86,23 +87,23 @@ struct EurekaRegistration {
         record.securePort =
             try port(instance["securePort"], isUsuallyOn: false) ?? record.securePort
         record.countryId = try instance["countryId"].number() ?? 1
-        let lease = try instance["leaseInfo"].object()
+        let lease = instance["leaseInfo"].object()
         if let seconds: Int32 = try lease["renewalIntervalInSecs"].number(), seconds > 0 {
             record.renewalSeconds = seconds
         }
         if let seconds: Int32 = try lease["durationInSecs"].number(), seconds > 0 {
             record.leaseSeconds = seconds
         }
-        warnings += lease.misspellings(known: ["renewalIntervalInSecs", "durationInSecs"])
+        lease.noteMisspellings(known: ["renewalIntervalInSecs", "durationInSecs"])
     }
 
-    private mutating func port(_ field: EurekaField, isUsuallyOn: Bool) throws(Rejection)
+    private func port(_ field: EurekaField, isUsuallyOn: Bool) throws(Rejection)
         -> EurekaRecord.Port?
     {
         guard let port: UInt16 = try field.number() else { return nil }
-        warnings += field.misspellings(known: ["@enabled"])
+        field.noteMisspellings(known: ["@enabled"])
         return EurekaRecord.Port(
-            number: port, isEnabled: try field["@enabled"].flag() ?? isUsuallyOn)
+            number: port, isEnabled: field["@enabled"].flag() ?? isUsuallyOn)
     }
 
     /// Clients may declare checks, but the other keys under `discovery.` are the node's.
@@ -115,7 +116,8 @@ struct EurekaRegistration {
     }
 
     /// `override`: one that the register brings.
-    func content(override: EurekaStatus?, _ context: ProtocolContext) throws(Rejection)
+    func content(override: EurekaStatus?, caller: IPAddress?, _ context: ProtocolContext)
+        throws(Rejection)
         -> InstanceContent
     {
         guard let host else {
@@ -124,9 +126,7 @@ struct EurekaRegistration {
                     "instance.ipAddr", Message.quote(record.ipAddr),
                     mustBe: "an IP address, unless hostName is one or a host name"))
         }
-        let urls = [("https", record.securePort), ("http", record.port)]
-            .filter { $1.isEnabled && $1.number > 0 }
-            .map { InstanceFacts.url(scheme: $0, host: host, port: $1.number) }
+        let urls = urls(at: host)
         let own: [InstanceContent.Entry] = [
             .init(EurekaRecord.key, json: record), .init(Declarations.leaseKey, "\(leaseSeconds)s"),
             .init(EurekaRecord.statusKey, status == .up ? "" : status.rawValue),
@@ -137,7 +137,32 @@ struct EurekaRegistration {
             region: Array(context.node.region.utf8),
             version: (metadata["version"] ?? "").unicodeScalars.prefix(250).flatMap(\.utf8),
             addrs: (urls.isEmpty ? [host] : urls).map { Array($0.utf8) },
-            metadata: metadata.map { .init($0, $1) } + own.filter { !$0.value.isEmpty })
+            metadata: metadata(at: host, caller: caller).map { .init($0, $1) }
+                + own.filter { !$0.value.isEmpty })
+    }
+
+    private func urls(at host: String) -> [String] {
+        [("https", record.securePort), ("http", record.port)]
+            .filter { $1.isEnabled && $1.number > 0 }
+            .map { InstanceFacts.url(scheme: $0, host: host, port: $1.number) }
+    }
+
+    /// A check without a host means `ipAddr`, unless the register comes from `host`: the node
+    /// would refuse it at an address that it may not call.
+    private func metadata(at host: String, caller: IPAddress?) -> [String: String] {
+        guard host != record.ipAddr, IPAddress(host) != caller,
+            InstanceFacts.isHost(record.ipAddr), let url = urls(at: record.ipAddr).first
+        else { return metadata }
+        var result = metadata
+        for (key, value) in metadata where (key + ".").hasPrefix(Declarations.checkKey + ".") {
+            let check = value.drop(while: \.isWhitespace)
+            if check.hasPrefix("/") {
+                result[key] = url + check
+            } else if check.prefix(while: { !$0.isWhitespace }) == "tcp" {
+                result[key] = "tcp\(url.drop { $0 != ":" })\(check.dropFirst(3))"
+            }
+        }
+        return result
     }
 
     /// Eureka in effect waits twice the duration, so settings that leave no room for a lost

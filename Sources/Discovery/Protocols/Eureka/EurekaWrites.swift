@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Decodes Eureka's writes. They name no zone, so an instance stays in that of the node where it
@@ -13,7 +14,9 @@ struct EurekaWrites {
             .app()
     }
 
-    func register(_ path: Parameters, body: Span<UInt8>, contentType: String = "") throws(Rejection)
+    func register(
+        _ path: Parameters, body: Span<UInt8>, contentType: String = "", caller: IPAddress? = nil
+    ) throws(Rejection)
         -> Decoded
     {
         let app = try app(path)
@@ -29,7 +32,8 @@ struct EurekaWrites {
             let isForcedUp = (old.map(EurekaStatus.override) ?? sent.override) == .up
             let registration = Registration(
                 key: try Self.key(of: found),
-                content: try sent.content(override: old == nil ? sent.override : nil, context),
+                content: try sent.content(
+                    override: old == nil ? sent.override : nil, caller: caller, context),
                 status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
         }
