@@ -123,7 +123,10 @@ import Testing
                     CheckHop.redirectsMax, RedirectBudget.totalMax, RedirectBudget.tlsCost,
                     RedirectBudget.perTargetMax,
                 ],
-                "addresses of a name": [CheckRunner.addressesMax, NameCache.threadsMax],
+                "addresses of a name": [
+                    CheckRunner.addressesMax, LookupQueue<Void>.threadsMax,
+                    LookupQueue<Void>.threadsPerPartyMax, CheckRunner.nameSeconds,
+                ],
                 "bytes of a response": [
                     PortProbe.headBytesMax >> 10, PortProbe.bodyBytesMax >> 10,
                 ],

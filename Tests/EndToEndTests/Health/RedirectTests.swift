@@ -35,14 +35,25 @@ extension SideBySideTests {
             ("127.0.0.2:1", "checks.allow must have 127.0.0.2"),
             ("127.2:1", "checks.allow must have 127.0.0.2"), ("localhost:OWN", "the node's own"),
         ])
-        func `a redirect is judged like a check, and lets nothing in`(host: String, cause: String)
+        func `a redirect is judged like a check, and a barred one is no failure`(
+            host: String, cause: String
+        )
             throws
         {
             let node = try NodeProcess(settings)
             let service = try redirecting(to: "//" + host.replacing("OWN", with: "\(node.port)"))
             #expect(try register(#""HTTP":"\#(service.url)""#, at: node).status == 200)
             #expect(try eventually { try node.get("/v1/health/checks/web").text.contains(cause) })
-            #expect(try node.get("/v1/health/service/web?passing").text == "[]")
+            #expect(try node.get("/v1/health/service/web?passing").text != "[]")
+        }
+
+        @Test func `a redirect to a login page ends a critical state`() throws {
+            let (node, service) = (try NodeProcess(settings), try CheckedService(status: 503))
+            #expect(try node.register("a", at: service.url, check: "/ interval=1s").code == 0)
+            #expect(try eventually { try node.upHosts == [] })
+            service.answer("HTTP/1.1 302 Found\r\nLocation: //127.0.0.2:1/login\r\n\r\n")
+            #expect(try eventually { try node.upHosts == ["a"] })
+            #expect(try node.mark().contains("which is not called: checks.allow must have"))
         }
 
         @Test func `a redirect has the time-out of its check`() throws {

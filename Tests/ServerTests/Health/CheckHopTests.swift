@@ -63,11 +63,33 @@ import Testing
         #expect(CheckHop(post.check, headers: []) == nil)
     }
 
+    @Test func `an obstacle skips only the first request`() throws {
+        let first = try hop("http://h/")
+        #expect(first.conclusion(from: first.result(barredBy: "x")) == .skipped("x"))
+        let next = try first.following(302, to: Array("//g".utf8))
+        let expected = "redirects to http://g, which is not called: x"
+        #expect(next.conclusion(from: next.result(barredBy: "x")) == .inconclusive(expected))
+    }
+
     @Test func `redirects are bounded for each target, and in all`() {
         var budget = RedirectBudget()
-        #expect((0..<999).count { _ in budget.admits("a", overTLS: false, at: 0) } == 200)
-        #expect((0..<999).count { budget.admits("\($0)", overTLS: true, at: 1) } == 192)
-        let isAdmittedLater = budget.admits("a", overTLS: true, at: 1_000_000_000)
+        let toOne = (0..<255).count { budget.admits("a", from: [UInt8($0)], overTLS: false, at: 0) }
+        let toMany = (0..<255).count {
+            budget.admits("\($0)", from: [UInt8($0)], overTLS: true, at: 1)
+        }
+        #expect(toOne == 200 && toMany == 192)
+        let isAdmittedLater = budget.admits("a", from: [], overTLS: true, at: 1_000_000_000)
         #expect(isAdmittedLater)
+    }
+
+    @Test(arguments: [1, 5], [true, false])
+    func `busy sources leave redirects to another`(sources: Int, isOneTarget: Bool) {
+        var budget = RedirectBudget()
+        for index in 0..<9_999 {
+            let (target, source) = (isOneTarget ? "a" : "\(index)", [UInt8(index % sources)])
+            _ = budget.admits(target, from: source, overTLS: !isOneTarget, at: 0)
+        }
+        let admitted = (0..<10).count { _ in budget.admits("a", from: [9], overTLS: false, at: 0) }
+        #expect(admitted == 10)
     }
 }

@@ -18,6 +18,8 @@ final class MessageGateway {
         let start: UInt64
         /// The host names that it may still wait for; nil before their lookups have begun.
         var awaited: [String]?
+        /// The app that it asks for, once that is found.
+        var app: AppKey?
     }
 
     let hosts: HostAddresses
@@ -115,6 +117,8 @@ final class MessageGateway {
             }
             let ticket = Ticket(loop: loop.index, message: pending.count)
             batch.inputs.append(.requested(RequestID(ticket.rawValue), query))
+            var message = message
+            message.app = message.app ?? app
             pending.append(message)
             return nil
         } catch {
@@ -126,7 +130,9 @@ final class MessageGateway {
     /// Nil if the message waits for the system's resolver.
     private func resolve(_ names: [String], for message: Message) -> MessageFinding? {
         var message = message
-        if message.awaited == nil { for name in names { hosts.refresh(name) } }
+        if message.awaited == nil, let app = message.app {
+            for name in names { hosts.refresh(name, for: .app(app)) }
+        }
         var awaited = message.awaited ?? names
         while parked.count < Self.parkedMax, let name = awaited.last {
             if let deadline = hosts.deadline(for: name) {

@@ -45,6 +45,12 @@ struct CheckHop {
     /// Names the target in evidence. The path of a redirect may hold a token.
     var origin: String { String("\(check.kind.rawValue)://\(check.hostHeader)".prefix(60)) }
 
+    /// The result of this request if the node may not or cannot ever send it. Behind a redirect the
+    /// service has answered, and a skipped run would keep it critical for good.
+    func result(barredBy obstacle: String) -> CheckRun.Result {
+        count == 0 ? .skipped(obstacle) : .inconclusive("is not called: \(obstacle)")
+    }
+
     /// The result of the run, if this request is its last.
     func conclusion(from result: CheckRun.Result) -> CheckRun.Result {
         if count == 0 { return result }

@@ -24,6 +24,9 @@ final class CheckRunner {
 
     /// Further addresses of a name are not tried.
     static let addressesMax = 3
+    /// How long the first request waits for its name, while it holds a place among the runs.
+    /// Enough for a resolver whose first two name servers are down.
+    static let nameSeconds = 15
 
     init(loop: EventLoop, policy: ProbePolicy) {
         (self.loop, self.policy) = (loop, policy)
@@ -48,22 +51,33 @@ final class CheckRunner {
         }
         // Without a source, the name would mean this node's machine.
         if check.host == "localhost" {
-            return finish(flight, .skipped("this node does not know where the register came from"))
+            let obstacle = "this node does not know where the register came from"
+            return finish(flight, flight.hop.result(barredBy: obstacle))
         }
-        var isWaiting = true
-        names.resolve(check.host) { [self] found in
-            guard exchange(&isWaiting, with: false) else { return }
+        let source = flight.run.source
+        let party: LookupParty =
+            flight.hop.count == 0 ? .checks(source: source) : .redirects(source: source)
+        let ticket = names.resolve(check.host, for: party) { [self] found in
             switch found {
             case .success([]): finish(flight, .silent("is not reached: the name has no address"))
             case .success(let addresses): admit(flight, at: addresses)
-            case .failure(let failure): finish(flight, .skipped("\(failure)"))
+            case .failure(let failure): finish(flight, unresolved: "\(failure)")
             }
         }
-        guard isWaiting, let deadline = flight.deadline else { return }
-        loop.at(deadline) { [self] in
-            guard exchange(&isWaiting, with: false) else { return }
-            finish(flight, .skipped("the name is not resolved in time"))
+        guard let ticket else { return }
+        let patience = UInt64(Self.nameSeconds) * 1_000_000_000
+        loop.at(flight.deadline ?? loop.monotonicNanoseconds + patience) { [self] in
+            if names.cancel(ticket) {
+                finish(flight, unresolved: "the name is not resolved in time")
+            }
         }
+    }
+
+    /// The service's own name has resolved before, so its failure is the node's passing trouble.
+    /// Another one may be unknown here for good.
+    private func finish(_ flight: Flight, unresolved reason: String) {
+        let isOwn = flight.hop.check.host == flight.run.check.host
+        finish(flight, isOwn ? .skipped(reason) : flight.hop.result(barredBy: reason))
     }
 
     /// The addresses that are judged are those that are called: nothing resolves the name again.
@@ -75,11 +89,12 @@ final class CheckRunner {
         let allowed = zip(addresses, objections).filter { $1 == nil }.map(\.0)
         guard let first = allowed.first else {
             let objection = objections.compactMap(\.self).first
-            return finish(flight, .skipped(objection ?? "it has no address"))
+            return finish(flight, flight.hop.result(barredBy: objection ?? "it has no address"))
         }
         if flight.hop.count > 0,
             !budget.admits(
-                "\(first) \(check.port)", overTLS: check.usesTLS, at: loop.monotonicNanoseconds)
+                "\(first) \(check.port)", from: flight.run.source, overTLS: check.usesTLS,
+                at: loop.monotonicNanoseconds)
         {
             return finish(flight, .skipped("the node follows too many redirects a second"))
         }

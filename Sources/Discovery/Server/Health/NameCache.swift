@@ -11,12 +11,8 @@ final class NameCache {
     /// Forgotten all at once at `end`, monotonic. So only names that are in use take memory.
     private var known: [String: Addresses] = [:]
     private var end: UInt64 = 0
-    private var waiters: [String: [(Addresses) -> Void]] = [:]
-    /// Names for which no thread was free, the oldest first.
-    private var queued: [String] = []
+    private var queue = LookupQueue<(Addresses) -> Void>()
 
-    /// Leaves most threads to the names of other nodes.
-    static let threadsMax = 8
     private static let nanoseconds: UInt64 = 10_000_000_000
 
     /// `owner` finds this cache again when a thread has a result for it.
@@ -24,33 +20,42 @@ final class NameCache {
         (self.loop, self.owner) = (loop, owner)
     }
 
-    func resolve(_ name: String, then waiter: @escaping (Addresses) -> Void) {
+    /// Nil if the waiter has been called already.
+    func resolve(_ name: String, for party: LookupParty, then waiter: @escaping (Addresses) -> Void)
+        -> LookupTicket?
+    {
         if loop.monotonicNanoseconds >= end {
             (known, end) = ([:], loop.monotonicNanoseconds + Self.nanoseconds)
         }
-        if let addresses = known[name] { return waiter(addresses) }
-        let isNew = waiters[name] == nil
-        waiters[name, default: []].append(waiter)
-        guard isNew else { return }
-        if waiters.count - queued.count > Self.threadsMax {
-            queued.append(name)
-        } else {
-            start(name)
+        if let addresses = known[name] {
+            waiter(addresses)
+            return nil
         }
+        let ticket = queue.add(waiter, for: name, of: party)
+        startLookups()
+        return ticket
     }
 
-    private func start(_ name: String) {
-        let isStarted = NameLookup.addresses(of: name) { [handle = loop.handle, owner] found in
-            handle.tell {
-                owner($0)?.resolved(name, found.map { $0.compactMap(IPAddress.init) })
+    /// The waiter will not be called. False if it has been.
+    @discardableResult func cancel(_ ticket: LookupTicket) -> Bool { queue.cancel(ticket) }
+
+    /// Results come in a later turn, so that no waiter is called before it has its ticket.
+    private func startLookups() {
+        while let name = queue.next() {
+            let report: @Sendable (Addresses) -> Void = { [handle = loop.handle, owner] found in
+                handle.tell { owner($0)?.resolved(name, found) }
             }
+            let isStarted = NameLookup.addresses(of: name) { found in
+                report(found.map { $0.compactMap(IPAddress.init) })
+            }
+            if !isStarted { report(.failure(.cannotResolve(reason: "no thread is free"))) }
         }
-        if !isStarted { resolved(name, .failure(.cannotResolve(reason: "no thread is free"))) }
     }
 
     private func resolved(_ name: String, _ addresses: Addresses) {
         known[name] = addresses
-        for waiter in waiters.removeValue(forKey: name) ?? [] { waiter(addresses) }
-        if !queued.isEmpty { start(queued.removeFirst()) }
+        let hasFailed = if case .failure = addresses { true } else { false }
+        for waiter in queue.finish(name, hasFailed: hasFailed) { waiter(addresses) }
+        startLookups()
     }
 }
