@@ -59,6 +59,7 @@ extension SideBySideTests {
             let held = try hold(target, try node.latest(), at: node)
             #expect(try node.register("b").code == 0)
             #expect(try held.reply(within: 20).json.list.count == 2)
+            #expect(try node.get(target + "&index=1.798307658289e%2B18").json.list.count == 2)
             let outdated = "\(target)&index=\(try node.latest() - (1 << 21) + 1)"
             #expect(try seconds { _ = try node.get(outdated) } >= 0.4)
         }

@@ -14,7 +14,7 @@ struct ConsulIndex: Comparable {
     private static let hashCount: Int64 = 1_000
 
     private var tick: Int64
-    /// Even if the response lists no service.
+    /// An even number if the response lists no service.
     private let hash: Int64
 
     init(_ value: Int64) { (tick, hash) = value.quotientAndRemainder(dividingBy: Self.hashCount) }

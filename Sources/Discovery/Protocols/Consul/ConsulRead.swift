@@ -99,6 +99,8 @@ struct ConsulRead {
     /// Clients begin with 0 or 1. Neither names a list.
     private static func index(_ query: Parameters) throws(Rejection) -> Int64 {
         let text = query.text("index") ?? "0"
+        // So LuaJIT prints an index of release 1.1.
+        if text.hasSuffix("e+18"), Double(text) != nil { return 0 }
         guard let index = UInt64(text) else {
             throw Rejection("Invalid index: it must be a whole number, got \(Message.quote(text))")
         }
