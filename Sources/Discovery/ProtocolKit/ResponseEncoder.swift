@@ -40,6 +40,20 @@ package final class AnyEncoder: Hashable, Sendable {
     package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
 }
 
+/// Lets the held queries of one loop share equal encoders.
+package final class EncoderPool {
+    private static let countMax = 256
+
+    private var encoders: Set<AnyEncoder> = []
+
+    package init() {}
+
+    package func shared(_ base: some ResponseEncoder) -> AnyEncoder {
+        if encoders.count == Self.countMax { encoders = [] }
+        return encoders.insert(AnyEncoder(base)).memberAfterInsert
+    }
+}
+
 extension Equatable {
     /// False for a value of another type.
     package func isEqual(to other: any Equatable) -> Bool { self == other as? Self }

@@ -68,32 +68,36 @@ struct ConsulRead {
         list.filter = try query.filter(for: selectors)
     }
 
-    func decoded(_ batch: inout Batch) -> Decoded {
+    func decoded(_ batch: inout Batch, _ encoders: EncoderPool) -> Decoded {
         // A client that has a list must hear when the last instance of a zone without nodes goes.
-        if isOwnZone || index > 0 { return resolved(&batch) }
+        if isOwnZone || index > 0 { return resolved(&batch, encoders) }
         return .lookup(.node) { found, batch in
             var read = self
             read.list.isZoneUnknown = !found.zones.contains { $0.utf8.elementsEqual(list.zone) }
-            return read.resolved(&batch)
+            return read.resolved(&batch, encoders)
         }
     }
 
-    private func resolved(_ batch: inout Batch) -> Decoded {
-        guard let app else { return read(.catalog(env: list.env), &batch) }
+    private func resolved(_ batch: inout Batch, _ encoders: EncoderPool) -> Decoded {
+        guard let app else { return read(.catalog(env: list.env), &batch, encoders) }
         let isOwn = list.name.lowercased() == ConsulEntry.ownName
         let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
-        return .lookup(.app([app])) { found, batch in read(.app(found.app ?? absent), &batch) }
+        return .lookup(.app([app])) { found, batch in
+            read(.app(found.app ?? absent), &batch, encoders)
+        }
     }
 
-    private func read(_ watched: Watched, _ batch: inout Batch) -> Decoded {
+    private func read(_ watched: Watched, _ batch: inout Batch, _ encoders: EncoderPool) -> Decoded
+    {
         if index == 0 {
-            return .operation(.query(watched.query(hold: hold, in: &batch)), AnyEncoder(list))
+            return .operation(.query(watched.query(hold: hold, in: &batch)), encoders.shared(list))
         }
         if index >= ConsulIndex.limit {
-            return .blocking(watched, TimestampWait(known: index, hold: hold), AnyEncoder(list))
+            return .blocking(
+                watched, TimestampWait(known: index, hold: hold), encoders.shared(list))
         }
         let wait = ConsulWait(ConsulIndex(index), hold: hold, namesZone: list.isOnlyZone)
-        return .blocking(watched, wait, AnyEncoder(list))
+        return .blocking(watched, wait, encoders.shared(list))
     }
 
     /// Clients begin with 0 or 1. Neither names a list.

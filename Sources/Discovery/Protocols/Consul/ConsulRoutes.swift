@@ -7,6 +7,7 @@ internal import DiscoveryWire
 struct ConsulRoutes {
     let context: ProtocolContext
     let rule: ConsulIDRule
+    let encoders = EncoderPool()
 
     static let errors = AnyEncoder(StatusEncoder())
 
@@ -28,7 +29,7 @@ struct ConsulRoutes {
             ) { request, path, batch throws(Rejection) in
                 try ConsulRead(
                     kind, path, ConsulCaller(request, context), isForConnect: isForConnect
-                ).decoded(&batch)
+                ).decoded(&batch, encoders)
             }
         }
     }

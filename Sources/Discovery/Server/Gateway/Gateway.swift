@@ -126,6 +126,11 @@ final class Gateway {
             let read = Decoded.operation(.query(watched.query(hold: 0, in: &batch)), encoder)
             let admission = try admit(read, of: request, entry, &entered, &batch)
             entered.sequel = Sequel(watching: watched, query, isCompressed: request.acceptsGzip)
+            // The encoder keeps the parameters, and a compiled filter is several times its text.
+            let queryBytes = request.withTarget { _, query in query.count }
+            if case .submitted = admission, queryBytes > 256 {
+                loop.setDelegateMemory(16 * queryBytes, for: request.ticket)
+            }
             return admission
         case .logging(let message, let next):
             context.audit.noteRefusal(

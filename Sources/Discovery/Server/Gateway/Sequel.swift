@@ -4,7 +4,8 @@ internal import DiscoveryProtocolKit
 /// The further operations of a request that takes several. All were authorized with the first.
 final class Sequel {
     private enum Kind {
-        case writes(ArraySlice<Write>, author: [UInt8], Channel)
+        /// Indirect, so that the many held queries stay small.
+        indirect case writes(ArraySlice<Write>, author: [UInt8], Channel)
         case blocking(Watched, any BlockingQuery, isCompressed: Bool)
     }
 
