@@ -102,7 +102,10 @@ extension SideBySideTests {
             try node.send("PUT", "\(Self.instance)/status?value=DOWN")
             try node.eureka("h:1")
             #expect(try state() == "UP UNKNOWN 1")
-            for (value, expected) in [("DOWN", "DOWN UNKNOWN 0"), ("UP", "UP UNKNOWN 1")] {
+            for (value, expected) in [
+                ("OUT_OF_SERVICE", "UP UNKNOWN 1"), ("DOWN", "DOWN UNKNOWN 0"),
+                ("UP", "UP UNKNOWN 1"),
+            ] {
                 try node.send("PUT", "\(Self.instance)/status?value=OUT_OF_SERVICE")
                 try node.send("DELETE", "\(Self.instance)/status?value=\(value)")
                 #expect(try state() == expected)

@@ -85,11 +85,14 @@ struct EurekaWrites {
     }
 
     /// The instance goes back to the status that its client has given it. `value` takes the place
-    /// of that until the next register.
+    /// of that until the next register, which other protocols may never send. Scripts for release
+    /// 1.1 repeat the override as `value`, and mean none.
     func removeOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
         let value = try Self.status(in: query)
         return try find(path) { instance, _ in
-            guard let value, value != .unknown, EurekaStatus.override(of: instance) != nil else {
+            guard let value, let override = EurekaStatus.override(of: instance),
+                value == .up || (instance.isEurekas && ![.unknown, override].contains(value))
+            else {
                 return Self.overriding(instance, with: nil)
             }
             var entries = [Orders.Kind.override.entry(nil)]
