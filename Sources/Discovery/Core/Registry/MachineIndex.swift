@@ -14,7 +14,7 @@ struct MachineIndex {
     @inline(__always)
     var hasRecords: Bool { !records.isEmpty }
 
-    /// Of all zones, sorted.
+    /// The services in all zones, sorted.
     func services(of host: ArraySlice<UInt8>, env: [UInt8]) -> [Slot] {
         services[name(host, env)]?.sorted() ?? []
     }

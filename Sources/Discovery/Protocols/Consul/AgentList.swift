@@ -15,7 +15,7 @@ enum AgentList: ResponseEncoder {
         let zone: [UInt8]
         let includesOtherZones: Bool
 
-        /// Those of the node's zone come last, so that they win where IDs repeat.
+        /// Instances of the node's zone come last, and so win where IDs repeat.
         fileprivate func own(among instances: [Instance]) -> [Instance] {
             let all = instances.filter { $0.isRegistered(at: node.address) }
             return (includesOtherZones ? all.filter { $0.zone != zone } : [])

@@ -12,7 +12,7 @@ extension ConsulValue {
         .map(texts.mapValues { .text($0) })
     }
 
-    /// This record with further fields.
+    /// The record with further fields.
     func adding(_ fields: [String: ConsulValue]) -> ConsulValue {
         guard case .record(let own) = self else { return self }
         return .record(own.merging(fields) { $1 })

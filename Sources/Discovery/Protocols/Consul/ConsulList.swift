@@ -5,10 +5,10 @@ internal import DiscoveryProtocolKit
 /// Chooses the instances of a view that a Consul client asks for, and writes them.
 struct ConsulList: ResponseEncoder {
     enum Kind: Hashable {
-        /// Of one service.
+        /// Lists of one service.
         case health, checks, catalog
         case state, services, nodes, keys
-        /// Of one node.
+        /// Lists of one node.
         case nodeChecks, nodeMap, nodeList
     }
 

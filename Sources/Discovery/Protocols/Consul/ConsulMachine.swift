@@ -9,7 +9,7 @@ struct ConsulMachine {
     let zone: [UInt8]
     /// How instances name the machine.
     let host: String
-    /// Those that the caller may write, of `zone`.
+    /// The services and records in `zone` that the caller may write.
     let instances: [Instance]
     private let scopes: [[UInt8]]
     private let context: ProtocolContext

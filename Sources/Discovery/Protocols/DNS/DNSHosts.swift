@@ -21,7 +21,7 @@ struct DNSHosts {
     static let namesMax = 128
     /// Each takes a turn of the loop.
     static let aliasesMax = 8
-    /// Of one host name.
+    /// The limit for one host name.
     private static let addressesMax = 64
 
     init(_ names: DNSTargets.Records, _ codec: DNSCodec) { asked = add(names, codec) }
@@ -70,7 +70,7 @@ struct DNSHosts {
         links[host] = further.compactMap(\.host)
     }
 
-    /// Of both families. Aliases that lead in a circle add nothing.
+    /// Addresses of both families. Aliases that lead in a circle add nothing.
     func addresses(of host: String) -> [[UInt8]] {
         if links[host] == nil { return addresses[host] ?? [] }
         var (open, visited, found) = ([host], Set([host]), [[UInt8]]())

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 
-/// Those among whom the resolver's threads are shared.
+/// A party with its own share of the resolver's threads.
 enum LookupParty: Hashable {
     /// The host names of an app's instances.
     case app(AppKey)
