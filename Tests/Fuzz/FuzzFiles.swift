@@ -1,8 +1,8 @@
 internal import DiscoveryCore
-import DiscoveryShared
 internal import DiscoveryWire
 
 @testable internal import DiscoveryServer
+@testable internal import DiscoveryShared
 
 /// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
 /// the exchange, and to filters. Errors are expected; a trap or a sanitizer's report is a finding.
