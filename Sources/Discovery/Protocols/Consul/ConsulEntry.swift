@@ -114,8 +114,7 @@ extension ConsulEntry {
 
     /// With the weight that its client has sent.
     init?(_ instance: Instance) {
-        let weight = instance.weight / ConsulWeights.divisor(of: [instance.weight])
-        self.init(instance, InstanceFacts(instance), weight: weight)
+        self.init(instance, InstanceFacts(instance), weight: instance.sentWeight)
     }
 
     // MARK: Forms

@@ -136,7 +136,8 @@ struct ConsulList: ResponseEncoder {
             let facts = InstanceFacts(instance)
             guard isListed(instance, facts) else { continue }
             if filter != nil || !nodeMeta.isEmpty {
-                guard let entry = ConsulEntry(instance), admits(entry.node),
+                guard let entry = ConsulEntry(instance, facts, weight: instance.sentWeight),
+                    admits(entry.node),
                     sieve.admits(entry.catalogValue)
                 else { continue }
             }
@@ -150,8 +151,7 @@ struct ConsulList: ResponseEncoder {
     func entry(_ instance: Instance, weight: Int64? = nil) -> ConsulEntry? {
         let facts = InstanceFacts(instance)
         guard isListed(instance, facts) else { return nil }
-        let own = instance.weight / ConsulWeights.divisor(of: [instance.weight])
-        return ConsulEntry(instance, facts, weight: weight ?? own)
+        return ConsulEntry(instance, facts, weight: weight ?? instance.sentWeight)
     }
 
     func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }

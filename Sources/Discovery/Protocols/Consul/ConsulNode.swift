@@ -59,6 +59,9 @@ extension Instance {
     var zone: [UInt8] { Array(key.packed[key.zone.range]) }
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 
+    /// The weight in the unit that its client has used.
+    var sentWeight: Int64 { weight / ConsulWeights.divisor(of: [weight]) }
+
     /// Whether Consul's clients can be told where it is.
     func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.isEmpty }
 
