@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryServer
 
-/// Who gets the resolver's threads, and how long its results count. Nothing here resolves.
+/// The sharing of the resolver's threads, and the lifetime of its results. No test resolves a name.
 @Suite final class LookupQueueTests {
     private var queue = LookupQueue<String>()
 
