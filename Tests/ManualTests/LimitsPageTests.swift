@@ -125,7 +125,8 @@ import Testing
                 ],
                 "addresses of a name": [
                     CheckRunner.addressesMax, LookupQueue<Void>.threadsMax,
-                    LookupQueue<Void>.threadsPerPartyMax, CheckRunner.nameSeconds,
+                    LookupQueue<Void>.threadsPerSourceMax, LookupQueue<Void>.threadsPerPartyMax,
+                    CheckRunner.nameSeconds,
                 ],
                 "bytes of a response": [
                     PortProbe.headBytesMax >> 10, PortProbe.bodyBytesMax >> 10,

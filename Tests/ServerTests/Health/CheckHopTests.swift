@@ -73,23 +73,28 @@ import Testing
 
     @Test func `redirects are bounded for each target, and in all`() {
         var budget = RedirectBudget()
-        let toOne = (0..<255).count { budget.admits("a", from: [UInt8($0)], overTLS: false, at: 0) }
+        let toOne = (0..<255).count { budget.admits("a", for: .at($0), overTLS: false, at: 0) }
         let toMany = (0..<255).count {
-            budget.admits("\($0)", from: [UInt8($0)], overTLS: true, at: 1)
+            budget.admits("\($0)", for: .at($0), overTLS: true, at: 1)
         }
         #expect(toOne == 200 && toMany == 192)
-        let isAdmittedLater = budget.admits("a", from: [], overTLS: true, at: 1_000_000_000)
+        let isAdmittedLater = budget.admits("a", for: .at(0), overTLS: true, at: 1_000_000_000)
         #expect(isAdmittedLater)
     }
 
-    @Test(arguments: [1, 5], [true, false])
-    func `busy sources leave redirects to another`(sources: Int, isOneTarget: Bool) {
+    @Test(arguments: [(1, 1, 9), (5, 1, 9), (1, 200, 9), (1, 1, 0)], [true, false])
+    func `busy sources and apps leave redirects to another`(
+        crowd: (sources: Int, apps: Int, modestSource: Int), isOneTarget: Bool
+    ) {
         var budget = RedirectBudget()
         for index in 0..<9_999 {
-            let (target, source) = (isOneTarget ? "a" : "\(index)", [UInt8(index % sources)])
-            _ = budget.admits(target, from: source, overTLS: !isOneTarget, at: 0)
+            let busy = Registrant.at(index % crowd.sources, app: index % crowd.apps)
+            _ = budget.admits(
+                isOneTarget ? "a" : "\(index)", for: busy, overTLS: !isOneTarget, at: 0)
         }
-        let admitted = (0..<10).count { _ in budget.admits("a", from: [9], overTLS: false, at: 0) }
+        let modest = Registrant.at(crowd.modestSource, app: 255)
+        let admitted = (0..<10).count { _ in budget.admits("a", for: modest, overTLS: false, at: 0)
+        }
         #expect(admitted == 10)
     }
 }

@@ -9,7 +9,7 @@ import Testing
     private var queue = LookupQueue<String>()
 
     @discardableResult private func add(_ names: [String], of party: UInt8) -> [LookupTicket] {
-        names.map { queue.add("\($0)/\(party)", for: $0, of: .checks(source: [party])) }
+        names.map { queue.add("\($0)/\(party)", for: $0, of: .checks(.at(Int(party)))) }
     }
 
     private func start() -> [String] { Array(AnyIterator { self.queue.next() }) }
@@ -27,6 +27,23 @@ import Testing
         #expect(start() == ["b", "a99"])
         #expect(finish("a99") == ["a99/1", "a99/2"])
         #expect(start() == [])
+    }
+
+    @Test func `an app holds up no other behind its address`() {
+        for index in 0..<50 {
+            _ = queue.add("", for: "c\(index)", of: .checks(.at(1)))
+            _ = queue.add("", for: "r\(index)", of: .redirects(.at(1)))
+        }
+        #expect(start().count == 4)
+        _ = queue.add("", for: "neighbour", of: .checks(.at(1, app: 1)))
+        #expect(start() == ["neighbour"])
+    }
+
+    @Test func `the apps of one address leave threads to another`() {
+        for app in 0..<50 { _ = queue.add("", for: "a\(app)", of: .checks(.at(1, app: app))) }
+        #expect(start().count == 5)
+        add(["b"], of: 2)
+        #expect(start() == ["b"])
     }
 
     @Test func `parties take turns when all threads are busy`() {

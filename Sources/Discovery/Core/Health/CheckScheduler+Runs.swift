@@ -73,7 +73,7 @@ extension CheckScheduler {
         step.effects.append(
             .check(
                 CheckRun(
-                    id: runs.begin(run, target: run.target), check: check,
+                    id: runs.begin(run, target: run.target), app: entry.key.app, check: check,
                     source: entry.source.address(at: origin),
                     headers: entry.headers.filter { $0.check == run.check })))
     }

@@ -16,6 +16,7 @@ package struct CheckRun: Sendable {
     }
 
     package var id: UInt64
+    package var app: AppKey
     package var check: Check
     /// The 16 bytes of the IPv6 address that the register came from; empty if that is not known.
     package var source: [UInt8]

@@ -54,9 +54,9 @@ final class CheckRunner {
             let obstacle = "this node does not know where the register came from"
             return finish(flight, flight.hop.result(barredBy: obstacle))
         }
-        let source = flight.run.source
+        let registrant = flight.run.registrant
         let party: LookupParty =
-            flight.hop.count == 0 ? .checks(source: source) : .redirects(source: source)
+            flight.hop.count == 0 ? .checks(registrant) : .redirects(registrant)
         let ticket = names.resolve(check.host, for: party) { [self] found in
             switch found {
             case .success([]): finish(flight, .silent("is not reached: the name has no address"))
@@ -93,7 +93,7 @@ final class CheckRunner {
         }
         if flight.hop.count > 0,
             !budget.admits(
-                "\(first) \(check.port)", from: flight.run.source, overTLS: check.usesTLS,
+                "\(first) \(check.port)", for: flight.run.registrant, overTLS: check.usesTLS,
                 at: loop.monotonicNanoseconds)
         {
             return finish(flight, .skipped("the node follows too many redirects a second"))

@@ -4,10 +4,17 @@ internal import DiscoveryCore
 enum LookupParty: Hashable {
     /// The host names of an app's instances.
     case app(AppKey)
-    /// The names in the checks that were registered from one address.
-    case checks(source: [UInt8])
+    /// The names in checks.
+    case checks(Registrant)
     /// The names to which those checks are redirected. A service can make up any number.
-    case redirects(source: [UInt8])
+    case redirects(Registrant)
+
+    fileprivate var source: [UInt8]? {
+        switch self {
+        case .app: nil
+        case .checks(let registrant), .redirects(let registrant): registrant.source
+        }
+    }
 }
 
 /// Stands for one waiter of a `LookupQueue`.
@@ -43,6 +50,8 @@ struct LookupQueue<Waiter> {
     /// Leaves most threads to the names of other nodes.
     static var threadsMax: Int { 8 }
     static var threadsPerPartyMax: Int { 2 }
+    /// One more than the checks of one app and their redirects can take.
+    static var threadsPerSourceMax: Int { 5 }
     private static var failedMax: Int { 16_384 }
 
     mutating func add(_ waiter: Waiter, for name: String, of party: LookupParty) -> LookupTicket {
@@ -80,6 +89,12 @@ struct LookupQueue<Waiter> {
             let (own, isRetry) = (running.values.filter { $0.party == party }, lane.usual.isEmpty)
             if own.count >= Self.threadsPerPartyMax { continue }
             if isRetry, own.count(where: { $0.isRetry }) >= Self.threadsPerPartyMax / 2 { continue }
+            if let source = party.source,
+                running.values.count(where: { $0.party.source == source })
+                    >= Self.threadsPerSourceMax
+            {
+                continue
+            }
             let rank = (isRetry ? 1 : 0, own.count, lane.turn)
             if let best, best.rank < rank { continue }
             best = (party, isRetry, rank)
