@@ -13,8 +13,10 @@ ZONES = ("a", "b")
 NODES = ("a1", "a2", "a3", "b1", "b2")
 # The machine of the one instance that is held by a maintenance of its machine.
 LONE_MACHINE = "am6"
+# The machine of the one instance that inherits a silent check.
+HEIR_MACHINE = "am7"
 SHARED_MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
-MACHINES = (*SHARED_MACHINES, LONE_MACHINE)
+MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE)
 HOSTS = NODES + MACHINES
 SUBNET = "10.78.0"
 
@@ -94,6 +96,7 @@ KINDS = {kind.name: kind for kind in (
     Kind("eureka", "eureka", permanent=False),
 )}
 LONE_KIND = Kind("consul-machine", "consul", "http", starts_critical=True)
+HEIR_KIND = Kind("consul-heir", "consul", "http", starts_critical=True)
 
 
 @dataclass(frozen=True)
@@ -130,7 +133,8 @@ def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
                     "native": draw.randint(5, 10), "consul": CONSUL_REMOVE_AFTER}.get(kind.client)
             name = f"{'' if born is State.HEALTHY else 'never-'}{kind.name}-{number:02}"
             instances.append(Instance(name, kind, machine, 20000 + 10 * number, remove_after, born))
-    number = len(instances)
-    lone = Instance(f"{LONE_KIND.name}-{number}", LONE_KIND, LONE_MACHINE, 20000 + 10 * number,
-                    CONSUL_REMOVE_AFTER)
-    return (*instances, lone)
+    for kind, machine in ((LONE_KIND, LONE_MACHINE), (HEIR_KIND, HEIR_MACHINE)):
+        number = len(instances)
+        instances.append(Instance(
+            f"{kind.name}-{number}", kind, machine, 20000 + 10 * number, CONSUL_REMOVE_AFTER))
+    return tuple(instances)

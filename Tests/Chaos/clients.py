@@ -93,6 +93,12 @@ class Consul:
                 else f"service/maintenance/{self.instance.name}")
         self.connection.json("PUT", f"/v1/agent/{path}?enable={is_on}")
 
+    def leave_check(self) -> None:
+        """Gives the machine a TTL check, and returns when that has run out."""
+        self.connection.json("PUT", "/v1/agent/check/register", {
+            "Name": "watchdog", "TTL": f"{INTERVAL}s", "Status": "passing"})
+        time.sleep(INTERVAL + 2)
+
 
 class Eureka:
     # When each address was first registered, which a client tells every node alike.

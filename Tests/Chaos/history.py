@@ -23,6 +23,8 @@ class Effect(enum.Enum):
     RESTART = enum.auto()
     # The provider registers as it is, after a failure that may have removed it.
     REGISTER = enum.auto()
+    # A check of the machine falls silent, and then the provider registers as the next machine.
+    INHERIT = enum.auto()
     # While it lasts, the service is deregistered, or in maintenance or out of service.
     DEREGISTER = enum.auto()
     HOLD = enum.auto()

@@ -46,10 +46,14 @@ class Plan:
         self.crowd = self.draw.choice([0, 80])
         ordered = [self.take(kind)
                    for kind in ("consul-http", "consul-ttl", "eureka", "consul-machine")]
+        heir = self.take("consul-heir")
         self.episodes: list[tuple[float, float]] = []
         self.add_failures()
         self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
         self.add_orders([each for each in ordered if each])
+        if heir:
+            moment = self.draw.uniform(*self.episodes[0])
+            self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
         self.faults.sort(key=lambda fault: fault.begin)
 
     def add_episodes(self, begin: float, end: float) -> None:

@@ -36,6 +36,9 @@ class Request:
             client.hold(self.begins)
         elif self.effect is Effect.DEREGISTER and self.begins:
             client.deregister()
+        elif self.effect is Effect.INHERIT and isinstance(client, clients.Consul):
+            client.leave_check()
+            client.register(self.port)
         else:
             client.register(self.port)
 
@@ -141,7 +144,7 @@ class Provider:
         if reply is not Reply.ACCEPTED or self.orders.popleft().ordered < 0:
             return
         times = request.ordered, self.clock.now()
-        if request.effect is Effect.REGISTER:
+        if request.effect in (Effect.REGISTER, Effect.INHERIT):
             history.writes.append(Write(name, node, request.port, *times))
         else:
             history.orders.append(Order(name, node, request.begins, *times))

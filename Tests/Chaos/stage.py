@@ -148,7 +148,7 @@ class Stage:
     def order(self, fault: Fault) -> None:
         if fault.effect in (Effect.MOVE, Effect.RESTART):
             self.providers[fault.subject].move(closing=fault.effect is Effect.RESTART)
-        elif fault.effect in (Effect.REGISTER, Effect.DEREGISTER, Effect.HOLD):
+        elif fault.effect in (Effect.REGISTER, Effect.INHERIT, Effect.DEREGISTER, Effect.HOLD):
             self.providers[fault.subject].order(fault.effect)
         elif fault.effect is Effect.DRAIN:
             awake = [name for name in NODES

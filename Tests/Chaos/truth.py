@@ -11,6 +11,8 @@ SYNC = 2 + 1
 STORE_RETRY = 10 + SYNC
 # Seconds that a node may take to reach a peer after a healing: a lease can run out meanwhile.
 RECONNECT = 3
+# Seconds until the owner of a silent check has next asked the witnesses.
+REVIEW = 11
 
 
 def during(faults: list[Fault]) -> Spans:
@@ -58,6 +60,8 @@ class Cluster:
                 silent[instance.machine] |= ALWAYS if instance.born is State.HANGING else during([
                     fault for fault in self.history.faults_of(instance.name, Effect.FAILURE)
                     if fault.state is State.HANGING or instance.kind.beats])
+                for fault in self.history.faults_of(instance.name, Effect.INHERIT):
+                    silent[instance.machine] |= onward(fault.begin)
         groups = itertools.combinations(silent.values(), max(3, len(silent) // 2 + 1))
         # A machine counts as silent until its next pass or heartbeat has arrived.
         return union(intersection(each.extended(3) for each in group) for group in groups)
@@ -97,6 +101,10 @@ class Life:
         orders = history.faults_of(instance.name, Effect.MOVE, Effect.RESTART, Effect.REGISTER)
         self.rewritten = union(self.until_written(order.begin) for order in orders) | union(
             onward(write.ordered) for write in self.writes if cluster.may_lose(write))
+        for fault in history.faults_of(instance.name, Effect.INHERIT):
+            written = onward(fault.begin) & ~self.until_written(fault.begin)
+            self.rewritten |= (~(written & self.whole).lasted(REVIEW)).since(
+                between(fault.begin, fault.begin + 1))
         self.orders = [each for each in history.orders if each.instance == instance.name]
         self.drained = during(history.faults_of(instance.name, Effect.DRAIN)) | union(
             self.until_ended(each)

@@ -10,6 +10,9 @@ final class OrderChecker: Checker {
     /// How long a write may be in one node's memory alone.
     private static let syncTime = 3 * Duration.second
 
+    /// How far the clocks of two nodes may be apart.
+    private static let clockMargin = 3 * Duration.second
+
     private enum Order: Equatable {
         /// `nil`: none is in effect. An order's value is the time at which it was given.
         case known([UInt8]?)
@@ -20,6 +23,9 @@ final class OrderChecker: Checker {
     private struct Expectation {
         var isRegistered = false
         var isMachineOut = false
+        /// When a check was last left on the machine, and when the service last registered.
+        var checkLeft: Int64?
+        var lastRegister = Int64.min
         var orders: [Orders.Kind: Order] = [:]
         /// The last deregister, by the wall clock of its node.
         var deregistered = Int64.min
@@ -66,7 +72,8 @@ final class OrderChecker: Checker {
             tenant.shown[kind] = []
         }
         switch action {
-        case .register: tenant.isRegistered = true
+        case .register: (tenant.isRegistered, tenant.lastRegister) = (true, world.now)
+        case .leaveCheck: tenant.checkLeft = world.now
         case .deregister:
             (tenant.isRegistered, tenant.orders, tenant.shown) = (false, [:], [:])
             tenant.deregistered = host.clock.moment(at: world.now).wall
@@ -95,6 +102,14 @@ final class OrderChecker: Checker {
         return nil
     }
 
+    /// A silent check goes for a service that has registered during the silence, and for no other.
+    private func judge(leftCheck isHeld: Bool, _ tenant: Expectation) -> String? {
+        guard let left = tenant.checkLeft else { return nil }
+        let delay = tenant.lastRegister.subtractingSaturated(left + Tenant.leftCheckTTL)
+        if isHeld { return tenant.isRegistered && delay > Self.clockMargin ? "keeps" : nil }
+        return delay < -Self.clockMargin ? "has lost" : nil
+    }
+
     private func judge(_ world: World) -> String? {
         for (index, tenant) in tenants.enumerated() where !tenant.mayBeLost {
             let key = Tenant(index, world.options).key
@@ -102,6 +117,10 @@ final class OrderChecker: Checker {
                 let held = world.instance(key, on: host)
                 if (held != nil) != tenant.isRegistered {
                     return "\(host.name) \(held == nil ? "lacks" : "lists") \(Names.text(key))"
+                }
+                let check = world.instance(Tenant(index, world.options).leftCheckKey, on: host)
+                if let verdict = judge(leftCheck: check != nil, tenant) {
+                    return "\(host.name) \(verdict) the check of the machine of \(Names.text(key))"
                 }
                 guard let held else { continue }
                 for kind in Orders.Kind.allCases {
@@ -111,7 +130,8 @@ final class OrderChecker: Checker {
                     return "\(host.name) has not the last \(kind) of \(Names.text(key))"
                 }
                 let isFree = Orders.Kind.allCases.allSatisfy { held.orders[$0] == nil }
-                if (held.status == .up) != (isFree && !tenant.isMachineOut) {
+                let isMachineOut = tenant.isMachineOut || check?.status == .waiting
+                if (held.status == .up) != (isFree && !isMachineOut) {
                     return "\(host.name) shows \(Names.text(key)) as \(held.status)"
                 }
             }

@@ -12,17 +12,20 @@ struct Tenant {
         case beginMaintenance, endMaintenance, beginOverride, endOverride
         /// A register and a cancel of a machine record.
         case beginMachineMaintenance, endMachineMaintenance
+        /// A register of a check of the machine, which gets no heartbeat.
+        case leaveCheck
 
         static let drawn: [Action] = [
             .register, .register, .register, .deregister, .report, .changeChecks, .beginMaintenance,
             .endMaintenance, .beginOverride, .endOverride, .beginMachineMaintenance,
-            .endMachineMaintenance,
+            .endMachineMaintenance, .leaveCheck,
         ]
     }
 
     static let count = 3
     static let app = Names.app(appNumber)
     static let ids = (service: "service/web", check: "ttl/web")
+    static let leftCheckTTL = Duration.second
     private static let appNumber = 99
 
     let index: Int
@@ -37,10 +40,13 @@ struct Tenant {
         Names.instance(app: Self.appNumber, zone: Host.zoneName(zone), provider: index)
     }
 
-    var recordKey: InstanceKey {
+    var recordKey: InstanceKey { recordKey(address) }
+    var leftCheckKey: InstanceKey { recordKey("watchdog@\(address)") }
+
+    private func recordKey(_ hostname: String) -> InstanceKey {
         let key = InstanceKey(
             env: Names.env, appid: MachineRecords.appID, zone: Array(Host.zoneName(zone).utf8),
-            hostname: Array(address.utf8))
+            hostname: Array(hostname.utf8))
         guard let key else { preconditionFailure("the names are short") }
         return key
     }
@@ -56,6 +62,12 @@ struct Tenant {
     }
 
     var record: InstanceContent { content(at: address, [(ExternalIDs.idsKey, "check/machine")]) }
+
+    var leftCheck: InstanceContent {
+        let ttl = "ttl=\(Self.leftCheckTTL / Duration.second)s"
+        return content(
+            at: address, [(ExternalIDs.idsKey, "check/watchdog"), (Declarations.checkKey, ttl)])
+    }
 
     private func content(at url: String, _ own: [(String, String)]) -> InstanceContent {
         let metadata =
@@ -93,7 +105,7 @@ extension World {
             switch action {
             case .beginOverride, .endOverride:
                 .host(key.app, hostname: Array(key.packed[key.hostname.range]))
-            case .beginMachineMaintenance, .endMachineMaintenance:
+            case .beginMachineMaintenance, .endMachineMaintenance, .leaveCheck:
                 .machine(query.machine, env: query.env)
             default: .id(query)
             }
@@ -150,6 +162,9 @@ extension World {
         case .beginMachineMaintenance:
             return .register(
                 Registration(key: tenant.recordKey, content: tenant.record, status: .waiting))
+        case .leaveCheck:
+            return .register(
+                Registration(key: tenant.leftCheckKey, content: tenant.leftCheck, status: .up))
         case .endMachineMaintenance:
             let key = tenant.recordKey
             let isHeld = found.instances.contains { $0.key == key }

@@ -94,8 +94,17 @@ extension CheckScheduler {
             agreement.isConfirmed
         else { return }
         conclude(agreement, of: index, isDoubted: false, in: &step)
-        guard silence.isHidden, entry.isOwned, !doubt.isOn(in: entry.zone),
-            let majority = roster.majoritySince(in: entry.zone),
+        guard entry.isOwned, !doubt.isOn(in: entry.zone),
+            let majority = roster.majoritySince(in: entry.zone)
+        else { return }
+        if entry.key.isOfMachine {
+            // A partition puts off the conclusion, but not the end of a TTL.
+            let check = entry.checks[silence.check]
+            let unheard = heartbeats.age(of: entry.slot, check: silence.check, at: now)
+            let length = max(now - silence.since, check.kind == .ttl ? unheard - check.ttl : 0)
+            request(.reviewMachine(entry.slot, silentSince: step.wall - length))
+        }
+        guard silence.isHidden,
             now - max(silence.since, majority, heartbeats.listeningSince) >= ceiling
         else { return }
         let seconds = Int((now - silence.since) / Duration.second)

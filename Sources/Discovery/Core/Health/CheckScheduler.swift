@@ -16,6 +16,8 @@ struct CheckScheduler {
         case replicateHeartbeat(Slot)
         /// The instance is to be cancelled. The scheduler has forgotten it already.
         case remove(Slot, because: String)
+        /// A check of a machine has been silent since then, to most nodes of its zone.
+        case reviewMachine(Slot, silentSince: WallTime)
     }
 
     let id: NodeID

@@ -85,6 +85,8 @@ extension Node {
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot): cluster.replicate([registry[slot].key], at: step.now)
             case .replicateHeartbeat(let slot): cluster.replicateRenewal(of: slot, at: step.now)
+            case .reviewMachine(let slot, let since):
+                removeIfLeftBehind(slot, silentSince: since, in: &step)
             case .remove(let slot, let reason):
                 // The cancel has the version of the instance, so that a register which this node
                 // has not heard of outlives it.

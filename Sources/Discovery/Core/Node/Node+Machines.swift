@@ -16,6 +16,26 @@ extension Node {
         }
     }
 
+    /// Removes the silent check of a machine whose address another one has taken. That shows when
+    /// all living services there have registered during the silence, and one has waited for as long
+    /// as the check needs to be heard again.
+    mutating func removeIfLeftBehind(_ slot: Slot, silentSince: WallTime, in step: inout Step) {
+        guard let entry = checks.entries.entry(of: slot) else { return }
+        let (record, env) = (registry[slot], entry.key.packed.copy(entry.key.env))
+        let living = (ExternalIDs(record.content)?.hosts ?? [])
+            .flatMap { registry.machines.services(of: $0, env: env) }.map { registry[$0] }
+            .filter { service in
+                service.conditions.health?.state != .critical
+                    && service.conditions.machine?.records.contains { $0 === record } == true
+            }
+        guard living.allSatisfy({ $0.registered > silentSince }),
+            let arrival = living.flatMap({ [$0.registered, $0.upSince] })
+                .filter({ $0 > silentSince }).min(),
+            entry.checks.allSatisfy({ step.wall - arrival >= $0.interval })
+        else { return }
+        checks.removeForGood(slot, because: "a newer machine has its address", in: &step)
+    }
+
     /// The name of a node stands for the address of its machine. Once the node has gone, it finds
     /// only the instances that have it as their alias: any client can write one.
     mutating func lookUp(

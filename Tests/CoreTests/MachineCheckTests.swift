@@ -1,0 +1,66 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// The check of a machine, and the next machine with its address.
+@Suite struct MachineCheckTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
+    private let record = key("watchdog", app: "discovery.machines")
+
+    private func metadata(id: String) -> [(String, String)] {
+        [(ExternalIDs.idsKey, id), (ExternalIDs.hostsKey, "10.0.0.1")]
+    }
+
+    private func registerWatchdog() {
+        let declared = [
+            (Declarations.leaseKey, Declarations.permanent), (Declarations.checkKey, "ttl=20s"),
+        ]
+        let content = content(addrs: ["10.0.0.1"], metadata: metadata(id: "watchdog") + declared)
+        let registration = Registration(key: record, content: content, status: .up)
+        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+        rig.run(seconds: 1)
+    }
+
+    private func register(_ host: String, ttl: String = "24h") {
+        rig.register(host, "ttl=\(ttl)", more: metadata(id: host))
+    }
+
+    private var holdsRecord: [Bool] { rig.nodes.map { $0.node.held(record) != nil } }
+
+    @Test(arguments: ["old", "new"])
+    func `a silent check yields to the next machine after one more TTL`(heir: String) {
+        registerWatchdog()
+        register("old", ttl: "10s")
+        rig.run(seconds: 60)
+        register(heir)
+        rig.run(seconds: 19)
+        #expect(rig.lists(heir) == [false, false, false])
+        rig.run(seconds: 15)
+        #expect(rig.lists(heir) == [true, true, true])
+        #expect(holdsRecord == [false, false, false])
+    }
+
+    @Test func `a silent check stays while an older service lives, or none does`() {
+        registerWatchdog()
+        register("old", ttl: "200s")
+        rig.run(seconds: 60)
+        register("new", ttl: "100s")
+        for _ in 0..<2 {
+            rig.run(seconds: 99)
+            #expect(holdsRecord == [true, true, true])
+            #expect(rig.lists("new") == [false, false, false])
+        }
+    }
+
+    @Test func `only most nodes of the zone remove a silent check`() {
+        registerWatchdog()
+        rig.split(["d1"], ["d2", "d3"])
+        rig.run(seconds: 60)
+        register("new")
+        rig.run(seconds: 120)
+        #expect(holdsRecord == [true, true, true])
+        rig.cluster.cuts = []
+        rig.run(seconds: 45)
+        #expect(rig.lists("new") == [true, true, true])
+    }
+}
