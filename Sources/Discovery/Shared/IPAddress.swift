@@ -12,23 +12,25 @@ package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
     package init?(_ text: String) { self.init(utf8: text.utf8.span) }
 
     package init?(utf8 text: Span<UInt8>) {
-        var literal: [CChar] = []
-        literal.append(addingCapacity: text.count + 1) { literal in
-            for index in text.indices {
-                if text[index] == UInt8(ascii: "%") { break }
-                literal.append(CChar(truncatingIfNeeded: text[index]))
-            }
-            literal.append(0)
+        // The longest literal has 45 bytes.
+        var literal = InlineArray<48, CChar>(repeating: 0)
+        for index in text.indices {
+            if text[index] == UInt8(ascii: "%") { break }
+            // `inet_pton` takes a C string and would stop at a zero byte.
+            if text[index] == 0 || index == literal.count - 1 { return nil }
+            literal[index] = CChar(truncatingIfNeeded: text[index])
         }
-        // `inet_pton` takes a C string and would stop at a zero byte.
-        if literal.firstIndex(of: 0) != literal.count - 1 { return nil }
-        var four = in_addr()
-        if unsafe inet_pton(AF_INET, literal, &four) == 1 {
+        var (four, six) = (in_addr(), in6_addr())
+        let family = unsafe literal.span.withUnsafeBufferPointer { literal in
+            guard let start = literal.baseAddress else { return AF_UNSPEC }
+            if unsafe inet_pton(AF_INET, start, &four) == 1 { return AF_INET }
+            return unsafe inet_pton(AF_INET6, start, &six) == 1 ? AF_INET6 : AF_UNSPEC
+        }
+        if family == AF_INET {
             self.init(ipv6: 0xFFFF << 32 | UInt128(UInt32(bigEndian: four.s_addr)))
             return
         }
-        var six = in6_addr()
-        guard unsafe inet_pton(AF_INET6, literal, &six) == 1 else { return nil }
+        guard family == AF_INET6 else { return nil }
         let all = unsafe withUnsafeBytes(of: &six) { bytes in
             unsafe bytes.reduce(UInt128.zero) { $0 << 8 | UInt128($1) }
         }

@@ -3,7 +3,7 @@ package enum Effect {
     /// Respond to this request. Every request gets exactly one response, unless its client left.
     case answer(RequestID, Outcome)
     /// Send this message to another node.
-    case call(PeerCall)
+    indirect case call(PeerCall)
     /// Connect to an instance.
     case probe(Probe)
     /// Make a check that an instance has declared.
@@ -12,7 +12,7 @@ package enum Effect {
     /// `Input.announced`.
     case joined
     /// Write this to the store, then say `Input.saved`.
-    case save(Transaction)
+    indirect case save(Transaction)
     /// Something an operator may want to read.
     case note(Note)
 }

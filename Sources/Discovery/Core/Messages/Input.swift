@@ -63,7 +63,7 @@ package enum Input: Sendable {
     /// The time `nextDeadline` has come.
     case ticked
     /// The outcome of an `Effect.call`. The number is the `id` of the call.
-    case peerReplied(UInt64, PeerReply)
+    indirect case peerReplied(UInt64, PeerReply)
     /// The node at this host:port has closed an idle connection, so it may have stopped.
     case peerHungUp(String)
     /// The connection of a `Channel` is closed. `byClient`: this node has not caused that.
@@ -79,11 +79,10 @@ package enum Input: Sendable {
     /// The operator has changed these schedules. Before `started`: all schedules at the start.
     case scheduled([Scheduled])
     /// The settings were read again. The node takes those that can change while it runs.
-    /// Indirect, so that the other inputs stay small.
     indirect case reconfigured(NodeSettings)
     /// What the node's store holds; nil if that is nothing. Before `started`, unless the store
     /// could not be read then. In that case it writes nothing until it has sent this.
-    case restored(Transaction?)
+    indirect case restored(Transaction?)
     /// The store has synced the last `Effect.save`. `isEmpty`: it had to begin with a new file.
     /// `pause`: how long it would like to rest, nanoseconds.
     case saved(isEmpty: Bool, pause: Int64 = 0)

@@ -1,20 +1,23 @@
 /// All that a caller can ask of a node, in whatever protocol.
+///
+/// Large payloads are indirect here, in `Input` and in `Outcome`. Each renewal and query is moved
+/// several times, at the cost of the largest case.
 package enum Operation: Sendable {
-    case register(Registration)
+    indirect case register(Registration)
     case renew(Renewal)
-    case cancel(Cancellation)
-    case set(SetRequest)
+    indirect case cancel(Cancellation)
+    indirect case set(SetRequest)
     /// A drain, or its early end.
-    case drain(DrainRequest)
+    indirect case drain(DrainRequest)
     case query(Query)
     case nodes(ofAllZones: Bool = false)
     case drains
     /// What all nodes remember of an app or an instance.
-    case why(EventQuery)
+    indirect case why(EventQuery)
     /// All instances and the state of the node, for an operator. `app`: one app in detail.
     case inspect(env: [UInt8], app: AppKey? = nil)
     /// A message from another node of this project. Go nodes never send one.
-    case exchange(Exchange, ExchangeVersion = .v1)
+    indirect case exchange(Exchange, ExchangeVersion = .v1)
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange

@@ -16,12 +16,12 @@ package enum Outcome: Sendable {
     /// Nothing has changed until the end of a wait.
     case unchanged
     case nodes([NodeEntry])
-    case drained(DrainReport)
+    indirect case drained(DrainReport)
     case drains([DrainEntry])
-    case events(EventReport)
-    case inspection(Inspection, RegistryView)
+    indirect case events(EventReport)
+    indirect case inspection(Inspection, RegistryView)
     /// The response to another node, in the version of its request.
-    case exchanged(ExchangeReply, ExchangeVersion = .v1)
+    indirect case exchanged(ExchangeReply, ExchangeVersion = .v1)
     /// With an error message for the caller.
     case refused(Refusal, String)
 }

@@ -87,9 +87,9 @@ struct Step {
 
     /// The version of a write: the present time, or one more than the newest of `versions` if that
     /// is later.
+    @inline(__always)
     func nextVersion(after versions: Int64?...) -> Int64 {
-        let newest = versions.compactMap { $0 }.max()
-        return max(self.version, newest?.addingSaturated(1) ?? .min)
+        versions.reduce(version) { max($0, $1?.addingSaturated(1) ?? .min) }
     }
 
     /// Whether only a wrong clock can have made this version.

@@ -38,18 +38,17 @@ package struct InstanceContent: Equatable, Sendable {
         for entry in entries { size += 4 + entry.key.count + entry.value.count }
 
         var packed: [UInt8] = []
-        packed.reserveCapacity(size)
-        packed.append(1)
-        var isWritten = InstanceContent.append(region, to: &packed)
-        isWritten = InstanceContent.append(version, to: &packed) && isWritten
-        InstanceContent.append(count: addrs.count, to: &packed)
-        for address in addrs {
-            isWritten = InstanceContent.append(address, to: &packed) && isWritten
-        }
-        InstanceContent.append(count: entries.count, to: &packed)
-        for entry in entries {
-            isWritten = InstanceContent.append(entry.key, to: &packed) && isWritten
-            isWritten = InstanceContent.append(entry.value, to: &packed) && isWritten
+        var isWritten = true
+        packed.append(addingCapacity: size) { out in
+            out.append(1)
+            isWritten = Self.append(region, to: &out) && Self.append(version, to: &out)
+            Self.append(count: addrs.count, to: &out)
+            for address in addrs where !Self.append(address, to: &out) { isWritten = false }
+            Self.append(count: entries.count, to: &out)
+            for index in entries.indices {
+                if !Self.append(entries[index].key, to: &out) { isWritten = false }
+                if !Self.append(entries[index].value, to: &out) { isWritten = false }
+            }
         }
         guard isWritten else { return nil }
         self.packed = packed
@@ -85,11 +84,7 @@ package struct InstanceContent: Equatable, Sendable {
         let span = packed.span
         var reader = self.reader
         for _ in 0..<2 { _ = reader.field(of: span) }
-        var addresses: [[UInt8]] = []
-        for _ in 0..<reader.count(in: span) {
-            addresses.append(Array(packed[reader.field(of: span).range]))
-        }
-        return addresses
+        return (0..<reader.count(in: span)).map { _ in packed.copy(reader.field(of: span)) }
     }
 
     func hasSameAddresses(as other: InstanceContent) -> Bool {
@@ -170,7 +165,11 @@ package struct InstanceContent: Equatable, Sendable {
 
     /// The entries sorted by key. If several have the same key, only the last one is kept.
     private static func canonical(_ metadata: [Entry]) -> [Entry] {
-        if metadata.count < 2 { return metadata }
+        // Go writes the keys of a map in this order.
+        let isSorted = metadata.indices.dropFirst().allSatisfy {
+            metadata[$0 - 1].key.precedes(metadata[$0].key)
+        }
+        if isSorted { return metadata }
         let order = metadata.indices.sorted { left, right in
             if metadata[left].key == metadata[right].key { return left < right }
             return metadata[left].key.precedes(metadata[right].key)
@@ -184,18 +183,16 @@ package struct InstanceContent: Equatable, Sendable {
         return entries
     }
 
-    private static func append(count: Int, to packed: inout [UInt8]) {
+    private static func append(count: Int, to packed: inout OutputSpan<UInt8>) {
         packed.append(UInt8(truncatingIfNeeded: count >> 8))
         packed.append(UInt8(truncatingIfNeeded: count))
     }
 
-    private static func append(_ field: [UInt8], to packed: inout [UInt8]) -> Bool {
+    private static func append(_ field: [UInt8], to packed: inout OutputSpan<UInt8>) -> Bool {
         if field.count > fieldBytesMax { return false }
         append(count: field.count, to: &packed)
-        for byte in field {
-            if !byte.isPlainInJSON { packed[0] = 0 }
-            packed.append(byte)
-        }
+        if !field.allSatisfy(\.isPlainInJSON) { packed[0] = 0 }
+        for byte in field { packed.append(byte) }
         return true
     }
 }

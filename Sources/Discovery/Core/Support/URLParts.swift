@@ -11,41 +11,56 @@ package struct URLParts {
 
     /// Nil unless there is a port, or a scheme that implies one.
     package init?(_ address: [UInt8]) {
-        let colon = UInt8(ascii: ":")
-        var (rest, scheme) = (address.prefix { $0 != UInt8(ascii: "#") }, address[..<0])
-        if let end = rest.firstIndex(of: colon), rest[end...].starts(with: "://".utf8) {
-            (scheme, rest) = (rest[..<end], rest[(end + 3)...])
-        }
-        var authority = rest.prefix { $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "?") }
-        (self.scheme, path) = (scheme, rest[authority.endIndex...])
-        let at = authority.lastIndex(of: UInt8(ascii: "@"))
-        hasUser = at != nil
-        if let at { authority = authority[(at + 1)...] }
-        if authority.first == UInt8(ascii: "["),
-            let end = authority.firstIndex(of: UInt8(ascii: "]"))
+        let text = address.span
+        let end = text.first("#", in: 0..<text.count)
+        var (start, schemeEnd) = (0, 0)
+        let colon = text.first(":", in: 0..<end)
+        if colon + 2 < end, text[colon + 1] == UInt8(ascii: "/"), text[colon + 2] == text[colon + 1]
         {
-            (host, rest) = (authority[..<end].dropFirst(), authority[(end + 1)...])
-        } else {
-            host = authority.prefix { $0 != colon }
-            rest = authority[host.endIndex...]
+            (schemeEnd, start) = (colon, colon + 3)
         }
-        guard let port = rest.isEmpty ? Self.defaultPort(of: scheme) : Self.port(rest) else {
-            return nil
+        let pathStart = text.first("?", in: start..<text.first("/", in: start..<end))
+        var hasUser = false
+        while case let at = text.first("@", in: start..<pathStart), at < pathStart {
+            (hasUser, start) = (true, at + 1)
         }
-        self.port = port
+        let isBracketed = start < pathStart && text[start] == UInt8(ascii: "[")
+        let bracket = isBracketed ? text.first("]", in: start..<pathStart) : pathStart
+        let host =
+            bracket < pathStart
+            ? start + 1..<bracket : start..<text.first(":", in: start..<pathStart)
+        let rest = text.extracting(
+            (bracket < pathStart ? bracket + 1 : host.upperBound)..<pathStart)
+        guard
+            let port = rest.isEmpty ? Self.defaultPort(of: address[..<schemeEnd]) : Self.port(rest)
+        else { return nil }
+        (scheme, self.hasUser, self.host) = (address[..<schemeEnd], hasUser, address[host])
+        (self.port, path) = (port, address[pathStart..<end])
     }
 
     private static func defaultPort(of scheme: ArraySlice<UInt8>) -> UInt16? {
-        let name = scheme.map { $0 | 0x20 }
+        let name = scheme.lazy.map { $0 | 0x20 }
         return name.elementsEqual("http".utf8) ? 80 : name.elementsEqual("https".utf8) ? 443 : nil
     }
 
     /// `text`: a colon and digits.
-    private static func port(_ text: ArraySlice<UInt8>) -> UInt16? {
-        let digits = text.dropFirst()
-        guard text.first == UInt8(ascii: ":"), digits.first != UInt8(ascii: "+"),
-            let port = UInt16(String(decoding: digits, as: UTF8.self))
-        else { return nil }
-        return port == 0 ? nil : port
+    private static func port(_ text: Span<UInt8>) -> UInt16? {
+        guard text[0] == UInt8(ascii: ":") else { return nil }
+        var port = 0
+        for index in 1..<text.count {
+            let digit = text[index] &- UInt8(ascii: "0")
+            port = port * 10 + Int(digit)
+            if digit > 9 || port > UInt16.max { return nil }
+        }
+        return port == 0 ? nil : UInt16(port)
+    }
+}
+
+extension Span<UInt8> {
+    /// Where the character is first; the end of the range if it is not there.
+    @inline(__always)
+    fileprivate func first(_ character: Unicode.Scalar, in range: Range<Int>) -> Int {
+        for index in range where self[index] == UInt8(ascii: character) { return index }
+        return range.upperBound
     }
 }

@@ -6,8 +6,7 @@ package struct Census: Sendable {
         package let zone: [UInt8]
 
         init(of key: InstanceKey) {
-            env = Array(key.packed[key.env.range])
-            zone = Array(key.packed[key.zone.range])
+            (env, zone) = (key.packed.copy(key.env), key.packed.copy(key.zone))
         }
     }
 
@@ -16,6 +15,18 @@ package struct Census: Sendable {
         package var waiting = 0
         /// Applications with an instance there, whatever its status.
         package var apps = 0
+
+        /// Returns whether nothing is left.
+        fileprivate mutating func add(_ difference: Int, _ status: InstanceStatus, apps: Int)
+            -> Bool
+        {
+            switch status {
+            case .up: up += difference
+            case .waiting: waiting += difference
+            }
+            self.apps += apps
+            return self == Count()
+        }
     }
 
     /// Without an order; sort before showing.
@@ -39,12 +50,7 @@ package struct Census: Sendable {
             return
         }
         let place = Place(of: instance.key)
-        var count = counts[place] ?? Count()
-        switch instance.status {
-        case .up: count.up += difference
-        case .waiting: count.waiting += difference
-        }
-        count.apps += apps
-        counts[place] = count == Count() ? nil : count
+        let isEmpty = counts[place, default: Count()].add(difference, instance.status, apps: apps)
+        if isEmpty { counts[place] = nil }
     }
 }

@@ -1,5 +1,17 @@
 internal import Glibc
 
+/// Bytes that one instruction compares. Most lines of a head take two or three.
+typealias Block = SIMD16<UInt8>
+
+extension SIMDMask<SIMD16<Int8>> {
+    /// The position of the first true value.
+    @inline(__always)
+    var firstLane: Int? {
+        let bits = unsafe unsafeBitCast(self, to: UInt128.self).littleEndian
+        return bits == 0 ? nil : bits.trailingZeroBitCount / 8
+    }
+}
+
 extension Span<UInt8> {
     /// Whether the bytes in that range are this word.
     @inline(__always)
@@ -31,21 +43,20 @@ extension Span<UInt8> {
     @inline(__always)
     func firstControl(from start: Int, below lowest: UInt8 = 0x20) -> Int {
         var index = start
-        // Eight bytes at once. Each subtraction sets the top bit of a byte that is too small. A
-        // borrow may mark later bytes too, but only the first mark counts.
-        let ones: UInt64 = 0x0101_0101_0101_0101
-        while index >= 0, index <= count &- 8 {
-            let word = unsafe bytes.unsafeLoadUnaligned(
-                fromUncheckedByteOffset: index, as: UInt64.self
-            ).littleEndian
-            let below = word &- ones &* UInt64(lowest)
-            let deletes = (word ^ ones &* 0x7F) &- ones
-            let marks = (below | deletes) & ~word & (ones &* 0x80)
-            if marks != 0 { return index &+ marks.trailingZeroBitCount / 8 }
-            index &+= 8
+        while let block = block(at: index) {
+            let marks = (block .< Block(repeating: lowest)) .| (block .== Block(repeating: 0x7F))
+            if let lane = marks.firstLane { return index &+ lane }
+            index &+= 16
         }
         while index < count, self[index] >= lowest, self[index] != 0x7F { index &+= 1 }
         return index
+    }
+
+    /// The 16 bytes from `index` on; nil if there are fewer.
+    @inline(__always)
+    func block(at index: Int) -> Block? {
+        guard index >= 0, index <= count &- 16 else { return nil }
+        return unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: Block.self)
     }
 
     /// The first line feed in that range.

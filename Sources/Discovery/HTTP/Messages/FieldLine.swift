@@ -4,13 +4,16 @@ struct FieldLine {
     /// Without the white space around it.
     let value: Range<Int>
 
+    @inline(__always)
     init(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
-        if line.isEmpty || bytes[line.lowerBound] == 0x20 || bytes[line.lowerBound] == 0x09 {
-            throw .foldedField
+        var colon = line.lowerBound &+ Self.usualCount(in: bytes, from: line.lowerBound)
+        while colon < line.upperBound, bytes[colon] != 0x3A, Self.isToken(bytes[colon]) {
+            colon &+= 1
         }
-        let colon = line.lowerBound + Self.tokenCount(bytes.extracting(line))
         guard colon > line.lowerBound, colon < line.upperBound, bytes[colon] == 0x3A else {
-            throw .malformedFieldName
+            let isFolded =
+                line.isEmpty || bytes[line.lowerBound] == 0x20 || bytes[line.lowerBound] == 0x09
+            throw isFolded ? .foldedField : .malformedFieldName
         }
         var control = bytes.firstControl(from: colon)
         while control < line.upperBound {
@@ -19,6 +22,19 @@ struct FieldLine {
         }
         name = line.lowerBound..<colon
         value = Self.trimmed(colon + 1..<line.upperBound, of: bytes)
+    }
+
+    /// How many of the 16 bytes from `start` on are letters, digits and dashes, up to the first
+    /// that is none. 0 if there are fewer than 16.
+    @inline(__always)
+    private static func usualCount(in bytes: Span<UInt8>, from start: Int) -> Int {
+        guard let block = bytes.block(at: start) else { return 0 }
+        @inline(__always)
+        func outside(_ first: Unicode.Scalar, _ count: UInt8) -> SIMDMask<SIMD16<Int8>> {
+            (block &- Block(repeating: UInt8(ascii: first))) .>= Block(repeating: count)
+        }
+        let marks = outside("a", 26) .& outside("A", 26) .& outside("0", 10) .& outside("-", 1)
+        return marks.firstLane ?? 16
     }
 
     @inline(__always)

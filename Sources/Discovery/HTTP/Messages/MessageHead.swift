@@ -10,9 +10,7 @@ struct MessageHead: Sendable {
     private(set) var itemCount = 0
     /// Where the header is that says how the body is framed. Empty if there is none.
     private(set) var framing = 0..<0
-    /// One bit for the length of each header name, modulo 64. Saves most searches for a header
-    /// that is not there.
-    private(set) var nameLengths: UInt64 = 0
+    private(set) var fields = FieldIndex()
     private(set) var isHEAD = false
     /// The status code of a reply; 0 in a request.
     private(set) var status = 0
@@ -55,10 +53,12 @@ struct MessageHead: Sendable {
         guard let start = Self.startOfPath(in: target, of: bytes) else { throw .malformedTarget }
         methodCount = space + 1 - line.lowerBound
         path = start..<target.upperBound
-        for index in path where bytes[index] <= UInt8(ascii: ",") {
+        var index = bytes.firstControl(from: start, below: UInt8(ascii: "-"))
+        while index < path.upperBound {
             // The version follows the path, so there are two more bytes.
             let isComma = bytes[index] == 0x2C || bytes.hasAnyCase("%2C", at: index..<index + 3)
             if isComma || bytes[index] == UInt8(ascii: "&") { itemCount += 1 }
+            index = bytes.firstControl(from: index + 1, below: UInt8(ascii: "-"))
         }
     }
 
@@ -128,7 +128,7 @@ struct MessageHead: Sendable {
     // MARK: Headers
 
     mutating func readField(_ field: FieldLine, of bytes: Span<UInt8>) throws(Violation) {
-        nameLengths |= 1 &<< field.name.count
+        fields.add(field)
         if bytes.hasAnyCase("host", at: field.name) {
             if hasHost { throw .repeatedHost }
             hasHost = true

@@ -14,10 +14,10 @@ package enum Method: String, Sendable {
 ///
 /// Loop thread only. The spans are valid only in their closures.
 @safe package struct Request: ~Copyable {
-    /// The head as it came over the wire, and its `MessageHead.nameLengths`.
+    /// The head as it came over the wire.
     @safe struct Headers {
         var bytes = unsafe UnsafeRawBufferPointer(start: nil, count: 0)
-        var nameLengths: UInt64 = 0
+        var index = FieldIndex()
     }
 
     package let ticket: Ticket
@@ -91,8 +91,8 @@ package enum Method: String, Sendable {
         _ name: StaticString, _ read: (Span<UInt8>?) throws(Failure) -> Value
     ) throws(Failure) -> Value {
         let bytes = unsafe headers.bytes.bindMemory(to: UInt8.self).span
-        guard headers.nameLengths &>> name.utf8CodeUnitCount & 1 == 1,
-            let range = FieldLine.value(of: name, in: bytes)
+        guard let start = headers.index.start(of: name),
+            let range = FieldLine.value(of: name, in: bytes, from: start)
         else { return try read(nil) }
         return try read(bytes.extracting(range))
     }

@@ -23,6 +23,22 @@ final class ClientRates: Sendable {
         var waitingEnd = Int64.min
         var requests = 0
         var late = 0
+
+        /// Counts a request, and returns whether it keeps to the rate.
+        mutating func admits(at now: Int64, pause: Int64, burst: Int64) -> Bool {
+            requests += 1
+            due = max(due, now)
+            let isInTime = due + pause - now <= burst
+            if isInTime { due += pause } else { late += 1 }
+            return isInTime
+        }
+
+        /// Returns how many requests wait in this second, with one more.
+        mutating func wait(at now: Int64) -> Int {
+            if now >= waitingEnd { (waiting, waitingEnd) = (0, now + Duration.second) }
+            waiting += 1
+            return waiting
+        }
     }
 
     private struct Table {
@@ -60,20 +76,13 @@ final class ClientRates: Sendable {
             }
             let pause = 1_000_000_000 / Int64(settings.requestsPerSecond)
             let burst = pause * Int64(settings.requestsPerSecond) * Int64(Self.burstSeconds)
-            var entry = table.entries[source] ?? Entry()
-            entry.requests += 1
-            entry.due = max(entry.due, now) + pause
-            defer { table.entries[source] = entry }
-            if entry.due - now <= burst { return .serve }
-            entry.due -= pause
-            entry.late += 1
+            if table.entries[source, default: Entry()].admits(at: now, pause: pause, burst: burst) {
+                return .serve
+            }
             table.lateTotal += 1
             if settings.mode == .report { return .serve }
-            if now >= entry.waitingEnd {
-                (entry.waiting, entry.waitingEnd) = (0, now + Duration.second)
-            }
-            entry.waiting += 1
-            return entry.waiting > Self.waitingMax ? .refuse : .postpone
+            let waiting = table.entries[source, default: Entry()].wait(at: now)
+            return waiting > Self.waitingMax ? .refuse : .postpone
         }
     }
 

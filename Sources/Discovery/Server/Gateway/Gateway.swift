@@ -69,7 +69,7 @@ final class Gateway {
             let mark = batch.mark
             do throws(Rejection) {
                 switch try admit(request, entry, parameters, &entered, &batch) {
-                case .submitted: return pending.insert(entered)
+                case .submitted: return pending.insert(consume entered)
                 case .postponed: pending.insert(entered)
                 case .served(let response): send(response, to: entered)
                 }

@@ -61,6 +61,14 @@ struct ShortName: Equatable {
         for byte in text.utf8 { append(byte) }
     }
 
+    /// `bytes`: 16 of them, as they lie in memory.
+    @inline(__always)
+    init(first count: Int, of bytes: UInt128) {
+        let all = count == 0 ? 0 : bytes.bigEndian &>> (128 &- 8 &* count)
+        (low, high) = (UInt64(truncatingIfNeeded: all), UInt64(truncatingIfNeeded: all &>> 64))
+        self.count = count
+    }
+
     @inline(__always)
     mutating func append(_ byte: UInt8) {
         high = high &<< 8 | low &>> 56

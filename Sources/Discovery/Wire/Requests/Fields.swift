@@ -9,8 +9,8 @@ struct Fields {
     struct Pair {
         var name: FieldName
         var value: ByteRange
-        /// Whether `value` is known to be valid UTF-8.
-        var isValid: Bool
+        /// Whether `value` is known to be printable ASCII.
+        var isPrintable: Bool
     }
 
     /// All values, one after the other, as valid UTF-8. Every `ByteRange` of a value refers to this
@@ -22,6 +22,8 @@ struct Fields {
     var pairCount = 0
     /// The first value of each name that is not empty, by `FieldName.index`.
     private var firsts = [ByteRange](repeating: .empty, count: FieldName.count)
+    /// Whether all pairs are, so that no value has to be searched for control characters.
+    private var isPrintable = true
 
     /// How many bytes are kept between requests. A larger array is freed, so that one huge request
     /// does not stay in memory.
@@ -31,7 +33,7 @@ struct Fields {
         if bytes.capacity > Fields.bytesKept { bytes = [] }
         bytes.removeAll(keepingCapacity: true)
         pairs.removeAll(keepingCapacity: true)
-        pairCount = 0
+        (pairCount, isPrintable) = (0, true)
         for index in firsts.indices { firsts[index] = .empty }
     }
 
@@ -39,18 +41,20 @@ struct Fields {
     /// name.
     mutating func repairAndIndex(from start: Int) {
         for index in start..<pairs.count {
-            if !pairs[index].isValid { repair(index) }
+            if !pairs[index].isPrintable {
+                isPrintable = false
+                repair(index)
+            }
             let field = pairs[index].name.index
             if firsts[field].isEmpty { firsts[field] = pairs[index].value }
         }
     }
 
-    /// `value` must be valid UTF-8.
     mutating func append(_ name: FieldName, _ value: [UInt8]) {
         let start = bytes.count
         bytes += value
         let range = ByteRange(start: start, count: bytes.count - start)
-        pairs.append(Pair(name: name, value: range, isValid: true))
+        pairs.append(Pair(name: name, value: range, isPrintable: false))
     }
 
     /// The first value that is not empty, or an empty range.
@@ -119,6 +123,7 @@ extension Fields {
     /// Names go to logs, file names and header lines, so control characters are kept out.
     func check(_ name: FieldName, _ range: ByteRange, bytesMax: Int) throws(Rejection) {
         try checkLength(name, range, bytesMax: bytesMax)
+        if isPrintable { return }
         let value = bytes.span.extracting(range.range)
         for index in 0..<value.count where value[index] < 0x20 || value[index] == 0x7F {
             throw Rejection("\(name.text) must not contain control characters")

@@ -43,9 +43,9 @@ struct FormReader {
                     continue
                 }
                 let start = out.count
-                let isASCII = FormReader.value(in: text, at: &index, to: &out)
+                let isPrintable = FormReader.value(in: text, at: &index, to: &out)
                 let range = ByteRange(start: base + start, count: out.count - start)
-                pairs.append(Fields.Pair(name: field, value: range, isValid: isASCII))
+                pairs.append(Fields.Pair(name: field, value: range, isPrintable: isPrintable))
             }
         }
     }
@@ -53,6 +53,13 @@ struct FormReader {
     /// Reads a name up to its `=`, which is skipped, or up to the end of the pair.
     @inline(__always)
     private static func name(in text: Span<UInt8>, at index: inout Int) -> ShortName {
+        if let block = block(in: text, at: index),
+            let count = firstLane(special(in: block) .| (block .== Block(repeating: 0x3D))),
+            text[index &+ count] == UInt8(ascii: "=")
+        {
+            index &+= count &+ 1
+            return ShortName(first: count, of: unsafe unsafeBitCast(block, to: UInt128.self))
+        }
         var name = ShortName()
         while index < text.count {
             let byte = text[index]
@@ -70,32 +77,54 @@ struct FormReader {
         while index < text.count, text[index] != UInt8(ascii: "&") { index &+= 1 }
     }
 
-    /// Reads a value up to the end of the pair. Returns whether all of it is ASCII.
+    /// Reads a value up to the end of the pair. Returns whether all of it is printable ASCII.
     @inline(__always)
     private static func value(
         in text: Span<UInt8>, at index: inout Int, to out: inout OutputSpan<UInt8>
     ) -> Bool {
-        // Most values have no escape, and are copied at once.
-        let rest = text.extracting(index...)
-        let plain = rest.extracting(first: plainCount(rest))
-        out.write(plain)
-        index &+= plain.count
-        var seen: UInt8 = 0
-        while index < text.count {
-            let byte = text[index]
-            if byte == UInt8(ascii: "&") { break }
-            let decoded = unescape(byte, in: text, at: &index)
-            seen |= decoded
+        var isPrintable = true
+        while true {
+            let end = plainEnd(in: text, from: index)
+            if end > index { out.write(text.extracting(index..<end)) }
+            index = end
+            guard index < text.count, text[index] != UInt8(ascii: "&") else { return isPrintable }
+            let decoded = unescape(text[index], in: text, at: &index)
+            if decoded &- 0x20 >= 0x5F { isPrintable = false }
             out.append(decoded)
         }
-        return seen < 0x80
     }
 
-    /// How many bytes at the start need no decoding: ASCII above `%`, `&` and `+`.
+    /// The end of the bytes that need no decoding: printable ASCII above `%`, `&` and `+`.
     @inline(__always)
-    private static func plainCount(_ text: Span<UInt8>) -> Int {
-        for index in 0..<text.count where Int8(bitPattern: text[index]) <= 0x2B { return index }
-        return text.count
+    private static func plainEnd(in text: Span<UInt8>, from start: Int) -> Int {
+        var index = start
+        while let block = block(in: text, at: index) {
+            if let lane = firstLane(special(in: block)) { return index &+ lane }
+            index &+= 16
+        }
+        while index < text.count, text[index] &- 0x2C < 0x53 { index &+= 1 }
+        return index
+    }
+
+    /// Bytes that one instruction compares. Most names and values take one.
+    private typealias Block = SIMD16<UInt8>
+
+    @inline(__always)
+    private static func block(in text: Span<UInt8>, at index: Int) -> Block? {
+        guard index >= 0, index <= text.count &- 16 else { return nil }
+        return unsafe text.bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: Block.self)
+    }
+
+    /// The bytes that end `plainEnd`.
+    @inline(__always)
+    private static func special(in block: Block) -> SIMDMask<SIMD16<Int8>> {
+        (block &- Block(repeating: 0x2C)) .>= Block(repeating: 0x53)
+    }
+
+    @inline(__always)
+    private static func firstLane(_ marks: SIMDMask<SIMD16<Int8>>) -> Int? {
+        let bits = unsafe unsafeBitCast(marks, to: UInt128.self).littleEndian
+        return bits == 0 ? nil : bits.trailingZeroBitCount / 8
     }
 
     /// Returns the byte that the escape at `index` stands for, or else `byte` itself, and moves

@@ -33,6 +33,7 @@ enum MetadataReader {
         _ parser: inout JSONParser, _ text: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> [InstanceContent.Entry] {
         var entries: [InstanceContent.Entry] = []
+        entries.reserveCapacity(8)
         try parser.object(text) { parser, name throws(Rejection) in
             guard let value = try parser.scalar(text) else {
                 let article = try parser.kind(text) == .object ? "an object" : "an array"

@@ -47,7 +47,7 @@ extension RequestReader {
         // After `color`, so that a color in the metadata wins: of equal keys the last counts.
         switch try MetadataReader.read(fields.bytes.span.extracting(text.range), limits) {
         case .nothing, .null: break
-        case .entries(let entries): metadata += entries
+        case .entries(let entries): metadata = metadata.isEmpty ? entries : metadata + entries
         }
         let content = InstanceContent(
             region: array(region), version: array(version), addrs: addrs, metadata: metadata)

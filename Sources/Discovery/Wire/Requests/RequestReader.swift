@@ -121,7 +121,8 @@ package struct RequestReader: ~Copyable {
 
     func copy(_ range: ByteRange, to batch: inout Batch) -> ByteRange {
         let start = batch.bytes.count
-        batch.bytes.append(contentsOf: fields.bytes[range.range])
+        let field = fields.bytes.span.extracting(range.range)
+        if !field.isEmpty { batch.bytes.append(addingCapacity: field.count) { $0.write(field) } }
         return ByteRange(start: start, count: Int(range.count))
     }
 
