@@ -215,6 +215,16 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(queue.isEmpty)
     }
 
+    @Test func `sources take turns, each in the order of its own elements`() {
+        var queue = FairQueue<Int>()
+        for origin in 0..<7 {
+            for round in 0..<50 {
+                queue.add(7 * round + origin, from: source(UInt8(origin)), byteCount: 100)
+            }
+        }
+        #expect((0...350).compactMap { _ in queue.next() } == Array(0..<350))
+    }
+
     @Test func `a host has one share, whatever its addresses in a network`() {
         func source(_ bytes: [UInt8]) -> SourceAddress {
             SourceAddress(bytes[...])

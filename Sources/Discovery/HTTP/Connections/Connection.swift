@@ -17,7 +17,7 @@ internal import Glibc
     enum State {
         /// A request is awaited, or the rest of one. In a busy turn the rest waits in line.
         case reading
-        /// A whole request waits in `EventLoop.largeRequests`.
+        /// A whole request waits in line; see `EventLoop.serveLines`.
         case queued
         /// The delegate wants the request again in a second.
         case postponed
@@ -78,6 +78,8 @@ internal import Glibc
 
     var isInBody: Bool { partial?.frames.isInBody ?? false }
 
+    var partialCount: Int { partial?.bytes.count ?? 0 }
+
     /// Begins to serve a socket that was just accepted.
     func start(on descriptor: Int32) {
         open(descriptor, wakingWhen: .readable)
@@ -97,10 +99,7 @@ internal import Glibc
             let bytes = ahead
             ahead = []
             readRequest(bytes.span)
-        case .reading where partial != nil && loop.hasReadEnough:
-            wake(when: [])
-            loop.largeRequests.add(self, from: source, byteCount: partial?.bytes.count ?? 0)
-        case .reading where loop.hasReadEnough: read(bytesMax: EventLoop.firstReadBytes)
+        case .reading where loop.isTurnFull: readInFullTurn()
         case .reading, .queued, .postponed, .parked, .lingering: read()
         // The socket stays ready. In the next turn the request is parked, or answered.
         case .answering, .closed: break
@@ -114,7 +113,7 @@ internal import Glibc
             if let reason = tls?.refusalOfClient { LoopLog.write(.refusal(of: source), reason) }
             close(byClient: true)
         case .bytes(let count):
-            loop.turnReadCount += count
+            loop.turnWork += count
             let inbox = unsafe loop.inbox
             switch state {
             case .reading: readRequest(unsafe inbox.span.extracting(..<count))
@@ -144,15 +143,15 @@ internal import Glibc
         parseOrQueue()
     }
 
-    /// Parses the whole request in `partial`. A large one waits in line first.
+    /// Parses the whole request in `partial`. A costly one may wait in line first.
     func parseOrQueue() {
         guard let partial else { return }
-        if loop.isSmall(partial.bytes.count, partial.frames) {
+        if loop.admits(partial.bytes.count, partial.frames) {
             parseQueued()
         } else {
             replyOptions = partial.frames.head.replyOptions
             timeLimit = .none
-            loop.largeRequests.add(self, from: source, byteCount: partial.weight)
+            loop.enqueue(self, with: partial)
         }
     }
 
@@ -174,7 +173,7 @@ internal import Glibc
             bodyBytesMax: loop.limits.bodyBytesMax)
         var end = 0
         try frames.scan(bytes, &end)
-        if frames.part == .end, loop.isSmall(end, frames) {
+        if frames.part == .end, loop.admits(end, frames) {
             if end < bytes.count { keepAhead(bytes.extracting(end...)) }
             parse(bytes.extracting(..<end), frames)
         } else {

@@ -5,14 +5,16 @@
 /// the end of the element before it from the same source if that is later. Its end is its start
 /// plus its bytes. The element with the lowest start is next, and sets the clock to that start.
 package struct FairQueue<Element> {
-    private typealias Entry = (start: Int, element: Element)
+    /// Of two equal starts, the one that was added first is next.
+    private typealias Rank = (start: Int, arrival: Int)
 
-    /// Sorted by start, the lowest last: that is the next one.
-    private var entries: [Entry] = []
+    /// A binary heap, the lowest rank first.
+    private var entries: [(rank: Rank, element: Element)] = []
     /// The end of the last element of each source.
     private var ends: [SourceAddress: Int] = [:]
     /// The start of the element that was taken last.
     private var clock = 0
+    private var arrivals = 0
 
     package init() {}
 
@@ -21,21 +23,37 @@ package struct FairQueue<Element> {
     package mutating func add(_ element: Element, from source: SourceAddress, byteCount: Int) {
         let start = max(clock, ends[source] ?? 0)
         ends[source] = start + byteCount
-        var (low, high) = (0, entries.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].start > start { low = middle + 1 } else { high = middle }
+        arrivals += 1
+        entries.append(((start, arrivals), element))
+        var index = entries.count - 1
+        while index > 0, entries[index].rank < entries[(index - 1) / 2].rank {
+            entries.swapAt(index, (index - 1) / 2)
+            index = (index - 1) / 2
         }
-        entries.insert((start, element), at: low)
     }
 
     package mutating func next() -> Element? {
-        guard let entry = entries.popLast() else { return nil }
-        clock = entry.start
+        if entries.isEmpty { return nil }
+        entries.swapAt(0, entries.count - 1)
+        let entry = entries.removeLast()
+        siftDown()
+        clock = entry.rank.start
         if entries.isEmpty { (ends, clock) = ([:], 0) }
         // A queue that is never empty must not remember every source that it has seen.
         if ends.count > 2 * entries.count + 1_024 { ends = [:] }
         return entry.element
+    }
+
+    private mutating func siftDown() {
+        var (index, child) = (0, 1)
+        while child < entries.count {
+            if child + 1 < entries.count, entries[child + 1].rank < entries[child].rank {
+                child += 1
+            }
+            if entries[index].rank < entries[child].rank { return }
+            entries.swapAt(index, child)
+            (index, child) = (child, 2 * child + 1)
+        }
     }
 }
 

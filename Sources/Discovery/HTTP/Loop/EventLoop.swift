@@ -34,10 +34,12 @@ internal import Glibc
     /// Connections whose request arrived in this turn.
     private var turnRequests: [Connection] = []
     var shares = ConnectionShares()
-    /// Connections that wait in line with a large request; see `takeLargeRequests`.
+    /// Connections that wait in line with a large request, or because a turn was full; see
+    /// `serveLines`.
     var largeRequests = FairQueue<Connection>()
-    /// The bytes that connections have read in this turn.
-    var turnReadCount = 0
+    var overflow = FairQueue<Connection>()
+    /// What counts towards `HTTPLimits.turnWorkMax` so far.
+    var turnWork = 0
     var handshakes = HandshakeQueue()
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
@@ -119,17 +121,17 @@ internal import Glibc
         if !handshakes.isEmpty {
             for connection in handshakes.takeTurn() { connection.shakeHands() }
         }
-        takeLargeRequests()
+        if hasLines { serveLines() }
         for action in handle.takeActions() { action(self) }
         runDeferred()
         delegate?.turnEnded(self)
         for connection in turnRequests where connection.state == .answering { connection.park() }
         turnRequests.removeAll(keepingCapacity: true)
-        turnReadCount = 0
+        turnWork = 0
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
         // Without a wake-up, work that is left would wait until a client sends something.
-        if !deferred.isEmpty || !largeRequests.isEmpty || !handshakes.isEmpty { handle.wake() }
+        if !deferred.isEmpty || hasLines || !handshakes.isEmpty { handle.wake() }
         statistics.turns &+= 1
         let end = nanoseconds(of: steadyClock)
         statistics.longestTurns.record(end &- monotonicNanoseconds, at: end)
@@ -195,6 +197,6 @@ internal import Glibc
         (alarm, connectionMemory, delegate, deferred) = (nil, nil, nil, [])
         // The queues may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), ConnectionShares())
-        handshakes = HandshakeQueue()
+        (overflow, handshakes) = (FairQueue(), HandshakeQueue())
     }
 }

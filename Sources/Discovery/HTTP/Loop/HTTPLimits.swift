@@ -26,6 +26,9 @@ package struct HTTPLimits: Sendable, Equatable {
     package var replyBytesMin = 8 << 20
     /// Requests taken in one turn; the others that are ready wait for the next one.
     package var turnRequestsMax = 512
+    /// A turn is full after so many bytes, read or parsed: some milliseconds. Then only cheap
+    /// requests are taken at once; see `EventLoop.admits`.
+    package var turnWorkMax = 512 * 1024
     /// A request with more bytes waits in a queue. Each turn takes about `turnBytesMax` out of it.
     /// The two limits are in units of `MessageHead.weight`.
     package var smallBytesMax = 4 * 1024
