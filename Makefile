@@ -1,7 +1,8 @@
 # Everything here works on a bare Debian 12 that has the Swift toolchain and nothing else.
 
 PREFIX ?= /usr/local
-BUILD_FLAGS ?=
+# With the Swift libraries inside, the program needs no toolchain and calls them directly.
+BUILD_FLAGS ?= --static-swift-stdlib
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := $(SUDO) apt-get update && \
@@ -34,6 +35,8 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
+# `BUILD_PROGRAM=` takes the program that `make test` has built.
+BUILD_PROGRAM = $(SWIFT) build $(TEST_FLAGS) --product discovery
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
 ASAN := --sanitize=address --scratch-path .build-asan
 TSAN := --sanitize=thread --scratch-path .build-tsan
@@ -104,13 +107,13 @@ $(call released_program,%): | deps
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
-	$(SWIFT) build $(TEST_FLAGS) --product discovery
+	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed
-	$(SWIFT) build $(TEST_FLAGS) --product discovery
+	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM=.build/debug/discovery INTEROP_TOOLS=.build-interop \
 	    Tests/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
@@ -121,7 +124,7 @@ chaos: deps .build-interop/installed
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
-	$(SWIFT) build $(TEST_FLAGS) --product discovery
+	$(BUILD_PROGRAM)
 	$(SWIFT) build --package-path bench
 	bench/.build/debug/bench-load smoke
 
@@ -204,7 +207,7 @@ fuzz-files: deps
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
-	$(SWIFT) build -c release --product simulate
+	$(SWIFT) build -c release --product simulate $(BUILD_FLAGS)
 	.build/release/simulate --from $(FROM) --seeds $(SEEDS)
 
 # Break the core on purpose in many ways, and see that the simulator finds each.
