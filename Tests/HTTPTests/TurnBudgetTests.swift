@@ -47,6 +47,30 @@ import Testing
         }
     }
 
+    @Test func `requests that are read and answered in batches get their own replies`() {
+        let padding = { String(repeating: "a", count: $0 % 10 == 0 ? 3_000 : $0) }
+        sendTogether((0..<100).map { Self.get("/park?\($0)\(padding($0))") })
+        let held: [(ticket: Ticket, text: String)] = (0..<100).compactMap { _ in
+            guard case .received(let ticket, let text) = server.events.next() else { return nil }
+            return (ticket, text)
+        }
+        let head = ReplyHead(status: 200, reason: "OK", contentType: "text/plain")
+        server.group.handles[0].perform { loop in
+            loop.batchingReplies {
+                for (index, request) in held.enumerated() {
+                    let bytes = Array(request.text.utf8)
+                    if index % 3 == 0 { loop.reply(request.ticket, head, SharedBody(bytes)) }
+                    // After the other one, this reply is stale.
+                    loop.reply(request.ticket, head, bytes.span)
+                }
+            }
+        }
+        for (index, socket) in sockets.enumerated() {
+            #expect(socket.receiveReply()?.body.contains("|\(index)\(padding(index)) ") == true)
+        }
+        #expect(server.statistics { $0.staleReplies == 34 }.staleReplies == 34)
+    }
+
     @Test(arguments: queries)
     func `a cheap request overtakes the costly ones that do not fit into the turn`(_ query: String)
         throws

@@ -55,6 +55,7 @@ internal import Glibc
     /// Bytes that this connection alone keeps in memory.
     private var ownCount = 0
     private var drainedCount = 0
+    private var isInBatch = false
     /// When the last reply was sent, on the steady clock.
     private(set) var lastReply: UInt64 = 0
 
@@ -91,8 +92,13 @@ internal import Glibc
 
     // MARK: Reading
 
+    override var joinsReadBatch: Bool {
+        isIdle && !isInBatch && !isEncrypted && ahead.isEmpty && !loop.isTurnFull
+    }
+
     override func ready() {
         switch state {
+        case .reading where joinsReadBatch: read(mayBatch: true)
         case .writing: writeUnsent()
         case .reading where tls?.isShakingHands == true: awaitHandshakeStep()
         case .reading where !ahead.isEmpty:
@@ -106,7 +112,7 @@ internal import Glibc
         }
     }
 
-    func read(bytesMax: Int = .max) {
+    func read(bytesMax: Int = .max, mayBatch: Bool = false) {
         switch receive(bytesMax: bytesMax) {
         case .nothing: break
         case .end:
@@ -115,11 +121,19 @@ internal import Glibc
         case .bytes(let count):
             loop.turnWork += count
             let inbox = unsafe loop.inbox
-            switch state {
-            case .reading: readRequest(unsafe inbox.span.extracting(..<count))
-            case .queued, .postponed, .parked: keepAhead(unsafe inbox.span.extracting(..<count))
-            default: drop(count)
-            }
+            let bytes = unsafe inbox.span.extracting(..<count)
+            isInBatch = true
+            if !mayBatch || !loop.batch(bytes, of: self) { take(bytes) }
+        }
+    }
+
+    /// Takes bytes that have been read.
+    func take(_ bytes: Span<UInt8>) {
+        isInBatch = false
+        switch state {
+        case .reading: readRequest(bytes)
+        case .queued, .postponed, .parked: keepAhead(bytes)
+        default: drop(bytes.count)
         }
     }
 
@@ -349,28 +363,6 @@ internal import Glibc
         state = .lingering
         wake(when: .readable)
         allow(seconds: loop.limits.lingerSecondsMax)
-    }
-
-    /// Answers with 503 and the sentence, and closes.
-    func turnAway(_ sentence: String) {
-        let text = "503 Service Unavailable: \(sentence)"
-        reply(Self.unavailable, text.utf8.span)
-    }
-
-    private static let unavailable = ReplyHead(
-        status: 503, reason: "Service Unavailable", contentType: "text/plain; charset=utf-8",
-        closes: true)
-
-    /// Closes to make room for others. A client that waits for its reply is told why.
-    func giveUp(_ sentence: String) {
-        if isAsked { tellDelegate() }
-        if isAsked || isWaiting { turnAway(sentence) }
-        close()
-    }
-
-    /// Tells the delegate that the request needs no reply any more.
-    private func tellDelegate() {
-        loop.later { [loop, ticket] in loop.delegate?.clientLeft(ticket) }
     }
 
     /// Closes at once; what is unsent is lost. Idempotent.

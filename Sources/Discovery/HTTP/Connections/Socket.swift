@@ -56,6 +56,9 @@ internal import Glibc
     /// Called when the socket has become readable or writable; see `wake`.
     func ready() { preconditionFailure("a socket without a purpose") }
 
+    /// Whether `ready` would only add to the loop's `ReadBatch`.
+    var joinsReadBatch: Bool { false }
+
     /// Called at the end of `timeLimit`.
     func timedOut() { preconditionFailure("a socket without a purpose") }
 
@@ -163,6 +166,7 @@ internal import Glibc
 
     fileprivate func fired(_ what: Int32) {
         loop.beginTurn()
+        if what != EV_READ || !joinsReadBatch { loop.parseReads() }
         if what & ~EV_TIMEOUT != 0 {
             ready()
             if case .until = timeLimit { startTimer() }

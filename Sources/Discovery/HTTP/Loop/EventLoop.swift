@@ -22,6 +22,8 @@ internal import Glibc
     private(set) var idleTime: timeval
     /// The buffer that every socket is read into. Holds the bytes of the last read.
     let inbox = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 * 1024)
+    var readBatch = ReadBatch()
+    var replyBatch = ReplyBatch()
     var replyWriter = ReplyWriter()
     let parser: EvhttpFeeder
     private let thread = pthread_self()
@@ -144,7 +146,11 @@ internal import Glibc
         let status = unsafe event_base_loop(base.pointer, EVLOOP_ONCE)
         precondition(status == 0, "event_base_loop failed")
         beginTurn()
+        parseReads()
     }
+
+    /// How many more requests this turn takes.
+    var turnRoom: Int { limits.turnRequestsMax - turnRequests.count }
 
     /// Called first in every callback of libevent. The first callback of a turn reads the clocks.
     func beginTurn() {
@@ -159,7 +165,7 @@ internal import Glibc
         // Clients that pipeline could otherwise keep the turn from ending, and with it the replies
         // to all others. libevent 2.1.12 leaves its loop after this callback, and other active
         // events stay active for the next turn (event.c, event_process_active_single_queue).
-        if turnRequests.count >= limits.turnRequestsMax {
+        if turnRoom <= 0 {
             unsafe event_base_loopbreak(base.pointer)
         }
         delegate?.received(request)

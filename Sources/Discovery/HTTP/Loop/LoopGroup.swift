@@ -31,7 +31,8 @@ package struct LoopGroup: Sendable {
         signal(SIGPIPE, SIG_IGN)
         // Makes malloc return large blocks to the system as soon as they are freed, so that the
         // process does not outgrow its `MemoryBudget`. By default malloc raises this threshold over
-        // time, and keeps more and more of them. Below 48 KB it costs more time than it is worth.
+        // time, and keeps more and more of them: 90 MB beside a greedy client. Below 48 KB it costs
+        // more time than it is worth.
         mallopt(M_MMAP_THRESHOLD, 48 * 1024)
         // With these functions libevent calls malloc instead of calloc. In glibc 2.36 calloc
         // bypasses the thread's cache and takes a lock.

@@ -3,17 +3,19 @@ extension EventLoop {
     /// Answers with a copy of `bytes`. A stale ticket, or one of another loop, is counted and
     /// otherwise ignored. Loop thread only; every method of the delegate may call it.
     package func reply(_ ticket: Ticket, _ head: ReplyHead, _ bytes: Span<UInt8>) {
+        if replyBatch.isOpen { return batch(ticket, head, bytes) }
         askingConnection(ticket)?.reply(head, bytes)
     }
 
     /// Answers with `body` by reference: clients that read slowly keep no copies of it.
     package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
+        if replyBatch.isOpen { return batch(ticket, head, body) }
         askingConnection(ticket)?.reply(head, body)
     }
 
     /// Returns the connection whose unanswered request the ticket names. If there is none, counts a
     /// stale reply.
-    private func askingConnection(_ ticket: Ticket) -> Connection? {
+    func askingConnection(_ ticket: Ticket) -> Connection? {
         preconditionOnLoop()
         let connection = connection(of: ticket)
         if connection == nil { statistics.staleReplies &+= 1 }

@@ -102,11 +102,13 @@ final class LoopDriver: LoopDelegate {
     // MARK: For other threads, through `LoopHandle.tell`
 
     func deliver(_ deliveries: [Turn.Delivery]) {
-        for delivery in deliveries {
-            if let number = delivery.ticket.message {
-                messages?.deliver(delivery.outcome, toMessage: number)
-            } else {
-                gateway.deliver(delivery.outcome, to: delivery.ticket)
+        loop.batchingReplies {
+            for delivery in deliveries {
+                if let number = delivery.ticket.message {
+                    messages?.deliver(delivery.outcome, toMessage: number)
+                } else {
+                    gateway.deliver(delivery.outcome, to: delivery.ticket)
+                }
             }
         }
     }
