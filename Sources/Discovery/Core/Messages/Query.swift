@@ -7,7 +7,9 @@ package struct Query: Sendable {
         case catalog(env: [UInt8], latest: Int64 = 0)
         /// The catalog of an env with its `RecentChanges`. Never waits.
         case changes(env: [UInt8])
-        /// All instances. Never waits.
+        /// The apps of all envs as one catalog. Never waits.
+        case allCatalogs
+        /// All instances, with the times of their renewals. Never waits.
         case everything
     }
 

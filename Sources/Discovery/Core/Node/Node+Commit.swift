@@ -44,6 +44,7 @@ extension Node {
         legacy.annotate(&draft, registry.drains)
         let new = Instance(draft)
         registry.replace(slot, with: new, renewed: renewed)
+        watches.dropCatalog(of: app)
 
         switch change {
         case .write(let record, _, let spec) where !old.holdsSame(spec.content, spec.status):
@@ -59,7 +60,6 @@ extension Node {
         case .crash, .check:
             if new.contentHash == old.contentHash, new.isHidden == old.isHidden {
                 registry.dropViews(app)
-                if new.conditions.health != old.conditions.health { watches.dropCatalog(of: app) }
             } else {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }

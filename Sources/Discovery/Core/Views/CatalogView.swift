@@ -1,4 +1,4 @@
-/// The apps of one env at one moment. Shares its instances with the registry.
+/// The apps of one env, or of all, at one moment. Shares its instances with the registry.
 package final class CatalogView: Sendable {
     package struct App: Sendable {
         package let key: AppKey
@@ -8,7 +8,11 @@ package final class CatalogView: Sendable {
         package var instances: [Instance] { zones.flatMap { $0.members.map(\.instance) } }
     }
 
-    /// The timestamp that goes with these apps.
+    /// Nil: all envs.
+    package let env: [UInt8]?
+    /// A later view of the node has a greater number.
+    package let number: Int
+    /// The timestamp that goes with these apps; 0 for all envs.
     package let latest: Int64
     /// Roughly the memory of the instances.
     package let byteCount: Int
@@ -17,37 +21,45 @@ package final class CatalogView: Sendable {
     package let changes: RecentChanges?
     /// Tells the views apart that `filter` makes for different readers; 0 for the whole.
     package let audience: Int
-    private let unsorted: [App]
+    /// Most apps keep their position from one view to the next.
+    let unsorted: [App]
 
     init(
-        _ apps: [App], latest: Int64, changes: RecentChanges? = nil, audience: Int = 0,
-        attachment: (any ViewAttachment)?
+        _ apps: [App], env: [UInt8]?, number: Int, latest: Int64, changes: RecentChanges? = nil,
+        audience: Int = 0, attachment: (any ViewAttachment)?
     ) {
-        (self.changes, self.audience) = (changes, audience)
+        (self.env, self.number, self.latest) = (env, number, latest)
+        (self.changes, self.audience, self.attachment) = (changes, audience, attachment)
         unsorted = apps
-        self.latest = latest
-        self.attachment = attachment
         byteCount = apps.reduce(0) { sum, app in app.zones.reduce(sum) { $0 + $1.byteCount } }
     }
 
-    /// Sorted by appid. Each use sorts anew, so the node leaves that to whoever encodes the view.
-    package var apps: [App] {
-        unsorted.sorted { one, other in
-            one.key.packed[one.key.appid.range].lexicographicallyPrecedes(
-                other.key.packed[other.key.appid.range])
-        }
-    }
+    /// Sorted by appid and env. Each use sorts anew, so the node leaves that to whoever encodes
+    /// the view.
+    package var apps: [App] { unsorted.sorted { $0.key.isListed(before: $1.key) } }
 
     /// The same view with some of its apps.
     package func filter(for audience: Int = 0, _ isIncluded: (AppKey) -> Bool) -> CatalogView {
         var changes = changes
         changes?.all.removeAll { !isIncluded($0.key.app) }
         return CatalogView(
-            unsorted.filter { isIncluded($0.key) }, latest: latest, changes: changes,
-            audience: audience, attachment: nil)
+            unsorted.filter { isIncluded($0.key) }, env: env, number: number, latest: latest,
+            changes: changes, audience: audience, attachment: nil)
     }
 
     func adding(_ changes: RecentChanges, attachment: (any ViewAttachment)?) -> CatalogView {
-        CatalogView(unsorted, latest: latest, changes: changes, attachment: attachment)
+        CatalogView(
+            unsorted, env: env, number: number, latest: latest, changes: changes,
+            attachment: attachment)
+    }
+}
+
+extension AppKey {
+    /// The order of `InstanceKey.isListed`: by appid, then by env.
+    package func isListed(before other: AppKey) -> Bool {
+        let (left, right) = (packed.span, other.packed.span)
+        let (one, two) = (left.extracting(appid.range), right.extracting(other.appid.range))
+        if !one.holdsSame(as: two) { return one.precedes(two) }
+        return left.extracting(env.range).precedes(right.extracting(other.env.range))
     }
 }

@@ -26,6 +26,10 @@ struct Catalogs {
     var watchers: Watchers<CatalogIndex>
     /// When all views are dropped; nil if there are none.
     private(set) var viewsEnd: Instant?
+    /// The view of all envs, kept as that of one is.
+    private var wholeView: CatalogView?
+    /// How many views have been made.
+    private var viewCount = 0
     private var catalogs: [Catalog] = []
     private var vacant: [CatalogIndex] = []
     /// Never walked: the order differs from run to run.
@@ -52,8 +56,8 @@ struct Catalogs {
         catalogs[index].content ^= exchange(&listing.content, with: application.content)
         catalogs[index].content ^= application.content
         catalogs[index].timestamp.change(version: version)
-        catalogs[index].dropViews()
         listings[Int(app)] = listing
+        dropViews(of: app)
         watchers.changed(listing.catalog, at: now)
         if application.instanceCount == 0 { unlist(app, listing) }
     }
@@ -116,13 +120,30 @@ struct Catalogs {
         -> CatalogView
     {
         if let view = catalogs[Int(index)].view { return view }
-        let apps = catalogs[Int(index)].apps.map {
+        let view = makeView(index, of: apps, attach, at: now)
+        catalogs[Int(index)].view = view
+        return view
+    }
+
+    mutating func viewOfAllEnvs(of registry: borrowing Registry, at now: Instant) -> CatalogView {
+        let view = wholeView ?? makeView(nil, of: registry.apps, registry.makeAttachment, at: now)
+        wholeView = view
+        return view
+    }
+
+    /// `index`: nil for all envs.
+    private mutating func makeView(
+        _ index: CatalogIndex?, of apps: [App], _ attach: AttachmentMaker?, at now: Instant
+    ) -> CatalogView {
+        let catalog = index.map { catalogs[Int($0)] }
+        let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {
             CatalogView.App(key: apps[Int($0)].key, zones: apps[Int($0)].zones)
         }
-        let view = CatalogView(apps, latest: latest(index), attachment: attach?(apps.count))
-        catalogs[Int(index)].view = view
+        viewCount += 1
         viewsEnd = viewsEnd ?? now.addingSaturated(AppView.ageMax)
-        return view
+        return CatalogView(
+            apps, env: catalog?.env, number: viewCount, latest: index.map(latest) ?? 0,
+            attachment: attach?(apps.count))
     }
 
     mutating func viewWithChanges(
@@ -140,11 +161,15 @@ struct Catalogs {
 
     mutating func dropViews() {
         if viewsEnd.take() == nil { return }
+        wholeView = nil
         for index in catalogs.indices { catalogs[index].dropViews() }
     }
 
     mutating func dropViews(of app: AppIndex) {
-        guard Int(app) < listings.count, let listing = listings[Int(app)] else { return }
+        guard viewsEnd != nil, Int(app) < listings.count, let listing = listings[Int(app)] else {
+            return
+        }
+        wholeView = nil
         catalogs[Int(listing.catalog)].dropViews()
     }
 

@@ -132,7 +132,7 @@ struct Watches {
         catalogs.dropViews()
     }
 
-    /// For new evidence, which wakes nobody, but which the next reader has to get.
+    /// For new evidence or times, which wake nobody, but which the next reader has to get.
     mutating func dropCatalog(of app: AppIndex) { catalogs.dropViews(of: app) }
 
     mutating func view(
@@ -169,10 +169,13 @@ struct Watches {
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query.wait, registry, in: &step)
         case .changes(let env): return readChanges(of: env, registry, at: step.now)
-        case .everything:
+        case .allCatalogs, .everything:
             let nodes = nodesApp(registry).map { registry.apps[Int($0)].instanceCount }
             let holdsOnlyNodes = registry.instanceCount == nodes ?? 0
             if readiness.isProtected || (withholds && holdsOnlyNodes) { return .notReady }
+            if case .allCatalogs = query.scope {
+                return .catalog(catalogs.viewOfAllEnvs(of: registry, at: step.now))
+            }
             fullCopy.request(.init(id: id))
             return nil
         }

@@ -87,7 +87,7 @@ extension Policy.Right {
             switch scope {
             case .apps: .readApps
             case .catalog, .changes: .readCatalog
-            case .everything: .readAll
+            case .allCatalogs, .everything: .readAll
             }
     }
 }
