@@ -172,6 +172,7 @@ import Testing
             "Queues",
             [
                 "`set`": [WaitingRoom.defaultSize],
+                "distinct catalogs": [LargeResponses.catalogJobsMax],
                 "responses encoded": [
                     LargeResponses.lightJobsMax, ResponseBody.smallBytesMax >> 10,
                 ],

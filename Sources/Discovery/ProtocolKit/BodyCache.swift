@@ -16,10 +16,12 @@ package final class BodyCache: ViewAttachment {
     private let tables = Mutex(Entries<TableKey, ChargedTable>(countMax: entriesMax))
     private let memory: MemoryBudget?
     private let rowBytes: Int
+    /// What outlives the view: the node's lists, from which catalogs are put together.
+    package let lists: ListCache?
 
     /// The rows of the view are charged to `memory` until the view is freed.
-    package init(rowCount: Int = 0, in memory: MemoryBudget? = nil) {
-        self.memory = memory
+    package init(rowCount: Int = 0, in memory: MemoryBudget? = nil, lists: ListCache? = nil) {
+        (self.memory, self.lists) = (memory, lists)
         rowBytes = rowCount * AppView.rowBytes
         memory?.charge(rowBytes)
     }
@@ -58,7 +60,7 @@ package final class BodyCache: ViewAttachment {
 
     package func insert<Table: ViewTable>(_ table: Table, for key: Table.Key) {
         if memory?.isExhausted == true { return }
-        let charged = ChargedTable(table, in: memory)
+        let charged = ChargedTable(table: table, charge: Charge(table.byteCount, to: memory))
         tables.withLock { _ = $0.insert(charged, for: TableKey(key: key)) }
     }
 
@@ -80,16 +82,9 @@ private struct TableKey: Equatable {
     static func == (one: TableKey, other: TableKey) -> Bool { one.key.isEqual(to: other.key) }
 }
 
-private final class ChargedTable: Sendable {
+private struct ChargedTable {
     let table: any ViewTable
-    private let memory: MemoryBudget?
-
-    init(_ table: any ViewTable, in memory: MemoryBudget?) {
-        (self.table, self.memory) = (table, memory)
-        memory?.charge(table.byteCount)
-    }
-
-    deinit { memory?.charge(-table.byteCount) }
+    let charge: Charge
 }
 
 private struct FragmentKey: Equatable {

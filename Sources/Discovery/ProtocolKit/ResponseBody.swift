@@ -19,6 +19,16 @@ package struct ResponseBody {
         /// The budget's reserve too, while the body has at most `smallBytesMax`.
         case small
         case unlimited
+
+        func check(_ byteCount: Int, in memory: MemoryBudget) throws(MemoryShortage) {
+            let isExhausted =
+                switch self {
+                case .unlimited: false
+                case .small where byteCount <= smallBytesMax: memory.isReserveExhausted
+                case .small, .large: memory.isExhausted
+                }
+            if isExhausted { throw MemoryShortage() }
+        }
     }
 
     package static let smallBytesMax = 64 * 1024
@@ -30,10 +40,19 @@ package struct ResponseBody {
     private var pieces: [SharedBody] = []
     private var allowance: Allowance
     private let memory: MemoryBudget
+    let lists: ListCache?
+    let changedBytesMax: Int?
+    /// Whether the body is to be dropped, because a list would have passed `changedBytesMax`.
+    package internal(set) var isDeferred = false
 
-    package init(_ allowance: Allowance, in memory: MemoryBudget) {
-        self.allowance = allowance
-        self.memory = memory
+    /// `lists`: nil makes each list from nothing. `changedBytesMax`: the most memory of instances
+    /// that a list may take in; with nil it also waits for a thread that has the list.
+    package init(
+        _ allowance: Allowance, in memory: MemoryBudget, lists: ListCache? = nil,
+        changedBytesMax: Int? = nil
+    ) {
+        (self.allowance, self.memory) = (allowance, memory)
+        (self.lists, self.changedBytesMax) = (lists, changedBytesMax)
     }
 
     /// Lets a writer append many bytes. It calls the function that it is given now and then.
@@ -63,6 +82,16 @@ package struct ResponseBody {
         pieces.append(cache?.insert(encoded, for: fragment) ?? encoded)
     }
 
+    // MARK: For lists
+
+    var listMemory: ListMemory { ListMemory(budget: memory, allowance: allowance, cache: lists) }
+    var sharedCount: Int { pieces.reduce(0) { $0 + $1.count } }
+
+    mutating func append(shared bodies: [SharedBody]) {
+        endPiece()
+        pieces += bodies
+    }
+
     // MARK: For the gateway
 
     /// Whether all of the body is in `bytes`, and few enough to copy them to a socket.
@@ -89,12 +118,6 @@ package struct ResponseBody {
     }
 
     private func checkMemory(for byteCount: Int) throws(MemoryShortage) {
-        let isExhausted =
-            switch allowance {
-            case .unlimited: false
-            case .small where byteCount <= Self.smallBytesMax: memory.isReserveExhausted
-            case .small, .large: memory.isExhausted
-            }
-        if isExhausted { throw MemoryShortage() }
+        try allowance.check(byteCount, in: memory)
     }
 }

@@ -11,11 +11,10 @@ import Testing
 struct PrometheusTests {
     private func targets(_ samples: [Sample], _ query: String = "") throws -> String {
         let query = try TargetQuery(Parameters(QueryText.pairs(query.utf8.span)), WireLimits())
-        let rows = try samples.map { RegistryView.Row(instance: try $0.instance(), renewed: 1) }
-        return try Responder.encode(
-            .everything(RegistryView(rows: rows)), with: AnyEncoder(query),
-            in: MemoryBudget(bytesMax: .max)
-        ).body.text
+        let rig = CatalogRig()
+        for sample in samples { try rig.register(sample) }
+        return try rig.read(.init(name: "", scope: .allCatalogs, encoder: AnyEncoder(query))).body
+            .text
     }
 
     private func refusal(_ query: String) -> String? {

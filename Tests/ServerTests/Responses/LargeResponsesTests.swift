@@ -7,13 +7,20 @@ import Testing
 
 @testable import DiscoveryCore
 @testable import DiscoveryHTTP
-@testable import DiscoveryPrometheus
 @testable import DiscoveryServer
 
 /// Nothing is written before a test calls `written`, so all jobs wait until then.
 @Suite(.timeLimit(.minutes(5))) final class LargeResponsesTests {
     private final class Sent: Sendable {
         let tickets = Mutex<[UInt64]>([])
+    }
+
+    private struct NumberedEncoder: ResponseEncoder {
+        let number: Int
+
+        func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+            StatusEncoder().encode(outcome, into: &body)
+        }
     }
 
     private let sent = Sent()
@@ -90,17 +97,25 @@ import Testing
         #expect(Set(written().prefix(4)) == [0, 1, 20, 21])
     }
 
-    @Test func `queries of Prometheus cannot pile up`() {
+    @Test func `queries for all instances cannot pile up`() {
         let all = Outcome.everything(RegistryView(rows: []))
-        for number in 0..<1_000 {
-            var query = TargetQuery()
-            query.env = Array("\(number)".utf8)
-            _ = ask(all, AnyEncoder(query))
-        }
+        for number in 0..<1_000 { _ = ask(all, AnyEncoder(NumberedEncoder(number: number))) }
         #expect(takenCount == 256)
         // Requests for the same bytes need only one place.
         for _ in 0..<1_000 { _ = ask(all, from: 1) }
         #expect(written().count == 1_256)
+    }
+
+    @Test func `queries for a catalog cannot pile up, whatever its size`() {
+        var zone = ZoneGroup(name: [])
+        zone.insert(instance, slot: Slot(0))
+        let app = CatalogView.App(key: instance.key.app, zones: [zone])
+        let view = CatalogView(
+            Array(repeating: app, count: 20_000), env: [], number: 1, latest: 1, attachment: nil)
+        for number in 0..<3_000 {
+            _ = ask(.catalog(view), AnyEncoder(NumberedEncoder(number: number)))
+        }
+        #expect(written().count == LargeResponses.catalogJobsMax / 2)
     }
 
     /// Defect: `set` and `fetch/all` in turn filled a gigabyte in 15 s.

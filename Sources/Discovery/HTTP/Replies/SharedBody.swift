@@ -27,6 +27,9 @@ package final class SharedBody: Sendable {
     /// How many sockets have not taken all of the body yet; see `UnsentOutput.sharedCount`.
     let readers = Atomic(0)
 
+    /// A body that was made from one array gives its bytes without a copy.
+    package var bytes: [UInt8] { pieces.count == 1 ? pieces[0].bytes : pieces.flatMap(\.bytes) }
+
     package convenience init(_ contents: [UInt8], in memory: MemoryBudget? = nil) {
         self.init(contents[...], in: memory)
     }

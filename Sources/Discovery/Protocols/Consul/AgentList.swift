@@ -23,15 +23,27 @@ enum AgentList: ResponseEncoder {
         }
     }
 
-    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        let (instances, latest): ([Instance], Int64)
-        switch outcome {
-        case .apps(let views, _):
-            instances = views.flatMap(\.zones).flatMap(\.rows).map(\.instance)
-            latest = views.first?.latest ?? 0
-        case .catalog(let view): (instances, latest) = (view.apps.flatMap(\.instances), view.latest)
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        switch (outcome, self) {
+        case (.apps(let views, _), _):
+            let instances = views.flatMap(\.zones).flatMap(\.rows).map(\.instance)
+            return write(instances, views.first?.latest ?? 0, to: &body)
+        case (.catalog(let view), .services(let scope, _)),
+            (.catalog(let view), .checks(let scope, _)):
+            return try body.respond(
+                from: InstanceIndex<MachineNames>.self, MachineNames(), of: view
+            ) { index, body in
+                write(index.instances(named: scope.node.address), view.latest, to: &body)
+            }
         default: return StatusEncoder().encode(outcome, into: &body)
         }
+    }
+
+    private func write(_ instances: [Instance], _ latest: Int64, to body: inout ResponseBody)
+        -> ResponseHead
+    {
         switch self {
         case .service(let key):
             return Self.write(service: instances.first { $0.key == key }, latest, to: &body)

@@ -50,24 +50,28 @@ struct ConsulList: ResponseEncoder {
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
-        let (instances, latest, audience): ([(Instance, Int64)], Int64, Int)
         switch outcome {
         case .apps(let views, _) where views.count == 1:
-            (instances, latest, audience) = (chosen(from: views[0]), views[0].latest, 0)
-        case .catalog(let view):
-            let all = view.apps.flatMap(\.instances).filter { !isOnlyZone || $0.zone == zone }
-            (instances, latest, audience) = (
-                all.map { ($0, $0.weight) }, view.latest, view.audience
-            )
+            let instances = chosen(from: views[0])
+            if let head = refuseUnknownZone(instanceCount: instances.count, to: &body) {
+                return head
+            }
+            let sieve = Sieve(filter, instanceCount: instances.count)
+            let summary = kind == .keys ? Summary() : try writeService(instances, sieve, to: &body)
+            return sieve.refusal(replacing: &body) ?? head(summary, views[0].latest, 0)
+        case .catalog(let view): return try encode(view, into: &body)
         default: return StatusEncoder().encode(outcome, into: &body)
         }
-        if isZoneUnknown, instances.isEmpty {
-            body.bytes += Self.unknownZone.utf8
-            return ResponseHead(status: 500, contentType: ResponseHead.text)
-        }
-        let sieve = Sieve(filter, instanceCount: instances.count)
-        let summary = try write(isForPeer ? [] : instances, sieve, to: &body)
-        if let refusal = sieve.refusal(replacing: &body) { return refusal }
+    }
+
+    func refuseUnknownZone(instanceCount: Int, to body: inout ResponseBody) -> ResponseHead? {
+        guard isZoneUnknown, instanceCount == 0 else { return nil }
+        body.bytes += Self.unknownZone.utf8
+        return ResponseHead(status: 500, contentType: ResponseHead.text)
+    }
+
+    /// `latest`, `audience`: those of the view.
+    func head(_ summary: Summary, _ latest: Int64, _ audience: Int) -> ResponseHead {
         // Equal lists of two data centres differ in their index; see `ConsulWait.grace`.
         let digest = ByteHash.join(summary.digest, isOnlyZone ? ByteHash.common.wide(zone.span) : 0)
         let version = versions.update([hashValue, audience]) {
@@ -84,20 +88,6 @@ struct ConsulList: ResponseEncoder {
         let zones = Set(used.map(\.instance.zone) + [zone])
         return used.map { ($0.instance, $0.weight) }
             + all.filter { $0.status != .up && zones.contains($0.zone) }.map { ($0, $0.weight) }
-    }
-
-    private func write(
-        _ instances: [(Instance, Int64)], _ sieve: Sieve, to body: inout ResponseBody
-    )
-        throws(MemoryShortage) -> Summary
-    {
-        switch kind {
-        case .health, .checks, .catalog: try writeService(instances, sieve, to: &body)
-        case .state, .nodes: try writeMachines(instances.map(\.0), sieve, to: &body)
-        case .services: writeNames(instances.map(\.0), sieve, to: &body)
-        case .nodeChecks, .nodeMap, .nodeList: writeNode(instances.map(\.0), sieve, to: &body)
-        case .keys: Summary()
-        }
     }
 
     private func writeService(
@@ -128,25 +118,6 @@ struct ConsulList: ResponseEncoder {
         return summary
     }
 
-    private func writeNames(_ instances: [Instance], _ sieve: Sieve, to body: inout ResponseBody)
-        -> Summary
-    {
-        var tags: [String: Set<String>] = [:]
-        for instance in instances where !instance.key.isOfNode {
-            let facts = InstanceFacts(instance)
-            guard isListed(instance, facts) else { continue }
-            if filter != nil || !nodeMeta.isEmpty {
-                guard let entry = ConsulEntry(instance, facts, weight: instance.sentWeight),
-                    admits(entry.node),
-                    sieve.admits(entry.catalogValue)
-                else { continue }
-            }
-            tags[facts.appid, default: []].formUnion(facts.tags)
-        }
-        let digest = body.append(.map(tags.mapValues { .texts($0.sorted()) }))
-        return Summary(digest: digest, isBlank: tags.isEmpty)
-    }
-
     /// `weight`: nil for the one that the client has sent.
     func entry(_ instance: Instance, weight: Int64? = nil) -> ConsulEntry? {
         let facts = InstanceFacts(instance)
@@ -158,7 +129,7 @@ struct ConsulList: ResponseEncoder {
 
     /// Drained instances never are, and waiting ones only where Consul's own state makes them wait:
     /// some clients call critical instances.
-    private func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
+    func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
         let isShown = instance.availability.causes.allSatisfy { cause in
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
@@ -166,7 +137,7 @@ struct ConsulList: ResponseEncoder {
             case .drain, .override: false
             }
         }
-        guard isShown, instance.hasEntry(facts) else { return false }
+        guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }
         return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
 }

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryWire
 
 /// The state of a check, as lists show it.
 struct HealthCheck {
@@ -49,6 +50,33 @@ struct HealthCheck {
             "Timeout": .text(timeout), "Definition": .record([:]),
             "CreateIndex": .integer(createIndex), "ModifyIndex": .integer(modifyIndex),
         ])
+    }
+
+    /// Writes `value` without making it, which takes several times as long.
+    func append(on node: String, of service: ConsulEntry.Service?, to out: inout [UInt8]) {
+        func add(_ prefix: String, _ text: String) {
+            out.append(prefix)
+            out.append(quoted: text.utf8.span)
+        }
+        out.reserveCapacity(out.count + 512)
+        add(#"{"CheckID":"#, id)
+        out.append(#","CreateIndex":"#)
+        out.append(String(createIndex))
+        add(#","Definition":{},"Interval":"#, interval)
+        out.append(#","ModifyIndex":"#)
+        out.append(String(modifyIndex))
+        add(#","Name":"#, name)
+        add(#","Node":"#, node)
+        add(#","Notes":"#, notes)
+        add(#","Output":"#, output)
+        add(#","ServiceID":"#, service?.id ?? "")
+        add(#","ServiceName":"#, service?.name ?? "")
+        out.append(#","ServiceTags":"#)
+        ConsulValue.texts(service?.tags ?? []).append(to: &out)
+        add(#","Status":"#, state.name)
+        add(#","Timeout":"#, timeout)
+        add(#","Type":"#, isMaintenance ? "maintenance" : type)
+        out.append("}")
     }
 
     /// The checks of a machine record; none for a description.

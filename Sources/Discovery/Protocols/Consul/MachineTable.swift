@@ -4,16 +4,46 @@ internal import DiscoveryProtocolKit
 
 /// Consul's nodes, gathered from services, machine records and the nodes of the registry.
 struct MachineTable {
+    struct Name: Hashable, Comparable {
+        let node: String
+        let zone: String
+
+        static func < (one: Name, other: Name) -> Bool {
+            (one.node, one.zone) < (other.node, other.zone)
+        }
+    }
+
+    /// What one instance says of its machine.
+    struct Part {
+        /// Whose description of the machine counts.
+        fileprivate enum Claim { case none, service, description }
+
+        let node: ConsulNode
+        let zone: String
+        fileprivate var claim = Claim.none
+        fileprivate var isInUse = false
+        fileprivate var hasAgent = false
+        fileprivate var checks: [HealthCheck] = []
+        fileprivate var serviceDigest: UInt64 = 0
+
+        var name: Name { Name(node: node.name, zone: zone) }
+        /// Roughly its memory.
+        var byteCount: Int { 400 + checks.count * 300 + (node.meta?.count ?? 0) * 100 }
+    }
+
     struct Row {
         var node: ConsulNode
         let zone: String
         /// False for a machine with nothing but a node of the registry.
         var isInUse = false
-        fileprivate var isDescribed = false
-        fileprivate var hasAgent = false
-        fileprivate var ownChecks: [String: HealthCheck] = [:]
+        private var isDescribed = false
+        private var hasAgent = false
+        private var ownChecks: [String: HealthCheck] = [:]
         /// The exclusive or of the digests of its services.
-        fileprivate var services: UInt64 = 0
+        private var services: UInt64 = 0
+
+        /// An empty row for the machine of its first part.
+        init(for part: Part) { (node, zone) = (part.node, part.zone) }
 
         /// Watchers such as Traefik's compare lists of checks. So the agent's check changes with
         /// the services, or one without a check would go unnoticed.
@@ -22,52 +52,49 @@ struct MachineTable {
             agent.modifyIndex += Int64(services % 1_000_000_000)
             return ownChecks.values.sorted { $0.id < $1.id } + (hasAgent ? [agent] : [])
         }
-    }
 
-    private struct Name: Hashable {
-        let node: String
-        let zone: String
+        /// Parts must come in the order of the catalog: the last of equal rank wins.
+        mutating func add(_ part: Part) {
+            (isInUse, hasAgent) = (isInUse || part.isInUse, hasAgent || part.hasAgent)
+            for check in part.checks { ownChecks[check.id] = check }
+            services ^= part.serviceDigest
+            if part.claim == .description { (node, isDescribed) = (part.node, true) }
+            if part.claim == .service, !isDescribed { node = part.node }
+        }
     }
 
     private var table: [Name: Row] = [:]
 
-    var rows: [Row] { table.values.sorted { ($0.node.name, $0.zone) < ($1.node.name, $1.zone) } }
+    var rows: [Row] { table.sorted { $0.key < $1.key }.map(\.value) }
 
-    mutating func add(_ entry: ConsulEntry) {
-        update(entry.node, in: entry.zone) { row in
-            row.isInUse = true
-            // ACLs may hide the records themselves.
-            for check in entry.isAway ? [] : entry.machineChecks { row.ownChecks[check.id] = check }
-            guard entry.hasAgent else { return }
-            // Any team can name a node in the catalog, with any address.
-            if !row.isDescribed { row.node = entry.node }
-            row.hasAgent = true
-            var service = entry.service
-            service.index = 1
-            row.services ^= service.value.digest
-        }
+    mutating func add(_ part: Part) { table[part.name, default: Row(for: part)].add(part) }
+}
+
+extension MachineTable.Part {
+    init(_ entry: ConsulEntry) {
+        self.init(node: entry.node, zone: entry.zone, isInUse: true, hasAgent: entry.hasAgent)
+        // ACLs may hide the records themselves.
+        if !entry.isAway { checks = entry.machineChecks }
+        // Any team can name a node in the catalog, with any address.
+        guard entry.hasAgent else { return }
+        var service = entry.service
+        service.index = 1
+        (claim, serviceDigest) = (.service, service.value.digest)
     }
 
-    /// Returns false unless the instance is a machine record or a node of the registry.
-    mutating func add(_ instance: Instance) -> Bool {
-        guard let node = ConsulNode(of: instance) else { return false }
-        update(node, in: String(decoding: instance.zone, as: UTF8.self)) { row in
-            if node.isExternal != true { row.hasAgent = true }
-            guard instance.key.isOfMachine else { return }
-            row.isInUse = true
-            for check in HealthCheck.all(ofRecord: instance) { row.ownChecks[check.id] = check }
-            if instance.describesMachine { (row.node, row.isDescribed) = (node, true) }
-        }
-        return true
+    /// Nil unless the instance is a machine record or a node of the registry.
+    init?(_ instance: Instance) {
+        guard let node = ConsulNode(of: instance) else { return nil }
+        self.init(
+            node: node, zone: String(decoding: instance.zone, as: UTF8.self),
+            hasAgent: node.isExternal != true)
+        guard instance.key.isOfMachine else { return }
+        (isInUse, checks) = (true, HealthCheck.all(ofRecord: instance))
+        if instance.describesMachine { claim = .description }
     }
 
     /// Every machine has an agent, also before it registers anything.
-    mutating func add(agent node: ConsulNode, in zone: String) {
-        update(node, in: zone) { $0.hasAgent = true }
-    }
-
-    private mutating func update(_ node: ConsulNode, in zone: String, _ change: (inout Row) -> Void)
-    {
-        change(&table[Name(node: node.name, zone: zone), default: Row(node: node, zone: zone)])
+    init(agent node: ConsulNode, in zone: String) {
+        self.init(node: node, zone: zone, hasAgent: true)
     }
 }

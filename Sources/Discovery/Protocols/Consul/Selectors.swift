@@ -46,7 +46,7 @@ extension Parameters {
 /// Applies the filter of one response, with a limit on its work.
 final class Sieve {
     private let filter: Filter?
-    private var steps = 0
+    fileprivate private(set) var steps = 0
     /// Some milliseconds, and microseconds more for each instance.
     private let stepsMax: Int
 
@@ -54,16 +54,43 @@ final class Sieve {
         (self.filter, stepsMax) = (filter, 500_000 + 2_000 * instanceCount)
     }
 
+    var isOverworked: Bool { steps > stepsMax }
+
+    /// Counts work that was done for an earlier response.
+    func add(steps: Int) { self.steps += steps }
+
     func admits(_ value: @autoclosure () -> ConsulValue) -> Bool {
         guard let filter else { return true }
-        return steps <= stepsMax && filter.matches(value(), steps: &steps, stepsMax: stepsMax)
+        return !isOverworked && filter.matches(value(), steps: &steps, stepsMax: stepsMax)
     }
 
     /// Replaces the body if the limit was passed: a part of a list would look like the whole.
     func refusal(replacing body: inout ResponseBody) -> ResponseHead? {
-        if steps <= stepsMax { return nil }
+        isOverworked ? Self.refuse(replacing: &body) : nil
+    }
+
+    static func refuse(replacing body: inout ResponseBody) -> ResponseHead {
         body.reset(.unlimited)
         let message = "the filter takes too much work on these instances: make it simpler"
         return StatusEncoder().encode(.refused(.invalid, message), into: &body)
+    }
+}
+
+/// What a filter has spent on each item of a list. So the limit holds for the whole list, whether
+/// that was made at once or change by change.
+struct FilterWork<Key: Hashable & Sendable> {
+    private var steps: [Key: Int] = [:]
+    private(set) var total = 0
+
+    var byteCount: Int { steps.count * 80 }
+
+    mutating func forget(_ key: Key) { total -= steps.removeValue(forKey: key) ?? 0 }
+
+    /// The key must be new, or forgotten.
+    mutating func measure<Value>(_ key: Key, _ sieve: Sieve, _ work: () -> Value) -> Value {
+        let (before, value) = (sieve.steps, work())
+        if sieve.steps > before { steps[key] = sieve.steps - before }
+        total += sieve.steps - before
+        return value
     }
 }

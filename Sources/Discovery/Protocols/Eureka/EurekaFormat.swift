@@ -1,7 +1,7 @@
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// Writes Eureka's two forms from one tree; see `XMLReader` for how they correspond.
+/// The two forms of Eureka's documents.
 enum EurekaFormat: Hashable {
     case json, xml
 
@@ -20,28 +20,15 @@ enum EurekaFormat: Hashable {
 
     var contentType: String { self == .json ? "application/json" : "application/xml" }
 
-    /// The whole document for a tree.
-    func document(_ name: String, _ tree: JSONTree) -> [UInt8] {
-        self == .json ? Array(JSONTree(members: [name: tree]).json.utf8) : item(name, tree)
-    }
-
-    /// One item of a list of that name.
-    func item(_ name: String, _ tree: JSONTree) -> [UInt8] {
-        if self == .json { return Array(tree.json.utf8) }
-        var out: [UInt8] = []
-        Self.append(element: name, tree, to: &out)
-        return out
-    }
-
     /// The bytes around the items of `list`, in an object `name` that has `members` before it. In
     /// JSON the name is up to what holds the object.
-    func frame(_ name: String, _ members: KeyValuePairs<String, JSONTree>, list: String)
+    func frame(_ name: String, _ members: KeyValuePairs<String, String>, list: String)
         -> (start: [UInt8], end: [UInt8])
     {
-        let whole = item(name, JSONTree(members: members))
-        if self == .json { return (whole.dropLast() + #","\#(list)":["#.utf8, Array("]}".utf8)) }
-        let end = Array("</\(name)>".utf8)
-        return (whole.dropLast(end.count), end)
+        var out = EurekaWriter(name, in: self)
+        for (key, text) in members { out.add(key, text) }
+        if self == .json { return (out.bytes + #","\#(list)":["#.utf8, Array("]}".utf8)) }
+        return (out.bytes, Array("</\(name)>".utf8))
     }
 
     var separator: [UInt8] { self == .json ? [UInt8(ascii: ",")] : [] }
@@ -59,44 +46,9 @@ enum EurekaFormat: Hashable {
                 }
             }
     }
-
-    private static func append(element name: String, _ tree: JSONTree, to out: inout [UInt8]) {
-        out += "<\(name)".utf8
-        for member in tree.members where member.name.hasPrefix("@") {
-            out += " \(member.name.dropFirst())=\"".utf8
-            append(text: member.value, to: &out)
-            out += "\"".utf8
-        }
-        out += ">".utf8
-        append(text: tree.membersIfAny == nil ? tree : tree["$"], to: &out)
-        for member in tree.members where !member.name.hasPrefix("@") && member.name != "$" {
-            append(element: member.name, member.value, to: &out)
-        }
-        out += "</\(name)>".utf8
-    }
-
-    /// Characters that XML 1.0 cannot hold are left out.
-    private static func append(text tree: JSONTree, to out: inout [UInt8]) {
-        for scalar in (tree.scalarText ?? "").unicodeScalars {
-            switch scalar {
-            case "<": out += "&lt;".utf8
-            case ">": out += "&gt;".utf8
-            case "&": out += "&amp;".utf8
-            case "\"": out += "&quot;".utf8
-            case "\t", "\n", "\r": out += "&#\(scalar.value);".utf8
-            case "\0"..<" ", "\u{FFFE}", "\u{FFFF}": break
-            default: out += scalar.utf8
-            }
-        }
-    }
 }
 
 extension JSONTree {
-    /// An object with the members in this order, without those that are null.
-    init(members: KeyValuePairs<String, JSONTree>) {
-        self = .object(members.filter { $0.value != .null }.map(Member.init))
-    }
-
     /// Clients send numbers and booleans as text too, and the other way round.
     var scalarText: String? {
         switch self {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
-internal import DiscoveryWire
 
 enum EurekaAction: String {
     case added = "ADDED"
@@ -49,7 +48,7 @@ struct EurekaInstance {
         record = EurekaRecord(hostName: id, ipAddr: id, texts: ["vipAddress": app.lowercased()])
     }
 
-    /// An instance that is up, has no VIP, and equals no other one; see `EurekaList.refill`.
+    /// An instance that is up, has no VIP, and equals no other one; see `EurekaApp.refill`.
     init(markerOf app: String) {
         (id, self.app, status) = ("marker.invalid", app, .up)
         record = EurekaRecord(hostName: id, ipAddr: id)
@@ -60,59 +59,67 @@ struct EurekaInstance {
         return names.split(separator: ",").contains(vip[...])
     }
 
-    func tree(in format: EurekaFormat, action: EurekaAction = .added) -> JSONTree {
-        let fixed = JSONTree(members: [
-            "instanceId": .text(id), "hostName": .text(record.hostName), "app": .text(app),
-            "ipAddr": .text(record.ipAddr), "status": .text(status.rawValue),
-            format == .json ? "overriddenStatus" : "overriddenstatus": .text(
-                (override ?? .unknown).rawValue),
-            "port": Self.tree(record.port), "securePort": Self.tree(record.securePort),
-            "countryId": .integer(Int64(record.countryId)),
-            "dataCenterInfo": dataCenter(in: format),
-            "leaseInfo": lease, "metadata": Self.tree(metadata, in: format),
-            "isCoordinatingDiscoveryServer": .text("false"),
-            "lastUpdatedTimestamp": .text("\(times.updated)"),
-            "lastDirtyTimestamp": .text("\(times.dirty)"), "actionType": .text(action.rawValue),
-        ])
-        let texts = EurekaRecord.textKeys.compactMap { key in
-            record.texts[key].map { JSONTree.Member(name: key, value: .text($0)) }
+    /// One item of a list of instances.
+    func item(in format: EurekaFormat, action: EurekaAction = .added) -> [UInt8] {
+        var out = EurekaWriter("instance", in: format)
+        out.add("instanceId", id)
+        out.add("hostName", record.hostName)
+        out.add("app", app)
+        out.add("ipAddr", record.ipAddr)
+        out.add("status", status.rawValue)
+        out.add(
+            format == .json ? "overriddenStatus" : "overriddenstatus",
+            (override ?? .unknown).rawValue)
+        out.add("port", record.port)
+        out.add("securePort", record.securePort)
+        out.add("countryId", record.countryId)
+        writeDataCenter(in: format, to: &out)
+        writeLease(to: &out)
+        Self.write(metadata, in: format, to: &out)
+        out.add("isCoordinatingDiscoveryServer", "false")
+        out.add("lastUpdatedTimestamp", String(times.updated))
+        out.add("lastDirtyTimestamp", String(times.dirty))
+        out.add("actionType", action.rawValue)
+        for key in EurekaRecord.textKeys {
+            if let text = record.texts[key] { out.add(key, text) }
         }
-        return .object(fixed.members + texts)
+        out.close("instance")
+        return out.bytes
     }
 
     /// Java creates the class that `@class` names, so no client's text goes there.
-    private func dataCenter(in format: EurekaFormat) -> JSONTree {
-        let name = ["Amazon", "Netflix"].contains(record.dataCenter) ? record.dataCenter : "MyOwn"
-        let type = name == "Amazon" ? "AmazonInfo" : "InstanceInfo$DefaultDataCenterInfo"
-        let metadata =
-            name == "Amazon" ? record.dataCenterMetadata?.sorted { $0.key < $1.key } : nil
-        return JSONTree(members: [
-            "@class": .text("com.netflix.appinfo.\(type)"), "name": .text(name),
-            "metadata": metadata.map { Self.tree($0, in: format) } ?? .null,
-        ])
+    private func writeDataCenter(in format: EurekaFormat, to out: inout EurekaWriter) {
+        let isAmazon = record.dataCenter == "Amazon"
+        out.open(
+            "dataCenterInfo",
+            type: isAmazon
+                ? "com.netflix.appinfo.AmazonInfo"
+                : "com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo")
+        out.add("name", isAmazon || record.dataCenter == "Netflix" ? record.dataCenter : "MyOwn")
+        if isAmazon, let metadata = record.dataCenterMetadata {
+            Self.write(metadata.sorted { $0.key < $1.key }, in: format, to: &out)
+        }
+        out.close("dataCenterInfo")
     }
 
     /// Lists are cached, so they have no time of the last heartbeat.
-    private var lease: JSONTree {
-        JSONTree(members: [
-            "renewalIntervalInSecs": .integer(Int64(record.renewalSeconds)),
-            "durationInSecs": .integer(Int64(record.leaseSeconds)),
-            "registrationTimestamp": .integer(times.registered),
-            "lastRenewalTimestamp": .integer(times.registered), "evictionTimestamp": .integer(0),
-            "serviceUpTimestamp": .integer(times.up),
-        ])
+    private func writeLease(to out: inout EurekaWriter) {
+        out.open("leaseInfo")
+        out.add("renewalIntervalInSecs", record.renewalSeconds)
+        out.add("durationInSecs", record.leaseSeconds)
+        out.add("registrationTimestamp", times.registered)
+        out.add("lastRenewalTimestamp", times.registered)
+        out.add("evictionTimestamp", 0)
+        out.add("serviceUpTimestamp", times.up)
+        out.close("leaseInfo")
     }
 
-    private static func tree(_ port: EurekaRecord.Port) -> JSONTree {
-        JSONTree(members: [
-            "$": .integer(Int64(port.number)), "@enabled": .text("\(port.isEnabled)"),
-        ])
-    }
-
-    private static func tree(_ pairs: [(key: String, value: String)], in format: EurekaFormat)
-        -> JSONTree
-    {
-        .object(
-            pairs.filter { format.canHold(key: $0.key) }.map { .init(name: $0, value: .text($1)) })
+    private static func write(
+        _ metadata: [(key: String, value: String)], in format: EurekaFormat,
+        to out: inout EurekaWriter
+    ) {
+        out.open("metadata")
+        for (key, value) in metadata where format.canHold(key: key) { out.add(key, value) }
+        out.close("metadata")
     }
 }

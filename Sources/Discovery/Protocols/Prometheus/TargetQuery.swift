@@ -24,7 +24,7 @@ struct TargetQuery: ResponseEncoder {
     func scope(in batch: inout Batch) -> Query.Scope {
         guard !env.isEmpty, appids.count == 1, appids[0] != Node.nodesAppID,
             let app = AppKey(env: env, appid: appids[0])
-        else { return .everything }
+        else { return .allCatalogs }
         let statuses = InstanceStatus.up.mask | InstanceStatus.waiting.mask
         return .apps(batch.store(apps: [(app, 0)]), Query.Filter(statuses: statuses))
     }
@@ -32,11 +32,28 @@ struct TargetQuery: ResponseEncoder {
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
-        let registry: RegistryView
         switch outcome {
-        case .everything(let view): registry = view
+        case .catalog(let view):
+            return try body.respond(from: TargetList.self, self, of: view) {
+                list, body throws(MemoryShortage) in
+                body.bytes.append("[")
+                try list.targets.append(to: &body)
+                body.bytes.append("]")
+                return Self.success
+            }
         case .apps(let views, _):
-            registry = RegistryView(rows: views.flatMap(\.zones).flatMap(\.rows))
+            try body.stream { out, spill throws(MemoryShortage) in
+                var separator = ""
+                out.append("[")
+                for row in views.flatMap(\.zones).flatMap(\.rows) {
+                    guard let target = TargetWriter.target(row.instance, self) else { continue }
+                    out.append(exchange(&separator, with: ","))
+                    out += target
+                    if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
+                }
+                out.append("]")
+            }
+            return Self.success
         default:
             // Prometheus reads only the status. The body and the metric have the API's usual code.
             ResponseWriter.append(outcome, to: &body.bytes)
@@ -44,10 +61,6 @@ struct TargetQuery: ResponseEncoder {
                 status: outcome.httpStatus, contentType: ResponseHead.json,
                 code: .outcome(ResponseFormat.plain.code(of: outcome)))
         }
-        try body.stream { out, spill throws(MemoryShortage) in
-            try TargetWriter.append(registry, self, to: &out, spill)
-        }
-        return Self.success
     }
 
     private static let success = ResponseHead(status: 200, contentType: ResponseHead.json)

@@ -8,23 +8,16 @@ internal import DiscoveryWire
 /// metrics. An instance may name the place of its metrics in its metadata:
 /// `metrics=http://10.0.0.1:9100/path`, or `metrics=none`.
 enum TargetWriter {
-    /// Sorts the instances, which takes too long for the node's queue. `spill`: see `ViewWriter`.
-    static func append<Failure: Error>(
-        _ view: RegistryView, _ query: TargetQuery, to out: inout [UInt8],
-        _ spill: ViewWriter.Spill<Failure>
-    ) throws(Failure) {
-        var isFirst = true
-        out.append("[")
-        for row in view.listed({ fits($0, query) }) {
-            let content = row.instance.content.unpacked
-            let metrics = content.metadata.last { $0.key.elementsEqual("metrics".utf8) }?.value
-            guard let place = Place(metrics, content.addrs, scheme: query.scheme) else { continue }
-            if !isFirst { out.append(",") }
-            isFirst = false
-            append(row.instance, content, place, to: &out)
-            if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
-        }
-        out.append("]")
+    /// Nil if the query leaves the instance out, or it shows no metrics.
+    static func target(_ instance: Instance, _ query: TargetQuery) -> [UInt8]? {
+        guard fits(instance.key, query) else { return nil }
+        let content = instance.content.unpacked
+        let metrics = content.metadata.last { $0.key.elementsEqual("metrics".utf8) }?.value
+        guard let place = Place(metrics, content.addrs, scheme: query.scheme) else { return nil }
+        var out: [UInt8] = []
+        out.reserveCapacity(512)
+        append(instance, content, place, to: &out)
+        return out
     }
 
     private static func fits(_ key: InstanceKey, _ query: TargetQuery) -> Bool {

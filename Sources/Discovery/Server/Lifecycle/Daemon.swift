@@ -92,10 +92,12 @@ struct Daemon {
         let memory = services.memory
         var settings = configuration.node
         settings.hasStore = services.store.isOpen
+        let lists = ListCache(in: memory)
+        repeatEvery(milliseconds: 1_000, "lists") { lists.sweep() }
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
-            makeAttachment: { BodyCache(rowCount: $0, in: memory) })
+            makeAttachment: { BodyCache(rowCount: $0, in: memory, lists: lists) })
         let queue = NodeQueue(
             node: node, log: NodeLog(logger: logger), memory: memory, onJoined: onJoined,
             onSave: services.store.write)

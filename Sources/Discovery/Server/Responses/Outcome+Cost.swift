@@ -53,20 +53,4 @@ extension Outcome {
         default: cost <= ResponseBody.smallBytesMax ? .small : .large
         }
     }
-
-    /// The snapshot of all instances, if the outcome has one.
-    var registry: RegistryView? {
-        switch self {
-        case .everything(let view), .inspection(_, let view): view
-        default: nil
-        }
-    }
-
-    func replacingRegistry(by view: RegistryView) -> Outcome {
-        switch self {
-        case .everything: .everything(view)
-        case .inspection(let inspection, _): .inspection(inspection, view)
-        default: self
-        }
-    }
 }

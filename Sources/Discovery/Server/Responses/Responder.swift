@@ -17,6 +17,8 @@ struct Responder {
     static let turnBytesMax = 128 * 1024
     /// Responses with fewer bytes are always encoded in their turn.
     private static let freeBytes = 4 * 1024
+    /// So many bytes are compressed in the time that one byte of an instance is encoded.
+    private static let gzipSpeed = 8
     static let outOfMemory = Outcome.refused(.overloaded, MemoryShortage.message)
 
     /// Used again for each response, so that a small one allocates nothing.
@@ -60,6 +62,7 @@ struct Responder {
         if let response = cache?.response(encoder) { return .shared(response) }
         let cost = outcome.cost(with: encoder)
         guard spend(cost) else { return .tooLargeForTurn }
+        if case .catalog = outcome { return respond(toCatalog: outcome, with: encoder) }
         body.reset(outcome.allowance(cost: cost))
         do throws(MemoryShortage) {
             let head = try encoder.base.encode(outcome, into: &body)
@@ -72,6 +75,17 @@ struct Responder {
         }
     }
 
+    /// The list that a small catalog is made from may have been large, or be in use.
+    private func respond(toCatalog outcome: Outcome, with encoder: AnyEncoder) -> Result {
+        do {
+            let response = try Self.encode(
+                outcome, with: encoder, gzip: false, in: memory, changedBytesMax: Self.turnBytesMax)
+            return response.map(Result.shared) ?? .tooLargeForTurn
+        } catch {
+            return .outOfMemory
+        }
+    }
+
     func withBuffer(_ read: (Span<UInt8>) -> Void) { read(body.bytes.span) }
 
     mutating func turnEnded() { turnBytes = 0 }
@@ -80,18 +94,33 @@ struct Responder {
     static func encode(
         _ outcome: Outcome, with encoder: AnyEncoder, gzip: Bool = false, in memory: MemoryBudget
     ) throws(MemoryShortage) -> Response {
+        let response = try encode(
+            outcome, with: encoder, gzip: gzip, in: memory, changedBytesMax: nil)
+        guard let response else { preconditionFailure("a response without a limit is deferred") }
+        return response
+    }
+
+    /// Nil if the response takes more work than instances of `changedBytesMax` would.
+    static func encode(
+        _ outcome: Outcome, with encoder: AnyEncoder, gzip: Bool, in memory: MemoryBudget,
+        changedBytesMax: Int?
+    ) throws(MemoryShortage) -> Response? {
         let cache = outcome.cache
         let plain: Response
         if let response = cache?.response(encoder) {
             plain = response
         } else {
             var body = ResponseBody(
-                outcome.allowance(cost: outcome.cost(with: encoder)), in: memory)
+                outcome.allowance(cost: outcome.cost(with: encoder)), in: memory,
+                lists: cache?.lists, changedBytesMax: changedBytesMax)
             let head = try encoder.base.encode(outcome, into: &body)
+            if body.isDeferred { return nil }
             plain = try body.finish(with: head, for: encoder, in: cache)
         }
         guard gzip, plain.body.count >= Response.gzipBytesMin else { return plain }
-        return cache?.gzipped(encoder) ?? Self.gzip(plain, of: encoder, cache, in: memory)
+        if let response = cache?.gzipped(encoder) { return response }
+        if let changedBytesMax, plain.body.gzipCost / gzipSpeed > changedBytesMax { return nil }
+        return Self.gzip(plain, of: encoder, cache, in: memory)
     }
 
     /// Where memory is exhausted, the client gets the bytes that exist already.

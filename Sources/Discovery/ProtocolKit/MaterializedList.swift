@@ -1,0 +1,75 @@
+package import DiscoveryCore
+internal import DiscoveryHTTP
+
+/// What a protocol keeps of a catalog between two reads, so that a read costs what has changed.
+///
+/// A list is always brought to the very view that the encoder was given. So it is never stale, and
+/// holds nothing of an app that the view leaves out.
+package protocol MaterializedList: Sendable {
+    /// All that shapes the list besides the view. Equal forms share a list.
+    associatedtype Form: Hashable, Sendable
+
+    /// The list of an empty catalog.
+    init(_ form: Form)
+
+    /// Must leave the list as if it had been made from `view` alone.
+    mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
+        throws(MemoryShortage)
+
+    /// Roughly its memory, without instances and encoded bytes.
+    var byteCount: Int { get }
+
+    /// False if `apply` has given up, so that no further diff may follow. By default true.
+    var isReusable: Bool { get }
+}
+
+extension MaterializedList {
+    package var isReusable: Bool { true }
+}
+
+extension ResponseBody {
+    /// Brings the list of this form to the view, and lets `write` respond from it.
+    ///
+    /// If that takes more than the gateway allows here, `write` is not called. The gateway then
+    /// drops the result, and calls the encoder again on another queue.
+    package mutating func respond<List: MaterializedList>(
+        from type: List.Type, _ form: List.Form, of view: CatalogView,
+        write: (inout List, inout ResponseBody) throws(MemoryShortage) -> ResponseHead
+    ) throws(MemoryShortage) -> ResponseHead {
+        let cache = lists ?? ListCache(in: listMemory.budget)
+        let head = try cache.update(type, form, to: view, changing: changedBytesMax, listMemory) {
+            list throws(MemoryShortage) in
+            let head = try write(&list, &self)
+            return (head, sharedCount)
+        }
+        isDeferred = head == nil
+        return head ?? ResponseHead(status: 503, contentType: ResponseHead.text)
+    }
+}
+
+/// Where a list takes the memory for its bytes from.
+package struct ListMemory {
+    let budget: MemoryBudget
+    let allowance: ResponseBody.Allowance
+    let cache: ListCache?
+
+    /// Other lists make room if they have to.
+    func share(_ bytes: [UInt8]) throws(MemoryShortage) -> SharedBody {
+        cache?.relieve()
+        try allowance.check(bytes.count, in: budget)
+        return SharedBody(bytes, in: budget)
+    }
+
+    func noteEncoding() { cache?.noteEncoding() }
+}
+
+/// An instance's key in the order of catalogs: by appid, env, zone and hostname.
+package struct ListedKey: Comparable, Hashable, Sendable {
+    private let key: InstanceKey
+
+    package init(_ key: InstanceKey) { self.key = key }
+
+    package static func < (one: ListedKey, other: ListedKey) -> Bool {
+        one.key.isListed(before: other.key)
+    }
+}

@@ -1,0 +1,119 @@
+internal import DiscoveryCore
+internal import DiscoveryFilter
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// `catalog/services`: the name of each service, with the tags of all its instances.
+struct ServiceNames: ConsulCatalogList {
+    /// Ordered as a string, but two spellings of the same letters are two texts.
+    struct Text: Hashable, Comparable {
+        let value: String
+
+        static func == (one: Text, other: Text) -> Bool {
+            one.value.utf8.elementsEqual(other.value.utf8)
+        }
+
+        static func < (one: Text, other: Text) -> Bool {
+            guard one.value == other.value else { return one.value < other.value }
+            return one.value.utf8.lexicographicallyPrecedes(other.value.utf8)
+        }
+    }
+
+    struct Key: Hashable, Comparable {
+        enum Place: Hashable, Comparable {
+            case start
+            case tag(Text)
+            case end
+        }
+
+        let name: Text
+        let place: Place
+
+        static func < (one: Key, other: Key) -> Bool {
+            one.name == other.name ? one.place < other.place : one.name < other.name
+        }
+    }
+
+    static let brackets = (start: "{", end: "}")
+
+    private let form: ConsulList
+    var items = EncodedList<Key>()
+    private(set) var instanceCount = 0
+    private(set) var isReusable = true
+    /// How often the listed instances have each item.
+    private var counts: [Key: Int] = [:]
+    private var textBytes = 0
+    private var work = FilterWork<ListedKey>()
+
+    init(_ form: ConsulList) { self.form = form }
+
+    var isBlank: Bool { counts.isEmpty }
+    var byteCount: Int { items.byteCount + counts.count * 100 + textBytes + work.byteCount }
+
+    mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
+        throws(MemoryShortage)
+    {
+        for change in diff.changes where form.isInZone(change.key) {
+            instanceCount += (change.new == nil ? 0 : 1) - (change.old == nil ? 0 : 1)
+            work.forget(ListedKey(change.key))
+        }
+        let sieve = Sieve(form.filter, instanceCount: instanceCount)
+        sieve.add(steps: work.total)
+        let form = form
+        for app in diff.apps where !sieve.isOverworked {
+            let name = Text(
+                value: String(decoding: app.key.packed[app.key.appid.range], as: UTF8.self))
+            var differences: [Key.Place: Int] = [:]
+            func count(_ tags: [String]?, by difference: Int) {
+                guard let tags else { return }
+                differences[.start, default: 0] += difference
+                differences[.end, default: 0] += difference
+                for tag in tags { differences[.tag(Text(value: tag)), default: 0] += difference }
+            }
+            for change in app.changes where form.isInZone(change.key) {
+                // The filter has judged the old instance within its limit before.
+                count(change.old.flatMap { form.tags(of: $0) { $0.matches($1) } }, by: -1)
+                let tags = work.measure(ListedKey(change.key), sieve) {
+                    change.new.flatMap { form.tags(of: $0) { sieve.admits($1) } }
+                }
+                count(tags, by: 1)
+            }
+            for (place, difference) in differences.sorted(by: { $0.key < $1.key }) {
+                try add(difference, to: Key(name: name, place: place), in: memory)
+            }
+        }
+        isReusable = !sieve.isOverworked
+    }
+
+    private mutating func add(_ difference: Int, to key: Key, in memory: ListMemory)
+        throws(MemoryShortage)
+    {
+        let old = counts[key] ?? 0
+        counts[key] = old + difference > 0 ? old + difference : nil
+        if (old > 0) == (old + difference > 0) { return }
+        let (bytes, role): ([UInt8], EncodedList<Key>.Role) =
+            switch key.place {
+            case .start: (ConsulValue.text(key.name.value).bytes + ":[".utf8, .opening)
+            case .tag(let tag): (ConsulValue.text(tag.value).bytes, .item)
+            case .end: (Array("]".utf8), .closing)
+            }
+        textBytes += old > 0 ? -bytes.count : bytes.count
+        try items.set(key, to: old > 0 ? [] : bytes, as: role, in: memory)
+    }
+}
+
+extension ConsulList {
+    /// Nil if the query leaves the instance out.
+    fileprivate func tags(of instance: Instance, matches: (Filter, ConsulValue) -> Bool)
+        -> [String]?
+    {
+        if instance.key.isOfNode { return nil }
+        let facts = InstanceFacts(instance)
+        guard isListed(instance, facts) else { return nil }
+        if filter == nil, nodeMeta.isEmpty { return facts.tags }
+        guard let entry = ConsulEntry(instance, facts, weight: instance.sentWeight),
+            admits(entry.node), filter.map({ matches($0, entry.catalogValue) }) ?? true
+        else { return nil }
+        return facts.tags
+    }
+}

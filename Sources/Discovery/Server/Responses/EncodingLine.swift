@@ -1,0 +1,209 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+internal import Dispatch
+internal import Synchronization
+
+/// The jobs of one kind of `LargeResponses`, and the queues that do them.
+///
+/// A job begins in the quick lane. If the line has a limit for that, a job that would pass it
+/// moves to the slow lane, which has a thread of its own.
+final class EncodingLine: Sendable {
+    /// Identifies the bytes that a job writes. The job keeps its views alive, so no other object
+    /// can have their identities.
+    private struct Subject: Hashable {
+        enum Content: Hashable {
+            /// Whichever view is the latest when the job begins.
+            case latest(SharedView.Scope)
+            /// An empty list is a view of its own for each client.
+            case apps([ObjectIdentifier], empty: [EmptyList], missing: [MissingApp])
+            /// Clients that renew the same instance at once may get the same.
+            case instance(InstanceKey, version: Int64, status: Int)
+            case unshared(Ticket)
+        }
+
+        struct EmptyList: Hashable {
+            let app: AppKey
+            let latest: Int64
+        }
+
+        let content: Content
+        let encoder: AnyEncoder
+        let gzip: Bool
+
+        /// `outcome`: without its shared view, if it has a `scope`.
+        init(
+            _ outcome: Outcome, _ scope: SharedView.Scope?, _ encoder: AnyEncoder, gzip: Bool,
+            _ ticket: Ticket
+        ) {
+            (self.encoder, self.gzip) = (encoder, gzip)
+            content =
+                switch outcome {
+                case .inspection: .unshared(ticket)
+                case .apps(let views, let missing):
+                    .apps(
+                        views.filter { $0.byteCount > 0 }.map { ObjectIdentifier($0) },
+                        empty: views.filter { $0.byteCount == 0 }.map {
+                            EmptyList(app: $0.app, latest: $0.latest)
+                        }, missing: missing)
+                case .renewed(let instance, _), .senderIsOlder(let instance, _),
+                    .senderIsNewer(let instance, _):
+                    .instance(instance.key, version: instance.version, status: outcome.httpStatus)
+                default: scope.map(Content.latest) ?? .unshared(ticket)
+                }
+        }
+    }
+
+    private enum Lane: Int { case quick, slow }
+
+    private struct Job {
+        /// Without its shared view: the job takes the latest one of `scope` when it begins.
+        let outcome: Outcome
+        let scope: SharedView.Scope?
+        let source: SourceAddress
+        let place: WaitingRoom.Place
+        var tickets: [Ticket]
+        var lane = Lane.quick
+    }
+
+    private struct State {
+        /// By lane.
+        var orders = [FairQueue<Subject>(), FairQueue<Subject>()]
+        var isWorking = [false, false]
+        /// Those that wait. Requests that come while a job runs share the next one.
+        var jobs: [Subject: Job] = [:]
+        /// The latest view of each scope, while jobs wait or run that need it.
+        var views: [SharedView.Scope: (view: SharedView, jobCount: Int)] = [:]
+    }
+
+    /// By lane.
+    private let queues: [DispatchQueue]
+    private let quickBytesMax: Int?
+    private let state = Mutex(State())
+    private let memory: MemoryBudget
+    private let sink: LargeResponses.Sink
+
+    init(
+        _ label: String, _ target: DispatchQueue?, _ memory: MemoryBudget,
+        _ sink: @escaping LargeResponses.Sink, quickBytesMax: Int? = nil
+    ) {
+        // Dispatch gives its threads for such work a low priority, so the loops come first on a
+        // machine with few cores.
+        queues = [label, "\(label).slow"].map {
+            DispatchQueue(label: $0, qos: .background, target: target)
+        }
+        (self.memory, self.sink, self.quickBytesMax) = (memory, sink, quickBytesMax)
+    }
+
+    /// `enter` is called only if the response needs a job of its own.
+    func add(
+        _ outcome: Outcome, _ encoder: AnyEncoder, gzip: Bool, _ ticket: Ticket,
+        from source: SourceAddress,
+        enter: () throws(Rejection) -> WaitingRoom.Place
+    ) throws(Rejection) {
+        var rest = outcome
+        let view = SharedView(takingFrom: &rest)
+        let subject = Subject(rest, view?.scope, encoder, gzip: gzip, ticket)
+        try state.withLock { [rest] state throws(Rejection) in
+            if var job = state.jobs.removeValue(forKey: subject) {
+                if let view { keepLatest(view, forJobs: 0, in: &state) }
+                job.tickets.append(ticket)
+                // This source may have its turn before the one that asked first.
+                if source != job.source { enqueue(subject, job.lane, from: source, in: &state) }
+                state.jobs[subject] = job
+                return
+            }
+            state.jobs[subject] = Job(
+                outcome: rest, scope: view?.scope, source: source, place: try enter(),
+                tickets: [ticket])
+            if let view { keepLatest(view, forJobs: 1, in: &state) }
+            enqueue(subject, .quick, from: source, in: &state)
+        }
+    }
+
+    private func enqueue(
+        _ subject: Subject, _ lane: Lane, from source: SourceAddress, in state: inout State
+    ) {
+        state.orders[lane.rawValue].add(subject, from: source, byteCount: 1)
+        if exchange(&state.isWorking[lane.rawValue], with: true) { return }
+        queues[lane.rawValue].async { [self] in work(in: lane) }
+    }
+
+    /// The older view may have a million rows, so another thread frees it. In a lane it would wait
+    /// until there are no more jobs, and keep instances alive that have been replaced since.
+    private func keepLatest(_ view: SharedView, forJobs count: Int, in state: inout State) {
+        let (known, jobCount) = state.views[view.scope] ?? (view, 0)
+        let (older, newer) = view.number > known.number ? (known, view) : (view, known)
+        state.views[view.scope] = (newer, jobCount + count)
+        if older.number == newer.number { return }
+        DispatchQueue.global().async { withExtendedLifetime(older) {} }
+    }
+
+    private func work(in lane: Lane) {
+        while let (subject, job, outcome) = next(in: lane) {
+            var response: Response?
+            do {
+                response = try Responder.encode(
+                    outcome, with: subject.encoder, gzip: subject.gzip, in: memory,
+                    changedBytesMax: lane == .quick ? quickBytesMax : nil)
+                if response == nil {
+                    moveToSlowLane(job, of: subject)
+                    continue
+                }
+            } catch {
+                response = nil
+            }
+            finish(job, of: subject)
+            for ticket in job.tickets { sink(response, ticket) }
+        }
+    }
+
+    private func next(in lane: Lane) -> (Subject, Job, Outcome)? {
+        state.withLock { state in
+            while let subject = state.orders[lane.rawValue].next() {
+                // The job may be done already, in the turn of another source, or have moved.
+                guard let job = state.jobs[subject], job.lane == lane else { continue }
+                state.jobs[subject] = nil
+                let view = job.scope.flatMap { state.views[$0]?.view }
+                return (subject, job, view?.outcome(from: job.outcome) ?? job.outcome)
+            }
+            state.isWorking[lane.rawValue] = false
+            return nil
+        }
+    }
+
+    /// Takes along the requests that have come for the same bytes meanwhile.
+    private func moveToSlowLane(_ job: Job, of subject: Subject) {
+        state.withLock { state in
+            var job = job
+            if let later = state.jobs[subject] {
+                job.tickets += later.tickets
+                _ = releaseView(of: later, in: &state)
+            }
+            job.lane = .slow
+            state.jobs[subject] = job
+            enqueue(subject, .slow, from: job.source, in: &state)
+        }
+    }
+
+    /// The next job for the same list has little left to do, so it leaves the slow lane.
+    private func finish(_ job: Job, of subject: Subject) {
+        // The view is freed after the lock, because loops wait for that.
+        _ = state.withLock { state in
+            if let later = state.jobs[subject], later.lane == .slow, job.lane == .slow {
+                state.jobs[subject]?.lane = .quick
+                enqueue(subject, .quick, from: later.source, in: &state)
+            }
+            return releaseView(of: job, in: &state)
+        }
+    }
+
+    /// Returns the view if no other job needs it.
+    private func releaseView(of job: Job, in state: inout State) -> SharedView? {
+        guard let scope = job.scope else { return nil }
+        state.views[scope]?.jobCount -= 1
+        return state.views[scope]?.jobCount == 0
+            ? state.views.removeValue(forKey: scope)?.view : nil
+    }
+}

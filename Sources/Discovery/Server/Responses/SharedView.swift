@@ -1,0 +1,48 @@
+internal import DiscoveryCore
+
+/// A view of many apps. A later one of the same scope serves every request that waits for it.
+enum SharedView {
+    enum Scope: Hashable {
+        case registry
+        case catalog(env: [UInt8]?, hasChanges: Bool)
+    }
+
+    case registry(RegistryView)
+    case catalog(CatalogView)
+
+    private static let noRegistry = RegistryView(rows: [])
+
+    /// Takes the view out of the outcome, which is then of no use without `outcome(from:)`.
+    init?(takingFrom outcome: inout Outcome) {
+        switch outcome {
+        case .everything(let view): (self, outcome) = (.registry(view), .done)
+        case .catalog(let view): (self, outcome) = (.catalog(view), .done)
+        case .inspection(let inspection, let view):
+            (self, outcome) = (.registry(view), .inspection(inspection, Self.noRegistry))
+        default: return nil
+        }
+    }
+
+    func outcome(from rest: Outcome) -> Outcome {
+        switch (self, rest) {
+        case (.registry(let view), .inspection(let inspection, _)): .inspection(inspection, view)
+        case (.registry(let view), _): .everything(view)
+        case (.catalog(let view), _): .catalog(view)
+        }
+    }
+
+    var scope: Scope {
+        switch self {
+        case .registry: .registry
+        case .catalog(let view): .catalog(env: view.env, hasChanges: view.changes != nil)
+        }
+    }
+
+    /// Greater for a later view.
+    var number: Int {
+        switch self {
+        case .registry(let view): view.number
+        case .catalog(let view): view.number
+        }
+    }
+}

@@ -1,0 +1,162 @@
+import DiscoveryFilter
+import DiscoveryHTTP
+import DiscoveryProtocolKit
+import DiscoveryWire
+import TestSupport
+import Testing
+
+@testable import DiscoveryConsul
+@testable import DiscoveryCore
+@testable import DiscoveryEureka
+@testable import DiscoveryPrometheus
+@testable import DiscoveryServer
+
+/// A node with the caches of a real one, and no network. Each step takes a millisecond.
+final class CatalogRig {
+    struct Reader {
+        let name: String
+        let scope: Query.Scope
+        let encoder: AnyEncoder
+
+        /// The same reader with an ACL. All ACLs have one audience, as if their hashes collided.
+        func seeing(only prefix: String) -> Reader {
+            Reader(
+                name: "\(name) of \(prefix)", scope: scope,
+                encoder: AnyEncoder(Restricted(encoder: encoder, prefix: bytes(prefix))))
+        }
+    }
+
+    private struct Restricted: ResponseEncoder {
+        let encoder: AnyEncoder
+        let prefix: [UInt8]
+
+        func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+            -> ResponseHead
+        {
+            guard case .catalog(let view) = outcome else {
+                return try encoder.base.encode(outcome, into: &body)
+            }
+            let own = view.filter(for: 1) { $0.packed[$0.appid.range].starts(with: prefix) }
+            return try encoder.base.encode(.catalog(own), into: &body)
+        }
+    }
+
+    let memory: MemoryBudget
+    let lists: ListCache
+    let context: ProtocolContext
+    var node: Node
+    private(set) var now = Moment(wall: 1_800_000_000 * Duration.second, monotonic: 0)
+
+    init(bytesMax: Int = .max) {
+        let memory = MemoryBudget(bytesMax: bytesMax)
+        let lists = ListCache(in: memory)
+        var settings = NodeSettings()
+        (settings.env, settings.zone) = ("dev", "sh001")
+        (self.memory, self.lists) = (memory, lists)
+        context = ProtocolContext(id: NodeID(1), node: settings, wire: WireSettings())
+        node = Node(settings: settings, id: NodeID(1), seed: 1, now: now) {
+            BodyCache(rowCount: $0, in: memory, lists: lists)
+        }
+        // In its first minute a node may refuse deltas.
+        pass(2 * Duration.minute)
+    }
+
+    // MARK: Writing
+
+    @discardableResult
+    func run(_ make: (inout Batch) throws -> Operation) throws -> Outcome {
+        var (batch, effects) = (Batch(), [Effect]())
+        let operation = try make(&batch)
+        batch.inputs.append(.requested(RequestID(1), operation))
+        pass(Duration.millisecond)
+        node.step(batch, at: now, effects: &effects)
+        for case .answer(_, let outcome) in effects { return outcome }
+        throw Failure("no outcome")
+    }
+
+    func pass(_ time: Int64) {
+        now.wall += time
+        now.monotonic += time
+    }
+
+    func register(_ sample: Sample, status: InstanceStatus = .up) throws {
+        let instance = try sample.instance()
+        try run { _ in
+            .register(Registration(key: instance.key, content: instance.content, status: status))
+        }
+    }
+
+    func cancel(_ key: InstanceKey) throws { try run { Write.cancel(key).operation(in: &$0) } }
+
+    /// Carries out the writes of a foreign protocol, as the gateway does for an operator.
+    func carryOut(_ decoded: Decoded) throws {
+        switch decoded {
+        case .logging(_, let next): try carryOut(next)
+        case .lookup(let lookup, let then):
+            var (found, batch) = (node.lookUp(lookup) { _ in true }, Batch())
+            (found.isComplete, found.zones) = (true, ["sh001", "sh002"])
+            try carryOut(then(found, &batch))
+        case .operation(.register(let registration), _): try run { _ in .register(registration) }
+        case .writes(let first, let rest, _):
+            for write in [first] + rest { try run { write.operation(in: &$0) } }
+        default: throw Failure("no register")
+        }
+    }
+
+    func commit(_ change: Node.Change, to key: InstanceKey) throws {
+        var step = Step(at: now)
+        let slot = node.registry.find(key)
+        node.commit(change, to: try #require(slot), in: &step)
+    }
+
+    /// In a fixed order.
+    var instances: [Instance] {
+        var all: [Instance] = []
+        for slot in node.registry.allSlots { all.append(node.registry[slot]) }
+        return all
+    }
+
+    // MARK: Reading
+
+    func outcome(_ scope: Query.Scope) throws -> Outcome { try run { _ in .query(Query(scope)) } }
+
+    func read(_ reader: Reader, gzip: Bool = false) throws -> Response {
+        try Responder.encode(outcome(reader.scope), with: reader.encoder, gzip: gzip, in: memory)
+    }
+
+    /// From a new view, and without any list or cached response.
+    func readFromNothing(_ reader: Reader) throws -> Response {
+        node.dropViews()
+        var body = ResponseBody(.unlimited, in: MemoryBudget(bytesMax: .max))
+        let head = try reader.encoder.base.encode(outcome(reader.scope), into: &body)
+        return Response(head, try body.finish())
+    }
+
+    func eureka(_ kind: EurekaList.Kind, _ format: EurekaFormat = .json, refills: Bool = false)
+        -> Reader
+    {
+        Reader(
+            name: "Eureka \(kind) \(format) \(refills)",
+            scope: kind == .delta ? .changes(env: bytes("dev")) : .catalog(env: bytes("dev")),
+            encoder: AnyEncoder(EurekaList(kind: kind, format: format, refillsApps: refills)))
+    }
+
+    func consul(
+        _ kind: ConsulList.Kind, env: String = "dev", isOnlyZone: Bool = false,
+        filter: Filter? = nil, _ change: (inout ConsulList) -> Void = { _ in }
+    ) -> Reader {
+        var list = ConsulList(
+            kind: kind, versions: context.versions, zone: bytes("sh001"), isOnlyZone: isOnlyZone)
+        (list.env, list.filter) = (bytes(env), filter)
+        change(&list)
+        return Reader(
+            name: "Consul \(kind) \(list.hashValue)", scope: .catalog(env: list.env),
+            encoder: AnyEncoder(list))
+    }
+
+    func prometheus(zone: String = "") -> Reader {
+        var query = TargetQuery()
+        query.zone = bytes(zone)
+        return Reader(name: "Prometheus \(zone)", scope: .allCatalogs, encoder: AnyEncoder(query))
+    }
+}

@@ -1,0 +1,190 @@
+import DiscoveryHTTP
+import DiscoveryProtocolKit
+import DiscoveryWire
+import Dispatch
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import DiscoveryConsul
+@testable import DiscoveryCore
+@testable import DiscoveryEureka
+@testable import DiscoveryServer
+
+/// What reads of everything cost, counted in encodings and bytes.
+@Suite(.timeLimit(.minutes(5))) struct ListCostTests {
+    /// A list whose making waits for the test.
+    private struct HeldList: MaterializedList, ResponseEncoder {
+        final class Gate: Hashable, Sendable {
+            let entered = DispatchSemaphore(value: 0)
+            let opened = DispatchSemaphore(value: 0)
+
+            static func == (one: Gate, other: Gate) -> Bool { one === other }
+            func hash(into hasher: inout Hasher) {}
+        }
+
+        let gate: Gate
+        var byteCount: Int { 0 }
+
+        init(_ gate: Gate) { self.gate = gate }
+
+        func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory) {
+            gate.entered.signal()
+            gate.opened.wait()
+        }
+
+        func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+            -> ResponseHead
+        {
+            let head = ResponseHead(status: 200, contentType: ResponseHead.text)
+            guard case .catalog(let view) = outcome else { return head }
+            return try body.respond(from: Self.self, gate, of: view) { _, _ in head }
+        }
+    }
+
+    private final class Sent: Sendable {
+        let responses = Mutex<[Response?]>([])
+
+        func wait(for count: Int) -> [Response?] {
+            #expect(eventually(within: 120) { responses.withLock { $0.count >= count } })
+            return responses.withLock { $0 }
+        }
+    }
+
+    private func sample(_ number: Int, value: Int = 0) -> Sample {
+        Sample(
+            appid: number < 600 ? "big" : "app\(number / 20)", hostname: "h\(number)",
+            metadata: [("k", "\(value)")])
+    }
+
+    private func makeRig(_ count: Int, bytesMax: Int = .max) throws -> CatalogRig {
+        let rig = CatalogRig(bytesMax: bytesMax)
+        for number in 0..<count { try rig.register(sample(number)) }
+        return rig
+    }
+
+    @Test func `a change costs one encoding, and the compression of one block`() throws {
+        let rig = try makeRig(1_000)
+        let readers = [
+            rig.eureka(.all), rig.eureka(.all, .xml), rig.eureka(.delta), rig.consul(.state),
+            rig.consul(.services), rig.prometheus(),
+        ]
+        for reader in readers { _ = try rig.read(reader, gzip: true) }
+        for (value, number) in [(1, 300), (2, 900)] {
+            try rig.register(sample(number, value: value))
+            for reader in readers {
+                let before = rig.lists.encodingCount
+                let plain = try rig.read(reader).body
+                #expect(rig.lists.encodingCount == before + 1, "\(reader.name)")
+                #expect(plain.gzipCost <= EncodedList<Int>.blockBytesMax + 1_000)
+                guard plain.count >= Response.gzipBytesMin else { continue }
+                #expect(plain.gzipCost < plain.count / 2, "\(reader.name)")
+                #expect(try Gunzip(rig.read(reader, gzip: true).body.bytes).bytes == plain.bytes)
+            }
+        }
+    }
+
+    @Test func `a change that a list does not show keeps its index`() throws {
+        let rig = try makeRig(3)
+        let reader = rig.consul(.services)
+        let first = try rig.read(reader).head.version
+        rig.pass(Duration.second)
+        try rig.register(sample(4))
+        let second = try rig.read(reader).head.version
+        #expect(first != nil && second?.index == first?.index && second?.latest != first?.latest)
+    }
+
+    @Test func `readers of single machines share one index`() throws {
+        let rig = try makeRig(10)
+        for number in 0..<10 {
+            let text = try rig.read(rig.consul(.nodeChecks) { $0.name = "h\(number)" }).body.text
+            #expect(text.contains("service:big:h\(number)"))
+        }
+        #expect(rig.lists.count == 1)
+    }
+
+    @Test func `readers that wait share one response, from the latest view`() throws {
+        let (rig, sent, queue) = (try makeRig(20), Sent(), DispatchQueue(label: "writing"))
+        let large = LargeResponses(memory: rig.memory, target: queue) { response, _ in
+            sent.responses.withLock { $0.append(response) }
+        }
+        let (reader, gate) = (rig.eureka(.all), DispatchSemaphore(value: 0))
+        queue.async { gate.wait() }
+        for value in 1...50 {
+            try rig.register(sample(0, value: value))
+            try large.add(
+                rig.outcome(reader.scope), with: reader.encoder,
+                for: Ticket(rawValue: UInt64(value)), from: .local(1), percentMax: 25)
+        }
+        gate.signal()
+        let bodies = sent.wait(for: 50).map { $0?.body }
+        #expect(bodies.allSatisfy { $0 === bodies[0] })
+        #expect(bodies[0]?.text.contains(#""k":"50""#) == true)
+        #expect(rig.lists.encodingCount == 20 + 2, "each instance, and the two ends of the app")
+    }
+
+    @Test func `a read that has little to do does not wait for one that has much`() throws {
+        let (rig, sent, held) = (try makeRig(1_000), Sent(), HeldList(HeldList.Gate()))
+        let large = LargeResponses(memory: rig.memory) { response, _ in
+            sent.responses.withLock { $0.append(response) }
+        }
+        let reader = rig.consul(.services)
+        func ask(_ encoder: AnyEncoder) throws {
+            try large.add(
+                rig.outcome(reader.scope), with: encoder, for: Ticket(rawValue: 0),
+                from: .local(1), percentMax: 25)
+        }
+        _ = try rig.read(reader)
+        try ask(AnyEncoder(held))
+        held.gate.entered.wait()
+        try rig.register(sample(0, value: 7))
+        for encoder in [AnyEncoder(held), reader.encoder] { try ask(encoder) }
+        #expect(sent.wait(for: 1).map { $0?.body.text.contains("k=7") } == [true])
+        for _ in 0..<2 { held.gate.opened.signal() }
+        #expect(sent.wait(for: 3).allSatisfy { $0?.head.code == .outcome(0) })
+    }
+
+    @Test func `lists count as memory, and go when nobody reads them`() throws {
+        let rig = try makeRig(100)
+        let count = try rig.read(rig.eureka(.all)).body.count
+        rig.node.dropViews()
+        #expect(rig.memory.bytes > count && rig.memory.bytes < 2 * count)
+        for _ in 0..<ListCache.idleSecondsMax { rig.lists.sweep() }
+        #expect(rig.lists.count == 1)
+        rig.lists.sweep()
+        #expect(rig.lists.count == 0 && rig.memory.bytes == 0)
+    }
+
+    @Test func `ever new queries take half of the memory at most, and spare a large list`() throws {
+        let rig = try makeRig(100, bytesMax: 1_000_000)
+        _ = try rig.read(rig.eureka(.all))
+        let before = rig.lists.encodingCount
+        for number in 0..<100 { _ = try rig.read(rig.prometheus(zone: "z\(number)")) }
+        rig.node.dropViews()
+        #expect(rig.lists.count < 20 && rig.memory.bytes < 500_000)
+        _ = try rig.read(rig.eureka(.all))
+        #expect(rig.lists.encodingCount == before)
+    }
+
+    @Test func `the number of lists has a limit`() throws {
+        let rig = try makeRig(1)
+        for number in 0..<ListCache.listsMax + 3 {
+            _ = try rig.read(rig.prometheus(zone: "z\(number)"))
+        }
+        #expect(rig.lists.count == ListCache.listsMax)
+    }
+
+    @Test func `lists go when memory is tight, and one that ran out of it is made anew`() throws {
+        let rig = try makeRig(300, bytesMax: 10_000_000)
+        let reader = rig.eureka(.all)
+        _ = try rig.read(reader)
+        try rig.register(sample(1, value: 1))
+        rig.memory.charge(11_000_000)
+        #expect(throws: MemoryShortage.self) { try rig.read(reader) }
+        rig.memory.charge(-11_000_000)
+        #expect(try rig.read(reader).body.bytes == rig.readFromNothing(reader).body.bytes)
+        rig.memory.charge(8_000_000)
+        rig.lists.sweep()
+        #expect(rig.lists.count == 0)
+    }
+}
