@@ -11,12 +11,13 @@ import Testing
         [(ExternalIDs.idsKey, id), (ExternalIDs.hostsKey, "10.0.0.1")]
     }
 
-    private func registerWatchdog() {
+    private func registerWatchdog(_ status: InstanceStatus = .up) {
         let declared = [
             (Declarations.leaseKey, Declarations.permanent), (Declarations.checkKey, "ttl=20s"),
         ]
         let content = content(addrs: ["10.0.0.1"], metadata: metadata(id: "watchdog") + declared)
-        let registration = Registration(key: record, content: content, status: .up)
+        var registration = Registration(key: record, content: content, status: status)
+        registration.keepsExpiredTTL = true
         rig["d1"].send { id, _ in .requested(id, .register(registration)) }
         rig.run(seconds: 1)
     }
@@ -52,9 +53,37 @@ import Testing
         }
     }
 
-    @Test func `only most nodes of the zone remove a silent check`() {
+    @Test func `a check that has failed stays`() {
+        registerWatchdog(.waiting)
+        rig.run(seconds: 60)
+        register("new")
+        rig.run(seconds: 60)
+        #expect(holdsRecord == [true, true, true])
+    }
+
+    @Test func `a service that another machine registers at the address removes no check`() {
         registerWatchdog()
-        rig.split(["d1"], ["d2", "d3"])
+        rig.run(seconds: 60)
+        let ids = [(ExternalIDs.idsKey, "new"), (ExternalIDs.hostsKey, "10.0.0.1\n10.0.0.2")]
+        rig.register("new", "ttl=24h", more: ids)
+        rig.run(seconds: 60)
+        #expect(holdsRecord == [true, true, true])
+    }
+
+    @Test func `a check that the next machine registers too gets a whole TTL`() {
+        registerWatchdog()
+        rig.run(seconds: 60)
+        register("new")
+        rig.run(seconds: 18)
+        registerWatchdog()
+        rig.run(seconds: 18)
+        #expect(holdsRecord == [true, true, true])
+    }
+
+    @Test(arguments: ["d1", "d2"])
+    func `no side of a partition removes a silent check`(alone: String) {
+        registerWatchdog()
+        rig.split([alone], ["d1", "d2", "d3"].filter { $0 != alone })
         rig.run(seconds: 60)
         register("new")
         rig.run(seconds: 120)

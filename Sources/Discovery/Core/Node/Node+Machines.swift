@@ -17,23 +17,39 @@ extension Node {
     }
 
     /// Removes the silent check of a machine whose address another one has taken. That shows when
-    /// all living services there have registered during the silence, and one has waited for as long
-    /// as the check needs to be heard again.
+    /// all living services of the machine have registered during the silence, and one has waited
+    /// for as long as the check needs to be heard again. Evidence of a failure keeps the check, and
+    /// so does a missed peer, which may hear it, up to the ceiling.
     mutating func removeIfLeftBehind(_ slot: Slot, silentSince: WallTime, in step: inout Step) {
-        guard let entry = checks.entries.entry(of: slot) else { return }
-        let (record, env) = (registry[slot], entry.key.packed.copy(entry.key.env))
-        let living = (ExternalIDs(record.content)?.hosts ?? [])
-            .flatMap { registry.machines.services(of: $0, env: env) }.map { registry[$0] }
+        guard let entry = checks.entries.entry(of: slot), entry.latestState != .critical,
+            registry[slot].ownStatus == .up
+        else { return }
+        let living = ownServices(ofRecord: slot).filter { $0.conditions.health?.state != .critical }
+        guard living.allSatisfy({ $0.registered > silentSince }) else { return }
+        // A client that registers again and again does not begin its wait anew.
+        let arrivals = living.map { $0.upSince > silentSince ? $0.upSince : $0.registered }
+        guard let arrival = arrivals.min() else { return }
+        let waited = step.wall - max(arrival, registry[slot].registered)
+        if cluster.missesPeer, waited < checks.ceiling { return }
+        if entry.checks.allSatisfy({ waited >= $0.interval }) {
+            checks.removeForGood(slot, because: "a newer machine has its address", in: &step)
+        }
+    }
+
+    /// The services that the machine of a record has registered itself. Any team can name its
+    /// address, and through a catalog the machine too, so under ACLs the source has to be the same.
+    private func ownServices(ofRecord slot: Slot) -> [Instance] {
+        let (record, source) = (registry[slot], checks.source(of: slot))
+        guard let host = ExternalIDs(record.content)?.machine else { return [] }
+        return registry.machines.services(of: host, env: record.key.packed.copy(record.key.env))
+            .filter {
+                !settings.isolatesApps || (source.isKnown && checks.source(of: $0) == source)
+            }
+            .map { registry[$0] }
             .filter { service in
-                service.conditions.health?.state != .critical
+                ExternalIDs(service.content)?.machine == host
                     && service.conditions.machine?.records.contains { $0 === record } == true
             }
-        guard living.allSatisfy({ $0.registered > silentSince }),
-            let arrival = living.flatMap({ [$0.registered, $0.upSince] })
-                .filter({ $0 > silentSince }).min(),
-            entry.checks.allSatisfy({ step.wall - arrival >= $0.interval })
-        else { return }
-        checks.removeForGood(slot, because: "a newer machine has its address", in: &step)
     }
 
     /// The name of a node stands for the address of its machine. Once the node has gone, it finds
