@@ -42,8 +42,11 @@ import Testing
     @Test func `the apps of one address leave threads to another`() {
         for app in 0..<50 { _ = queue.add("", for: "a\(app)", of: .checks(.at(1, app: app))) }
         #expect(start().count == 5)
-        add(["b"], of: 2)
-        #expect(start() == ["b"])
+        for app in 0..<50 { _ = queue.add("", for: "b\(app)", of: .checks(.at(2, app: app))) }
+        #expect(start() == ["b0", "b1", "b2"])
+        add(["c"], of: 3)
+        finish("a0")
+        #expect(start() == ["c"])
     }
 
     @Test func `parties take turns when all threads are busy`() {

@@ -84,18 +84,19 @@ struct LookupQueue<Waiter> {
     mutating func next() -> String? {
         guard running.count < Self.threadsMax else { return nil }
         let mayRetry = running.values.count { $0.isRetry } < Self.threadsMax / 2
-        var best: (party: LookupParty, isRetry: Bool, rank: (Int, Int, Int))?
+        var best: (party: LookupParty, isRetry: Bool, rank: (Int, Int, Int, Int))?
         for (party, lane) in lanes where mayRetry || !lane.usual.isEmpty {
             let (own, isRetry) = (running.values.filter { $0.party == party }, lane.usual.isEmpty)
             if own.count >= Self.threadsPerPartyMax { continue }
             if isRetry, own.count(where: { $0.isRetry }) >= Self.threadsPerPartyMax / 2 { continue }
-            if let source = party.source,
-                running.values.count(where: { $0.party.source == source })
-                    >= Self.threadsPerSourceMax
-            {
+            let ofSource =
+                party.source.map { source in running.values.filter { $0.party.source == source } }
+                ?? own
+            if ofSource.count >= Self.threadsPerSourceMax { continue }
+            if isRetry, ofSource.count(where: { $0.isRetry }) >= Self.threadsPerSourceMax / 2 {
                 continue
             }
-            let rank = (isRetry ? 1 : 0, own.count, lane.turn)
+            let rank = (isRetry ? 1 : 0, ofSource.count, own.count, lane.turn)
             if let best, best.rank < rank { continue }
             best = (party, isRetry, rank)
         }
