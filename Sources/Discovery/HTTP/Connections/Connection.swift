@@ -122,7 +122,7 @@ internal import Glibc
             loop.turnWork += count
             let inbox = unsafe loop.inbox
             let bytes = unsafe inbox.span.extracting(..<count)
-            isInBatch = true
+            isInBatch = mayBatch
             if !mayBatch || !loop.batch(bytes, of: self) { take(bytes) }
         }
     }

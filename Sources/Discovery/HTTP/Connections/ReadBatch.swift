@@ -2,7 +2,7 @@
 ///
 /// A system call evicts the parser from the processor's caches and predictors, and the parser
 /// evicts the kernel. So each runs many times in a row, which with `ReplyBatch` saves 3 % of a
-/// renewal. The batch is parsed before anything else happens on the loop, and so nothing sees a
+/// renewal. The batch is parsed before any other kind of event on the loop, and so nothing sees a
 /// connection with bytes in it.
 struct ReadBatch {
     fileprivate var bytes: [UInt8] = []
