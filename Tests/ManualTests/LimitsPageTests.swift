@@ -159,7 +159,7 @@ import Testing
                     MessagePort.connectionsMax, MessageConnection.secondsMax,
                     MessageConnection.messageBytesMax >> 10,
                 ],
-                "DNS: records": [DNSCodec.turnBytesMax >> 20],
+                "DNS: records": [DNSCache.turnBytesMax >> 20],
                 "DNS: host names": [
                     DNSHosts.namesMax, DNSHosts.aliasesMax, HostAddresses.namesMax,
                     MessageGateway.parkedMax,

@@ -21,8 +21,9 @@ package protocol MessageCodec: AnyObject {
     func decode(_ message: Span<UInt8>, isStream: Bool, from scope: SourceAddress.Scope)
         -> (any MessageExchange)?
 
-    /// Called after the last response of a turn.
-    func turnEnded()
+    /// Called at the end of each turn, and so at least once a second. `now` is monotonic. What the
+    /// codec keeps between messages is charged to `memory`.
+    func turnEnded(at now: UInt64, memory: MemoryBudget)
 }
 
 /// What an exchange has to know before it can respond.

@@ -91,8 +91,10 @@ import Testing
         #expect(
             try XMLReader.read(xml.span, valuesMax: .max)["application"]["instance"] != .null,
             "\(seed)")
-        _ = DNSTargets(
-            view, DNSInstances(view), .init(selection: DNSSelection(), domain: [0]), ownZone: [])
+        for isConsul in [false, true] {
+            let targets = DNSCache(ownZone: []).targets(in: view, DNSSelection(isConsul: isConsul))
+            #expect(try #require(targets).services.count <= 1, "\(seed)")
+        }
     }
 
     @Test func `fuzzed services of Consul`() throws {
@@ -161,7 +163,7 @@ import Testing
             let (header, opt): ([UInt8], [UInt8]) = (
                 [1, 2, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1], [0, 0, 41, 2, 0, 0, 0, 0, 0, 0, 0]
             )
-            return header + (DNSTargets.wire(name: name) ?? []) + [0, 1, 0, 1] + opt
+            return header + (DNSHost.wire(name: name) ?? []) + [0, 1, 0, 1] + opt
         }
         try fuzz(samples) { input in
             guard let exchange = codec.decode(input.span, isStream: false, from: .internet) else {

@@ -25,18 +25,10 @@ extension AppView {
     package func balanced(for zone: [UInt8], where isUsable: (Instance) -> Bool = { _ in true })
         -> Balanced
     {
-        let rule = schedule?.rule(for: zone)
         let groups = zones.map {
             $0.rows.map(\.instance).filter { $0.status == .up && isUsable($0) }
         }
-        let (basis, finals) = Balancing.weights(
-            of: groups.map { $0.map(\.weight) },
-            shares: rule.map { rule in
-                zones.map { group in
-                    rule.shares.first { $0.zone == group.name }?.weight ?? 0
-                }
-            },
-            own: zones.firstIndex { $0.name == zone })
+        let (basis, finals) = balance(groups.map { $0.map(\.weight) }, for: zone)
         var rows: [Balanced.Row] = []
         for (group, weights) in zip(groups, finals) {
             for (instance, weight) in zip(group, weights) where weight > 0 {
@@ -44,6 +36,21 @@ extension AppView {
             }
         }
         return Balanced(basis: basis, rows: rows)
+    }
+
+    /// The final weights for a caller in `zone`. `weights`: those of the usable instances, for each
+    /// of `zones`.
+    package func balance(_ weights: [[Int64]], for zone: [UInt8])
+        -> (basis: Balancing.Basis, finals: [[Int64]])
+    {
+        Balancing.weights(
+            of: weights,
+            shares: schedule?.rule(for: zone).map { rule in
+                zones.map { group in
+                    rule.shares.first { $0.zone == group.name }?.weight ?? 0
+                }
+            },
+            own: zones.firstIndex { $0.name == zone })
     }
 }
 

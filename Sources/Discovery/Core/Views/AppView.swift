@@ -34,6 +34,21 @@ package final class AppView: Sendable {
     /// The memory for each instance, once the registry has changed and shares no block any more.
     package static let rowBytes = MemoryLayout<(ZoneGroup.Member, renewed: Int64)>.stride
 
+    /// Neighbouring instances of a zone, whatever their status; never none. The views of an app
+    /// share a block until one of its instances changes.
+    package struct Block: Sendable {
+        fileprivate let members: [ZoneGroup.Member]
+
+        package var count: Int { members.count }
+
+        package subscript(index: Int) -> Instance { members[index].instance }
+
+        /// Whether both are the same memory, which takes no look at the instances.
+        package func isIdentical(to other: Block) -> Bool {
+            members.span.isIdentical(to: other.members.span)
+        }
+    }
+
     package struct Zone: Sendable {
         private let group: ZoneGroup
         private let statuses: UInt8
@@ -49,6 +64,9 @@ package final class AppView: Sendable {
 
         package var name: [UInt8] { group.name }
         var count: Int { group.count(of: statuses) }
+
+        /// Together they have all instances of the zone, sorted by hostname.
+        package var blocks: [Block] { group.blocks.map { Block(members: $0) } }
 
         /// Sorted by hostname. Each use goes through the whole zone, so the node leaves that to
         /// whoever writes the answer.

@@ -5,24 +5,27 @@ package import DiscoveryProtocolKit
 package struct ConsulListing: Sendable {
     /// Whether the instance counts when zones are chosen, and can be listed.
     package let isListed: Bool
-    private let mayWarn: Bool
+    /// Nil unless a check warns.
+    private let warned: ConsulRecord?
+
+    /// Whether `weight` may differ from the passing one.
+    package var hasWarningWeight: Bool { warned?.warningWeight != nil }
 
     package init(_ instance: Instance, _ facts: InstanceFacts) {
         let content = instance.shown
         isListed = instance.hasEntry(facts)
-        mayWarn =
+        let mayWarn =
             instance.conditions.health?.state == .warning
             || instance.conditions.machine != nil
             || [ConsulChecks.reportsKey, ConsulChecks.fixedKey].contains {
                 content.value(for: $0) != nil
             }
+        let warns = mayWarn && ConsulEntry(instance, facts, weight: 1)?.isPassing == false
+        warned = warns ? ConsulRecord.of(instance) : nil
     }
 
     /// `Weights.Warning` while a check warns. `passing`: the weight that Consul's API shows.
     package func weight(of instance: Instance, passing: Int64) -> Int64 {
-        guard mayWarn, let entry = ConsulEntry(instance, InstanceFacts(instance), weight: passing),
-            !entry.isPassing
-        else { return passing }
-        return entry.service.weights.warning
+        warned?.warningWeight(of: instance, shownAs: passing) ?? passing
     }
 }

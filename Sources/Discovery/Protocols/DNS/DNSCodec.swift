@@ -17,23 +17,19 @@ final class DNSCodec: MessageCodec {
 
     let settings: DNSSettings
     let env: [UInt8]
+    let cache: DNSCache
     var random: SplitMix64
     private let domains: [Domain]
-    private let zone: [UInt8]
-    /// The bytes of instances from which this turn has made records.
-    private var turnBytes = 0
-
-    /// Clients choose the names, and making records holds up the loop: some 20 ms for this much.
-    static let turnBytesMax = 4 << 20
 
     init(_ settings: DNSSettings, node: NodeSettings, seed: UInt64) {
         self.settings = settings
-        (env, zone, random) = (Array(node.env.utf8), Array(node.zone.utf8), SplitMix64(seed: seed))
+        (env, random) = (Array(node.env.utf8), SplitMix64(seed: seed))
+        cache = DNSCache(ownZone: Array(node.zone.utf8))
         let names = [(settings.domain, false)] + (settings.servesConsul ? [("consul", true)] : [])
         domains = names.map { name, isConsul in
             Domain(
                 labels: name.split(separator: ".").map(\.utf8.lowercased),
-                name: DNSTargets.wire(name: name) ?? [0], isConsul: isConsul)
+                name: DNSHost.wire(name: name) ?? [0], isConsul: isConsul)
         }
     }
 
@@ -57,22 +53,7 @@ final class DNSCodec: MessageCodec {
         return nil
     }
 
-    func turnEnded() { turnBytes = 0 }
-
-    /// Nil if this turn has no time left to make them.
-    func targets(in view: AppView, _ key: DNSTargets.Key) -> DNSTargets? {
-        let cache = BodyCache.of(view.attachment)
-        if let known: DNSTargets = cache?.table(key) { return known }
-        // Large apps take their turns, but never keep a small one from its answer.
-        guard turnBytes < Self.turnBytesMax || view.byteCount <= ResponseBody.smallBytesMax else {
-            return nil
-        }
-        turnBytes += view.byteCount
-        let known: DNSInstances? = cache?.table(.init())
-        let parsed = known ?? DNSInstances(view)
-        if known == nil { cache?.insert(parsed, for: .init()) }
-        let targets = DNSTargets(view, parsed, key, ownZone: zone)
-        cache?.insert(targets, for: key)
-        return targets
+    func turnEnded(at now: UInt64, memory: MemoryBudget) {
+        cache.turnEnded(at: now, memory: memory)
     }
 }

@@ -48,7 +48,7 @@ final class DNSExchange: MessageExchange {
     }
 
     func take(_ finding: MessageFinding) {
-        guard case .lookingUp(let name) = state, let domain = place?.domain else {
+        guard case .lookingUp(let name) = state else {
             hosts?.take(finding, codec)
             return
         }
@@ -56,13 +56,13 @@ final class DNSExchange: MessageExchange {
         case .noApp(let isSuffix): state = isSuffix ? .plain : .missing
         case .refused, .hosts: state = .failed(.serverFailure)
         case .app(let view):
-            let key = DNSTargets.Key(selection: name.selection(view), domain: domain.name)
-            guard let targets = codec.targets(in: view, key) else {
+            let selection = name.selection(view)
+            guard let targets = codec.cache.targets(in: view, selection) else {
                 state = .failed(.serverFailure)
                 return
             }
-            state = targets.isEmpty && key.selection.isConsul ? .missing : .found(targets)
-            if !targets.names.items.isEmpty, Self.typesWithAddresses.contains(question.type) {
+            state = targets.isEmpty && selection.isConsul ? .missing : .found(targets)
+            if targets.has(.name), Self.typesWithAddresses.contains(question.type) {
                 hosts = DNSHosts(targets.names, codec)
             }
         }
@@ -103,7 +103,7 @@ final class DNSExchange: MessageExchange {
             if [DNSType.of(address: address.bytes), DNSType.any].contains(question.type) {
                 writer.add(address.bytes, type: DNSType.of(address: address.bytes), to: .answer)
             }
-        case (_, .found(let targets)): add(targets, &writer)
+        case (_, .found(let targets)): add(targets, in: domain, &writer)
         case (_, .missing): code = .noSuchName
         default: break
         }
@@ -122,26 +122,25 @@ final class DNSExchange: MessageExchange {
         guard writer.add(DNSWriter.server(of: start), type: DNSType.ns, to: .answer),
             case .found(let nodes) = state
         else { return }
-        for address in (nodes.ipv4.items + nodes.ipv6.items).map(\.data) {
+        for address in [nodes.ipv4, nodes.ipv6].joined().map(\.host.data) {
             writer.add(address, type: DNSType.of(address: address), to: .additional, owner: server)
         }
     }
 
     /// The addresses of host names are given as the name's own, because a CNAME stands for only
     /// one instance, excludes SRV records (RFC 1034 3.6.2), and forwarders do not follow it.
-    private func add(_ targets: DNSTargets, _ writer: inout DNSWriter) {
-        if question.type == DNSType.srv { return addServices(targets.services, &writer) }
-        let none = DNSTargets.Records([])
-        let resolved = hosts?.records ?? (ipv4: none, ipv6: none)
-        let hasIPv4 = !targets.ipv4.items.isEmpty || !resolved.ipv4.items.isEmpty
-        let hasIPv6 = !targets.ipv6.items.isEmpty || !resolved.ipv6.items.isEmpty
+    private func add(_ targets: DNSTargets, in domain: DNSCodec.Domain, _ writer: inout DNSWriter) {
+        if question.type == DNSType.srv { return addServices(targets.services, domain, &writer) }
+        let resolved = hosts?.records ?? (ipv4: DNSRecords(), ipv6: DNSRecords())
+        let hasIPv4 = targets.has(.ipv4) || !resolved.ipv4.isEmpty
+        let hasIPv6 = targets.has(.ipv6) || !resolved.ipv6.isEmpty
         switch question.type {
         case _ where !hasIPv4 && !hasIPv6:
             // The caller's resolver may know more. `_NAME._tcp` is for SRV, and never an alias.
             guard hosts != nil, question.bytes[question.labels[0].lowerBound] != UInt8(ascii: "_"),
                 let name = targets.names.circle(from: codec.random.next()).first
             else { return }
-            writer.add(name.data, type: DNSType.cname, to: .answer)
+            writer.add(name.host.data, type: DNSType.cname, to: .answer)
         // RFC 8482 allows any one whole set of records for ANY.
         case DNSType.any where hasIPv4, DNSType.a:
             add(targets.ipv4, resolved.ipv4, DNSType.a, &writer)
@@ -152,41 +151,47 @@ final class DNSExchange: MessageExchange {
 
     /// The first record is drawn by weight from both sets, and no address is written twice.
     private func add(
-        _ own: DNSTargets.Records, _ resolved: DNSTargets.Records, _ type: UInt16,
+        _ own: DNSRecords, _ resolved: DNSRecords, _ type: UInt16,
         _ writer: inout DNSWriter
     ) {
         let draw = codec.random.next()
-        if resolved.items.isEmpty {
+        if resolved.isEmpty {
             for record in own.circle(from: draw) {
-                guard writer.add(record.data, type: type, to: .answer) else { return }
+                guard writer.add(record.host.data, type: type, to: .answer) else { return }
             }
             return
         }
         let point = Int64(codec.random.next() % UInt64(own.weight + resolved.weight))
         var written: Set<[UInt8]> = []
         for records in point < own.weight ? [own, resolved] : [resolved, own] {
-            for record in records.circle(from: draw) where written.insert(record.data).inserted {
-                guard writer.add(record.data, type: type, to: .answer) else { return }
+            for record in records.circle(from: draw)
+            where written.insert(record.host.data).inserted {
+                guard writer.add(record.host.data, type: type, to: .answer) else { return }
             }
         }
     }
 
-    private func addServices(_ records: DNSTargets.Records, _ writer: inout DNSWriter) {
+    private func addServices(
+        _ records: DNSRecords, _ domain: DNSCodec.Domain, _ writer: inout DNSWriter
+    ) {
         var glue: [(address: [UInt8], owner: Int)] = []
-        var (glueBytes, targets) = (0, Set<ArraySlice<UInt8>>())
+        var (glueBytes, targets, data) = (0, Set<Int32>(), [UInt8]())
         for record in records.circle(from: codec.random.next()) {
+            data.removeAll(keepingCapacity: true)
+            record.appendService(to: &data, in: domain)
             // The target's name follows priority, weight and port.
             let (owner, before) = (writer.bytes.count + DNSWriter.recordBytes + 6, glue.count)
-            if owner <= DNSWriter.pointerMax, targets.insert(record.data[6...]).inserted {
-                if !record.address.isEmpty { glue.append((record.address, owner)) }
-                if let host = record.host, let all = hosts?.addresses(of: host) {
-                    glue += all.map { ($0, owner) }
+            if owner <= DNSWriter.pointerMax, targets.insert(record.item.host).inserted {
+                if let name = record.host.name {
+                    glue += hosts?.addresses(of: name).map { ($0, owner) } ?? []
+                } else {
+                    glue.append((record.host.data, owner))
                 }
             }
             for each in glue[before...] { glueBytes += DNSWriter.recordBytes + each.address.count }
             // A sample has the addresses of its targets, but one record in any case.
             let reserved = writer.isSample && before > 0 ? glueBytes : 0
-            guard writer.add(record.data, type: DNSType.srv, to: .answer, leaving: reserved) else {
+            guard writer.add(data, type: DNSType.srv, to: .answer, leaving: reserved) else {
                 glue.removeSubrange(before...)
                 break
             }

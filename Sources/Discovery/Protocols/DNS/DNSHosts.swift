@@ -8,7 +8,7 @@ internal import DiscoveryShared
 /// rights. Any other goes to the system's resolver. A caller's own name never does.
 struct DNSHosts {
     /// The names of the app that the query is for.
-    private var asked: [DNSTargets.Record] = []
+    private var asked: [DNSRecord] = []
     private var seen: Set<String> = []
     /// The first is being looked up.
     private var aliases: [(host: String, place: DNSCodec.Place)] = []
@@ -24,7 +24,7 @@ struct DNSHosts {
     /// The limit for one host name.
     private static let addressesMax = 64
 
-    init(_ names: DNSTargets.Records, _ codec: DNSCodec) { asked = add(names, codec) }
+    init(_ names: DNSRecords, _ codec: DNSCodec) { asked = add(names, codec) }
 
     var need: MessageNeed? {
         if let alias = aliases.first { return .app(alias.place.name.apps) }
@@ -32,10 +32,9 @@ struct DNSHosts {
     }
 
     /// Takes as many of the names as there is room for, beginning with one drawn by weight.
-    private mutating func add(_ names: DNSTargets.Records, _ codec: DNSCodec) -> [DNSTargets.Record]
-    {
+    private mutating func add(_ names: DNSRecords, _ codec: DNSCodec) -> [DNSRecord] {
         let taken = Array(names.circle(from: codec.random.next()).prefix(Self.namesMax))
-        for host in taken.compactMap(\.host) where seen.count < Self.namesMax {
+        for host in taken.compactMap(\.host.name) where seen.count < Self.namesMax {
             guard seen.insert(host).inserted else { continue }
             guard let place = codec.place(of: host.split(separator: ".").map { Array($0.utf8) })
             else {
@@ -60,14 +59,13 @@ struct DNSHosts {
         }
         let (host, place) = aliases.removeFirst()
         guard case .app(let view) = finding,
-            let targets = codec.targets(
-                in: view, .init(selection: place.name.selection(view), domain: place.domain.name))
+            let targets = codec.cache.targets(in: view, place.name.selection(view))
         else { return }
         addresses[host] = [targets.ipv4, targets.ipv6].flatMap { records in
-            records.circle(from: codec.random.next()).prefix(Self.addressesMax / 2).map(\.data)
+            records.circle(from: codec.random.next()).prefix(Self.addressesMax / 2).map(\.host.data)
         }
         let further = add(targets.names, codec)
-        links[host] = further.compactMap(\.host)
+        links[host] = further.compactMap(\.host.name)
     }
 
     /// Addresses of both families. Aliases that lead in a circle add nothing.
@@ -84,18 +82,24 @@ struct DNSHosts {
     }
 
     /// The addresses of a host name share its weight.
-    var records: (ipv4: DNSTargets.Records, ipv6: DNSTargets.Records) {
-        var (ipv4, ipv6) = ([DNSTargets.Record](), [DNSTargets.Record]())
+    var records: (ipv4: DNSRecords, ipv6: DNSRecords) {
+        var hosts = DNSHostTable()
+        var (ipv4, ipv6) = (DNSRecords.Builder(), DNSRecords.Builder())
         for name in asked {
-            guard let host = name.host else { continue }
+            guard let host = name.host.name else { continue }
             let all = addresses(of: host)
             let count = all.count { $0.count == 4 }
             for address in all {
                 let share = Int64(address.count == 4 ? count : all.count - count)
-                let record = DNSTargets.Record(data: address, weight: max(1, name.weight / share))
-                if address.count == 4 { ipv4.append(record) } else { ipv6.append(record) }
+                let number = hosts.number(of: DNSHost(address: address))
+                let (item, weight) = (DNSRecords.Item(host: number), max(1, name.weight / share))
+                if address.count == 4 {
+                    ipv4.add(item, numbered: number, weight: weight)
+                } else {
+                    ipv6.add(item, numbered: number, weight: weight)
+                }
             }
         }
-        return (DNSTargets.Records(ipv4), DNSTargets.Records(ipv6))
+        return (ipv4.finish(hosts.all), ipv6.finish(hosts.all))
     }
 }

@@ -30,10 +30,10 @@ package struct DNSProtocol: MessageProtocol {
         settings.resolvesHosts = reader.boolean("dns.resolve_hosts", default: true)
         settings.truncatesConsul = reader.boolean("dns.consul_truncate", default: false)
         settings.servesConsul = reader.isOn("consul.enabled")
-        let (domain, name) = (settings.domain, DNSTargets.wire(name: settings.domain))
+        let (domain, name) = (settings.domain, DNSHost.wire(name: settings.domain))
         if name?.count ?? .max > Self.domainBytesMax || !InstanceFacts.isHost(domain)
             || IPAddress(domain) != nil
-            || name?.lowercased == DNSTargets.wire(name: "consul")
+            || name?.lowercased == DNSHost.wire(name: "consul")
         {
             reader.reject(
                 "dns.domain", found: "\"\(domain)\"",

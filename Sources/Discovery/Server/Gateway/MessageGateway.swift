@@ -179,8 +179,8 @@ final class MessageGateway {
     }
 
     func turnEnded() {
+        codec.turnEnded(at: loop.monotonicNanoseconds, memory: loop.memory)
         if responses.isEmpty, pending.isEmpty { return }
-        codec.turnEnded()
         context.counts[loop.index].record(responses, endingAt: Clocks.monotonic)
         pending.removeAll(keepingCapacity: true)
         responses.removeAll(keepingCapacity: true)
