@@ -5,6 +5,28 @@ import Testing
 
 /// The containers of Core against naive ones that do the same.
 @Suite struct CollectionTests {
+    @Test func `a paged array holds what an array holds, and no page outgrows its size`() {
+        let size = PagedArray<Int>.pageSize
+        var (paged, plain) = (PagedArray<Int>(), [Int]())
+        for number in 0...2 * size {
+            paged.append(number)
+            plain.append(number)
+            paged[number / 2] += 1
+            plain[number / 2] += 1
+        }
+        #expect(Array(paged) == plain)
+        #expect(paged.pages.map(\.count) == [size, size, 1])
+    }
+
+    @Test func `the apps that polls invent are never copied all at once`() {
+        var registry = Registry(hashSeed: 1, buckets: NodeSettings().cluster.buckets)
+        for number in 0..<10_000 {
+            let key = appKey("made.up.\(number)").packed
+            #expect(Int(registry.ensureApp(key.span)) == number)
+        }
+        #expect(registry.apps.pages.map(\.count) == [4_096, 4_096, 1_808])
+    }
+
     @Test func `a key table finds what a dictionary finds`() {
         let seed = Seed("CORE_SEED")
         var random = seed.generator

@@ -115,7 +115,8 @@ struct Catalogs {
 
     /// Takes a reference to each app, and copies no instance.
     mutating func view(
-        _ index: CatalogIndex, of apps: [App], _ attach: AttachmentMaker?, at now: Instant
+        _ index: CatalogIndex, of apps: PagedArray<App>, _ attach: AttachmentMaker?,
+        at now: Instant
     )
         -> CatalogView
     {

@@ -79,9 +79,9 @@ struct Watchers<Topic: SlabIndex> {
     /// used again: freeing thousands of them would delay a wake-up.
     private var hostnames: [[UInt8]] = []
     private var vacantWaiters: [UInt32] = []
-    private var subscriptions: [Subscription] = []
+    private var subscriptions = PagedArray<Subscription>()
     private var vacantSubscriptions: [UInt32] = []
-    private var lists: [List] = []
+    private var lists = PagedArray<List>()
     private var wheel: TimerWheel
     private var byRequest = KeyTable()
     /// `ready` has the topics to wake at once, oldest change first. `delayed` has those that

@@ -43,7 +43,7 @@ struct Watches {
 
     func checkInvariants(_ registry: Registry) {
         polls.checkInvariants()
-        catalogs.checkInvariants(registry.apps)
+        catalogs.checkInvariants(Array(registry.apps))
     }
 
     // MARK: Time
