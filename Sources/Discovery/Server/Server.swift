@@ -14,7 +14,9 @@ package enum Server {
     ) throws {
         let loaded = try load(file, flags, protocols)
         let settings = loaded.configuration.log
-        let log = LogQueue(settings.format) { StandardStream.error.write($0) }
+        let log = LogQueue(settings.format, pause: LogQueue.pauseBriefly) {
+            StandardStream.error.write($0)
+        }
         // A second is enough for a log collector that reads. One that does not read must not delay
         // the exit.
         defer { log.flush(milliseconds: 1_000) }

@@ -25,6 +25,24 @@ import Testing
         #expect(queue.droppedTotal == 0)
     }
 
+    @Test func `the lines that come during a pause take one write`() {
+        let (collector, paused) = (Collector(), DispatchSemaphore(value: 0))
+        @Sendable func pause() {
+            paused.signal()
+            collector.gate.wait()
+            collector.gate.signal()
+        }
+        let queue = LogQueue(.text, pause: pause) { bytes in
+            collector.text.withLock { $0 += bytes + "\n".utf8 }
+        }
+        queue.append(Array("first".utf8))
+        #expect(paused.wait(timeout: .now() + 10) == .success)
+        for _ in 0..<1_000 { queue.append(Array("x".utf8)) }
+        collector.gate.signal()
+        queue.flush(milliseconds: 10_000)
+        #expect(collector.lines == ["first", String(repeating: "x", count: 1_000)])
+    }
+
     @Test func `a collector that stops reading stops nobody, and is told what it missed`() {
         let collector = Collector()
         let queue = LogQueue(.text) { bytes in

@@ -17,6 +17,8 @@ struct Verdicts {
     var count: Int { verdicts.count }
     /// In ascending order.
     var slots: [Slot] { verdicts.keys.sorted() }
+    /// For counting only: the order differs from run to run.
+    var unorderedSlots: [Slot] { Array(verdicts.keys) }
 
     subscript(slot: Slot) -> Verdict? {
         get { verdicts.isEmpty ? nil : verdicts[slot] }

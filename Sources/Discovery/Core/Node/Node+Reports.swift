@@ -81,7 +81,7 @@ extension Node {
     package func drains(at now: Moment) -> [DrainEntry] { registry.drainEntries(at: now) }
 
     package var healthReport: HealthReport {
-        checks.report(crashed: crashes.verdicts.slots, permanent: leases.permanents.count)
+        checks.report(crashed: crashes.verdicts.unorderedSlots, permanent: leases.permanents.count)
     }
 
     package func report(at now: Moment) -> NodeReport { report(journal.statistics, at: now) }

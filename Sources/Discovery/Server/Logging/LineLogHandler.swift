@@ -39,7 +39,7 @@ struct LineLogHandler: LogHandler {
             all.merge(provided) { _, newer in newer }
         }
         if let own = event.metadata {
-            all.merge(own) { _, newer in newer }
+            all = all.isEmpty ? own : all.merging(own) { _, newer in newer }
         }
         if let error = event.error { all["error"] = "\(error)" }
         let fields = all.map { (key: $0.key, value: $0.value.description) }

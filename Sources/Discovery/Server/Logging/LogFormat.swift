@@ -1,5 +1,6 @@
 internal import FoundationEssentials
 import Logging
+internal import Synchronization
 
 /// How a log event becomes a line of bytes. Pure: the time is a parameter.
 ///
@@ -13,7 +14,7 @@ enum LogFormat {
         message: String, fields: [(key: String, value: String)]
     ) -> [UInt8] {
         var line: [UInt8] = []
-        line.reserveCapacity(160)
+        line.reserveCapacity(256)
         switch format {
         case .text:
             line += timestamp(nanosecondsSince1970).utf8
@@ -51,8 +52,17 @@ enum LogFormat {
     static func timestamp(_ nanosecondsSince1970: Int64) -> String {
         // A quarter more, so that the error of a `Double` cannot change the last digit.
         let milliseconds = Double(max(nanosecondsSince1970, 0) / 1_000_000) + 0.25
-        return timeStyle.format(Date(timeIntervalSince1970: milliseconds / 1000))
+        return lastTime.withLock { last in
+            if last.milliseconds != milliseconds {
+                let date = Date(timeIntervalSince1970: milliseconds / 1000)
+                last = (milliseconds, timeStyle.format(date))
+            }
+            return last.text
+        }
     }
+
+    /// The lines of a burst share their time.
+    private static let lastTime = Mutex((milliseconds: 0.0, text: ""))
 
     private static let timeStyle = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 
@@ -77,6 +87,8 @@ enum LogFormat {
 
     /// Escapes as JSON does, but quotes and backslashes only if the text stands in quotes.
     private static func appendEscaped(_ text: String, quotes: Bool, to line: inout [UInt8]) {
+        let isPlain = text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x22 && $0 != 0x5c && $0 != 0x7f }
+        if isPlain { return line += text.utf8 }
         for byte in text.utf8 {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):

@@ -1,5 +1,6 @@
 internal import DiscoveryShared
 internal import Dispatch
+internal import Glibc
 internal import Logging
 internal import Synchronization
 
@@ -21,15 +22,22 @@ final class LogQueue: Sendable {
     static let bytesMax = 1 << 20
 
     private let format: LogSettings.Format
+    private let pause: @Sendable () -> Void
     private let write: @Sendable ([UInt8]) -> Void
     private let queue = DispatchQueue(label: "discovery.log")
     private let state = Mutex(State())
 
     /// `write` may block. Only one thread at a time calls it.
-    init(_ format: LogSettings.Format, write: @escaping @Sendable ([UInt8]) -> Void) {
-        self.format = format
-        self.write = write
+    /// `pause` follows each write, and the lines that come meanwhile are written together.
+    init(
+        _ format: LogSettings.Format, pause: @escaping @Sendable () -> Void = {},
+        write: @escaping @Sendable ([UInt8]) -> Void
+    ) {
+        (self.format, self.pause, self.write) = (format, pause, write)
     }
+
+    /// A `pause` for bursts. Waking the writer for each line costs as much as making the line.
+    static func pauseBriefly() { usleep(5_000) }
 
     /// How many lines were dropped since the start, because the log was not read.
     var droppedTotal: UInt64 { state.withLock { $0.droppedTotal } }
@@ -67,6 +75,7 @@ final class LogQueue: Sendable {
                         format, nanosecondsSince1970: Int64(clamping: Clocks.wall), level: .warning,
                         message: message, fields: []))
             }
+            pause()
         }
     }
 
