@@ -52,6 +52,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     private let security: ProbeTLS?
     private let completion: (ProbeOutcome) -> Void
     private var stage = Stage.dialing
+    private var isIPv4 = false
     /// Read to its end if it is short: a close before that would reset the connection.
     private var reply: ProbeReply
 
@@ -67,17 +68,14 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     }
 
     fileprivate func start(_ address: SocketAddress, timeoutMilliseconds: Int) {
-        let opened = openSocket(family: address.family)
+        isIPv4 = address.family == AF_INET
+        let opened = loop.takeProbeSocket(isIPv4: isIPv4)
         if opened < 0 { return finish(.notTried(reason: String(errno: errno))) }
         open(opened, wakingWhen: [])
-        // Queues ICMP errors, which would otherwise look like a reset; see `dialed`.
-        if address.family == AF_INET {
-            setOption(descriptor, SOL_IP, IP_RECVERR, 1)
-        } else {
-            setOption(descriptor, SOL_IPV6, IPV6_RECVERR, 1)
-        }
-        let code = unsafe address.read { unsafe connect(descriptor, $0, $1) } ? 0 : errno
-        if code != 0, code != EINPROGRESS { return dialed(code) }
+        var code = unsafe address.read { unsafe connect(descriptor, $0, $1) } ? 0 : errno
+        // A port of this machine has refused by now, which saves waiting for it.
+        if code == EINPROGRESS { code = connectError }
+        if code != 0 { return dialed(code) }
         wake(when: .writable)
         timeLimit = .until(loop.monotonicNanoseconds + UInt64(timeoutMilliseconds) * 1_000_000)
     }
@@ -97,6 +95,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         case 0: break
         // "Port unreachable" is ECONNREFUSED too, but only a firewall says that of a TCP port.
         case ECONNREFUSED where recv(descriptor, nil, 0, Int32(MSG_ERRQUEUE)) < 0:
+            if isIPv4, disconnect() { loop.spareSockets.append(detach()) }
             return finish(.refused)
         case EADDRNOTAVAIL, EAGAIN, ENOBUFS, ENOMEM, EPERM, EACCES:
             return finish(.notTried(reason: String(errno: code)))
@@ -108,6 +107,13 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         stage = .shakingHands
         wake(when: .readable)
         shakeHands()
+    }
+
+    /// Lets the socket connect anew; see connect(2) on AF_UNSPEC.
+    private func disconnect() -> Bool {
+        var nowhere = sockaddr()
+        nowhere.sa_family = sa_family_t(AF_UNSPEC)
+        return unsafe connect(descriptor, &nowhere, socklen_t(MemoryLayout<sockaddr>.size)) == 0
     }
 
     private func shakeHands() {
@@ -166,5 +172,32 @@ extension EventLoop {
         let probe = PortProbe(self, request, tls, completion: completion)
         probes[ObjectIdentifier(probe)] = probe
         probe.start(address, timeoutMilliseconds: timeoutMilliseconds)
+    }
+
+    /// Opening and closing a socket takes about as long as being refused, and after a mass crash
+    /// thousands of probes are. So a refused socket serves the next probe of its turn. One of IPv6
+    /// does not, because it may keep the link or the IPv4 mapping of its last address.
+    ///
+    /// If the result is below 0, errno says why.
+    fileprivate func takeProbeSocket(isIPv4: Bool) -> Int32 {
+        if let spare = spareSockets.popLast() {
+            if isIPv4 { return spare }
+            // Spare sockets count towards the caller's limit for probes.
+            Glibc.close(spare)
+        }
+        let opened = openSocket(family: isIPv4 ? AF_INET : AF_INET6)
+        if opened < 0 { return opened }
+        statistics.probeSocketsOpened &+= 1
+        // Queues ICMP errors, which would otherwise look like a reset; see `PortProbe.dialed`.
+        if isIPv4 {
+            setOption(opened, SOL_IP, IP_RECVERR, 1)
+        } else {
+            setOption(opened, SOL_IPV6, IPV6_RECVERR, 1)
+        }
+        return opened
+    }
+
+    func closeSpareSockets() {
+        while let spare = spareSockets.popLast() { Glibc.close(spare) }
     }
 }

@@ -109,6 +109,12 @@ internal import Glibc
         descriptor = -1
     }
 
+    /// Frees the event, and hands the open descriptor to the caller.
+    func detach() -> Int32 {
+        stopWatching()
+        return exchange(&descriptor, with: -1)
+    }
+
     /// Frees the event, and leaves the descriptor open.
     func stopWatching() {
         if let event = unsafe event { unsafe event_free(event) }

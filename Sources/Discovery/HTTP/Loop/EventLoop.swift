@@ -46,6 +46,8 @@ internal import Glibc
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
     var probes: [ObjectIdentifier: PortProbe] = [:]
+    /// The sockets of this turn's refused probes; see `takeProbeSocket`.
+    var spareSockets: [Int32] = []
     var delays: [ObjectIdentifier: Delay] = [:]
     /// Counts the connections that the delegate has asked to watch; wraps.
     var watchCount: UInt32 = 0
@@ -130,6 +132,7 @@ internal import Glibc
         for connection in turnRequests where connection.state == .answering { connection.park() }
         turnRequests.removeAll(keepingCapacity: true)
         turnWork = 0
+        if !spareSockets.isEmpty { closeSpareSockets() }
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
         // Without a wake-up, work that is left would wait until a client sends something.
@@ -200,6 +203,7 @@ internal import Glibc
         // The descriptor belongs to the handle, which other threads may still use.
         alarm?.stopWatching()
         connectionMemory?.stopWatching()
+        closeSpareSockets()
         (alarm, connectionMemory, delegate, deferred) = (nil, nil, nil, [])
         // The queues may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), ConnectionShares())

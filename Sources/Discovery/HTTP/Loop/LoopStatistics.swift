@@ -31,6 +31,7 @@ package struct LoopStatistics: Sendable {
     /// Bytes of requests to other hosts. Each counts in full as soon as sending it begins.
     package var callBytesSent = 0
     package var callBytesReceived = 0
+    package var probeSocketsOpened = 0
 
     package var turns = 0
     /// From the first callback of a turn to its end, nanoseconds.
