@@ -33,6 +33,10 @@ struct App {
         self.timestamp = timestamp
     }
 
+    var historyCount: Int { history?.count ?? 0 }
+
+    func hasHistory(since change: UInt64) -> Bool { change >= history?.oldest ?? .max }
+
     func zoneIndex(_ name: Span<UInt8>) -> Int? {
         // A handful of zones, and at most `NodeSettings.zonesPerAppMax`: a walk beats a search.
         for index in zones.indices where zones[index].name.holdsSame(as: name) { return index }

@@ -11,7 +11,7 @@ extension Registry {
     /// Whether a delta can start from this change of the app.
     @inline(__always)
     func hasHistory(of app: AppIndex, since change: UInt64) -> Bool {
-        change >= apps[Int(app)].history?.oldest ?? .max
+        apps[Int(app)].hasHistory(since: change)
             && change <= apps[Int(app)].lastChange
     }
 

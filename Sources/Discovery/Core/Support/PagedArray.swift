@@ -12,6 +12,8 @@ struct PagedArray<Element>: RandomAccessCollection, MutableCollection {
 
     var startIndex: Int { 0 }
 
+    /// An optional chain on an element keeps these accessors from being inlined, and then copies
+    /// the element. On a busy path, give the element a member for it.
     subscript(index: Int) -> Element {
         @inline(__always) _read { yield pages[index >> Self.shift][index & (Self.pageSize - 1)] }
         @inline(__always) _modify { yield &pages[index >> Self.shift][index & (Self.pageSize - 1)] }

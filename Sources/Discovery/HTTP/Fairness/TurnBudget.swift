@@ -42,8 +42,8 @@ extension EventLoop {
     }
 
     /// Serves the connections that wait in line: `overflow` for half the work of a turn, then
-    /// `largeRequests` for `turnBytesMax`.
-    func serveLines() {
+    /// `largeRequests` for `turnBytesMax`. Returns whether any still wait.
+    func serveLines() -> Bool {
         turnWork = limits.turnWorkMax / 2
         while !isTurnFull, let connection = overflow.next() {
             if connection.state == .reading {
@@ -58,6 +58,7 @@ extension EventLoop {
         while weight < limits.turnBytesMax, let connection = largeRequests.next() {
             weight += connection.parseQueued()
         }
+        return hasLines
     }
 }
 

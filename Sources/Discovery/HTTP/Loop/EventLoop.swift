@@ -125,7 +125,7 @@ internal import Glibc
         if !handshakes.isEmpty {
             for connection in handshakes.takeTurn() { connection.shakeHands() }
         }
-        if hasLines { serveLines() }
+        let hasLinesLeft = hasLines && serveLines()
         for action in handle.takeActions() { action(self) }
         runDeferred()
         delegate?.turnEnded(self)
@@ -136,7 +136,7 @@ internal import Glibc
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
         // Without a wake-up, work that is left would wait until a client sends something.
-        if !deferred.isEmpty || hasLines || !handshakes.isEmpty { handle.wake() }
+        if !deferred.isEmpty || hasLinesLeft || !handshakes.isEmpty { handle.wake() }
         statistics.turns &+= 1
         let end = nanoseconds(of: steadyClock)
         statistics.longestTurns.record(end &- monotonicNanoseconds, at: end)
