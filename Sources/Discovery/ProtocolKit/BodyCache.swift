@@ -13,7 +13,6 @@ package final class BodyCache: ViewAttachment {
     private let responses = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
     private let gzipped = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
     private let fragments = Mutex(Entries<FragmentKey, SharedBody>(countMax: fragmentsMax))
-    private let tables = Mutex(Entries<TableKey, ChargedTable>(countMax: entriesMax))
     private let memory: MemoryBudget?
     private let rowBytes: Int
     /// What outlives the view: the node's lists, from which catalogs are put together.
@@ -53,38 +52,9 @@ package final class BodyCache: ViewAttachment {
         responses.withLock { $0.insert(response, for: encoder) }
     }
 
-    /// What a protocol has prepared from the view, if it writes each response anew.
-    package func table<Table: ViewTable>(_ key: Table.Key) -> Table? {
-        tables.withLock { $0.find(TableKey(key: key)) }?.table as? Table
-    }
-
-    package func insert<Table: ViewTable>(_ table: Table, for key: Table.Key) {
-        if memory?.isExhausted == true { return }
-        let charged = ChargedTable(table: table, charge: Charge(table.byteCount, to: memory))
-        tables.withLock { _ = $0.insert(charged, for: TableKey(key: key)) }
-    }
-
     func insert(_ fragment: SharedBody, for encoder: any FragmentEncoder) -> SharedBody {
         fragments.withLock { $0.insert(fragment, for: FragmentKey(encoder: encoder)) }
     }
-}
-
-package protocol ViewTable: AnyObject, Sendable {
-    associatedtype Key: Equatable, Sendable
-
-    /// Roughly its memory. Constant.
-    var byteCount: Int { get }
-}
-
-private struct TableKey: Equatable {
-    let key: any Equatable & Sendable
-
-    static func == (one: TableKey, other: TableKey) -> Bool { one.key.isEqual(to: other.key) }
-}
-
-private struct ChargedTable {
-    let table: any ViewTable
-    let charge: Charge
 }
 
 private struct FragmentKey: Equatable {

@@ -134,7 +134,7 @@ struct Catalogs {
 
     /// `index`: nil for all envs.
     private mutating func makeView(
-        _ index: CatalogIndex?, of apps: [App], _ attach: AttachmentMaker?, at now: Instant
+        _ index: CatalogIndex?, of apps: PagedArray<App>, _ attach: AttachmentMaker?, at now: Instant
     ) -> CatalogView {
         let catalog = index.map { catalogs[Int($0)] }
         let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {
@@ -181,7 +181,7 @@ struct Catalogs {
         dropViews()
     }
 
-    func checkInvariants(_ apps: [App]) {
+    func checkInvariants(_ apps: PagedArray<App>) {
         watchers.checkInvariants()
         var listedCount = 0
         for (index, catalog) in catalogs.enumerated()

@@ -43,7 +43,7 @@ struct Watches {
 
     func checkInvariants(_ registry: Registry) {
         polls.checkInvariants()
-        catalogs.checkInvariants(Array(registry.apps))
+        catalogs.checkInvariants(registry.apps)
     }
 
     // MARK: Time
