@@ -14,6 +14,9 @@ package struct Filter: Hashable, Sendable {
     package let text: String
     private let expression: Expression
 
+    /// Roughly its memory: the compiled form is several times the text.
+    package var byteCount: Int { 16 * text.utf8.count }
+
     /// The empty text matches everything, as in Consul.
     package init(_ text: String, for type: FilterType) throws(FilterError) {
         guard text.utf8.count <= Filter.bytesMax else {

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
 /// Says under which names an `InstanceIndex` finds an instance.
-package protocol InstanceNaming: Hashable, Sendable {
+package protocol InstanceNaming: ListForm {
     /// Nil leaves the instance out of the index and its count.
     func names(of instance: Instance) -> [String]?
 }

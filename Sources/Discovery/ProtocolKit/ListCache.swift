@@ -29,23 +29,33 @@ package final class ListCache: Sendable {
 
     private struct Entry {
         let slot: any AnyObject & Sendable
+        /// The key is kept, and a client has chosen its size.
+        let form: Charge
         var ownBytes = 0
-        /// A list that is not read keeps its instances alive after the registry has replaced them.
+        /// The instances of its last view, which it shares with the registry at first.
         var instanceBytes = 0
+        /// `Table.retiredBytes` when it took that view.
+        var retiredBefore = 0
+        /// The most that it can keep alive of the instances that the registry has let go since.
+        var retained: Charge?
         var idleSeconds = 0
 
+        var byteCount: Int { form.byteCount + ownBytes + (retained?.byteCount ?? 0) }
+        /// Making the list takes a time in proportion to this, and so does freeing it.
+        var size: Int { ownBytes + instanceBytes }
         /// The lowest goes first. So many small lists do not push out one that took seconds.
-        var worth: Int { ownBytes / (idleSeconds + 1) }
+        var worth: Int { size / (idleSeconds + 1) }
     }
 
     private struct Table {
         var entries: [Key: Entry] = [:]
         var byteCount = 0
+        /// `Node.retiredBytes` at the last sweep.
+        var retiredBytes = 0
 
         mutating func put(_ entry: Entry?, for key: Key) -> Entry? {
             let old = exchange(&entries[key], with: entry)
-            byteCount += entry.map { $0.ownBytes + $0.instanceBytes } ?? 0
-            byteCount -= old.map { $0.ownBytes + $0.instanceBytes } ?? 0
+            byteCount += (entry?.byteCount ?? 0) - (old?.byteCount ?? 0)
             return old
         }
     }
@@ -64,7 +74,7 @@ package final class ListCache: Sendable {
     func noteEncoding() { encodings.add(1, ordering: .relaxed) }
 
     /// `read` returns the head, and the bytes that the list has encoded. With a `bytesMax`, the
-    /// result is nil if more instances have changed, or if another thread has the list.
+    /// result is nil if the change takes more work, or if another thread has the list.
     func update<List: MaterializedList>(
         _ type: List.Type, _ form: List.Form, to view: CatalogView, changing bytesMax: Int?,
         _ listMemory: ListMemory,
@@ -72,8 +82,8 @@ package final class ListCache: Sendable {
     ) throws(MemoryShortage) -> ResponseHead? {
         let key = Key(
             type: ObjectIdentifier(type), form: form, env: view.env, audience: view.audience)
-        let slot: ListSlot<List> = slot(for: key)
-        defer { trim(sparing: slot) }
+        let (slot, blank): (ListSlot<List>, Entry) = slot(for: key, formBytes: form.byteCount)
+        defer { trim(sparing: slot, freeing: bytesMax) }
         func work(_ kept: inout ListSlot<List>.State?) throws(MemoryShortage) -> ResponseHead? {
             // Without all recent changes, a list of them has every instance.
             let isComplete = view.changes?.isComplete
@@ -82,9 +92,10 @@ package final class ListCache: Sendable {
             guard let diff = CatalogDiff(from: base, to: view, bytesMax: bytesMax ?? .max) else {
                 return nil
             }
+            if let bytesMax, kept?.list.extraWork(for: diff) ?? 0 > bytesMax { return nil }
             // A list that is left half changed is not put back.
             var list = kept.take()?.list ?? List(form)
-            var entry = Entry(slot: slot)
+            var entry = blank
             defer { replace(entry, for: key) }
             try list.apply(diff, leadingTo: view, in: listMemory)
             let (head, encodedBytes) = try read(&list)
@@ -104,12 +115,16 @@ package final class ListCache: Sendable {
         } ?? nil
     }
 
-    private func slot<List>(for key: Key) -> ListSlot<List> {
+    /// Also returns the entry of the slot without a list.
+    private func slot<List>(for key: Key, formBytes: Int) -> (ListSlot<List>, Entry) {
         table.withLock { table in
-            if let known = table.entries[key]?.slot as? ListSlot<List> { return known }
-            let slot = ListSlot<List>()
-            _ = table.put(Entry(slot: slot), for: key)
-            return slot
+            let known = table.entries[key]
+            let slot = known?.slot as? ListSlot<List> ?? ListSlot<List>()
+            let blank = Entry(
+                slot: slot, form: known?.form ?? Charge(formBytes, to: memory),
+                retiredBefore: table.retiredBytes)
+            if known == nil { _ = table.put(blank, for: key) }
+            return (slot, blank)
         }
     }
 
@@ -120,38 +135,46 @@ package final class ListCache: Sendable {
 
     // MARK: Eviction
 
-    /// To be called once a second.
-    package func sweep() {
+    /// To be called once a second, with `Node.retiredBytes`.
+    package func sweep(retiredBytes: Int) {
         _ = table.withLock { table in
-            for key in Array(table.entries.keys) { table.entries[key]?.idleSeconds += 1 }
-            let idle = table.entries.filter { $0.value.idleSeconds > Self.idleSecondsMax }
-            return idle.keys.map { table.put(nil, for: $0) }
+            table.retiredBytes = retiredBytes
+            return table.entries.map { key, entry in
+                var entry = entry
+                entry.idleSeconds += 1
+                let retained = min(entry.instanceBytes, retiredBytes - entry.retiredBefore)
+                entry.retained = Charge(retained, to: memory)
+                return table.put(entry.idleSeconds > Self.idleSecondsMax ? nil : entry, for: key)
+            }
         }
-        relieve()
+        trim(sparing: nil, freeing: nil)
     }
 
-    /// Evicts lists while memory is tight.
-    func relieve() {
-        while memory.isTight, evict(sparing: nil, if: { _ in true }) {}
+    /// Evicts lists while memory is tight. Those larger than `sizeMax` are left to the next sweep,
+    /// because others wait for the calling thread.
+    func relieve(freeing sizeMax: Int?) {
+        while memory.isTight, evict(sparing: nil, sizeMax, if: { _ in true }) {}
     }
 
     /// All lists together may take half of the budget.
-    private func trim(sparing slot: AnyObject) {
+    private func trim(sparing slot: AnyObject?, freeing sizeMax: Int?) {
         let isOver = { [memory] (table: Table) in
             table.entries.count > Self.listsMax || table.byteCount > memory.bytesMax / 2
         }
-        while evict(sparing: slot, if: isOver) {}
-        relieve()
+        while evict(sparing: slot, sizeMax, if: isOver) {}
+        relieve(freeing: sizeMax)
     }
 
     /// The list is freed after the lock, because loops wait for that.
-    private func evict(sparing spared: AnyObject?, if isNeeded: (Table) -> Bool) -> Bool {
+    private func evict(sparing spared: AnyObject?, _ sizeMax: Int?, if isNeeded: (Table) -> Bool)
+        -> Bool
+    {
         let evicted: Entry? = table.withLock { table in
-            guard isNeeded(table),
-                let least = table.entries.lazy.filter({ $0.value.slot !== spared })
-                    .min(by: { $0.value.worth < $1.value.worth })
-            else { return nil }
-            return table.put(nil, for: least.key)
+            guard isNeeded(table) else { return nil }
+            let least = table.entries.lazy
+                .filter { $0.value.slot !== spared && $0.value.size <= sizeMax ?? .max }
+                .min { $0.value.worth < $1.value.worth }
+            return least.flatMap { table.put(nil, for: $0.key) }
         }
         return evicted != nil
     }

@@ -1,13 +1,18 @@
 package import DiscoveryCore
 internal import DiscoveryHTTP
 
+/// All that shapes a list besides the view. Equal forms share a list.
+package protocol ListForm: Hashable, Sendable {
+    /// Roughly the memory of what the client has chosen in it.
+    var byteCount: Int { get }
+}
+
 /// What a protocol keeps of a catalog between two reads, so that a read costs what has changed.
 ///
 /// A list is always brought to the very view that the encoder was given. So it is never stale, and
 /// holds nothing of an app that the view leaves out.
 package protocol MaterializedList: Sendable {
-    /// All that shapes the list besides the view. Equal forms share a list.
-    associatedtype Form: Hashable, Sendable
+    associatedtype Form: ListForm
 
     /// The list of an empty catalog.
     init(_ form: Form)
@@ -19,12 +24,17 @@ package protocol MaterializedList: Sendable {
     /// Roughly its memory, without instances and encoded bytes.
     var byteCount: Int { get }
 
+    /// The bytes of the unchanged instances that `apply` would have to encode. By default 0.
+    func extraWork(for diff: CatalogDiff) -> Int
+
     /// False if `apply` has given up, so that no further diff may follow. By default true.
     var isReusable: Bool { get }
 }
 
 extension MaterializedList {
     package var isReusable: Bool { true }
+
+    package func extraWork(for diff: CatalogDiff) -> Int { 0 }
 }
 
 extension ResponseBody {
@@ -52,10 +62,12 @@ package struct ListMemory {
     let budget: MemoryBudget
     let allowance: ResponseBody.Allowance
     let cache: ListCache?
+    /// As in `ListCache.relieve`.
+    let freedSizeMax: Int?
 
     /// Other lists make room if they have to.
     func share(_ bytes: [UInt8]) throws(MemoryShortage) -> SharedBody {
-        cache?.relieve()
+        cache?.relieve(freeing: freedSizeMax)
         try allowance.check(bytes.count, in: budget)
         return SharedBody(bytes, in: budget)
     }

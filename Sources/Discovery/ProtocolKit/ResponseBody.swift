@@ -84,7 +84,10 @@ package struct ResponseBody {
 
     // MARK: For lists
 
-    var listMemory: ListMemory { ListMemory(budget: memory, allowance: allowance, cache: lists) }
+    var listMemory: ListMemory {
+        ListMemory(
+            budget: memory, allowance: allowance, cache: lists, freedSizeMax: changedBytesMax)
+    }
     var sharedCount: Int { pieces.reduce(0) { $0 + $1.count } }
 
     mutating func append(shared bodies: [SharedBody]) {

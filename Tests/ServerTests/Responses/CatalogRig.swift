@@ -132,6 +132,8 @@ final class CatalogRig {
         return Response(head, try body.finish())
     }
 
+    func sweep() { lists.sweep(retiredBytes: node.retiredBytes) }
+
     func eureka(_ kind: EurekaList.Kind, _ format: EurekaFormat = .json, refills: Bool = false)
         -> Reader
     {

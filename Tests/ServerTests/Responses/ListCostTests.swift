@@ -15,7 +15,8 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct ListCostTests {
     /// A list whose making waits for the test.
     private struct HeldList: MaterializedList, ResponseEncoder {
-        final class Gate: Hashable, Sendable {
+        final class Gate: ListForm {
+            let byteCount = 0
             let entered = DispatchSemaphore(value: 0)
             let opened = DispatchSemaphore(value: 0)
 
@@ -144,26 +145,98 @@ import Testing
         #expect(sent.wait(for: 3).allSatisfy { $0?.head.code == .outcome(0) })
     }
 
+    @Test func `a read that waited for its list does not wait for the next large one`() throws {
+        let (rig, sent) = (try makeRig(1_000), Sent())
+        let (first, second) = (HeldList(HeldList.Gate()), HeldList(HeldList.Gate()))
+        let large = LargeResponses(memory: rig.memory) { response, _ in
+            sent.responses.withLock { $0.append(response) }
+        }
+        let reader = rig.consul(.services)
+        func ask(_ encoder: AnyEncoder, gzip: Bool = false) throws {
+            try large.add(
+                rig.outcome(reader.scope), with: encoder, gzip: gzip, for: Ticket(rawValue: 0),
+                from: .local(1), percentMax: 25)
+        }
+        _ = try rig.read(reader)
+        try ask(AnyEncoder(first))
+        first.gate.entered.wait()
+        try rig.register(sample(0, value: 7))
+        try ask(AnyEncoder(second))
+        try ask(AnyEncoder(first), gzip: true)
+        // The response to this read shows that the quick lane has tried the two before it.
+        try ask(reader.encoder)
+        _ = sent.wait(for: 1)
+        for _ in 0..<2 { first.gate.opened.signal() }
+        #expect(sent.wait(for: 3).count == 3)
+        second.gate.opened.signal()
+        _ = sent.wait(for: 4)
+    }
+
     @Test func `lists count as memory, and go when nobody reads them`() throws {
         let rig = try makeRig(100)
         let count = try rig.read(rig.eureka(.all)).body.count
         rig.node.dropViews()
         #expect(rig.memory.bytes > count && rig.memory.bytes < 2 * count)
-        for _ in 0..<ListCache.idleSecondsMax { rig.lists.sweep() }
+        for _ in 0..<ListCache.idleSecondsMax { rig.sweep() }
         #expect(rig.lists.count == 1)
-        rig.lists.sweep()
+        rig.sweep()
         #expect(rig.lists.count == 0 && rig.memory.bytes == 0)
     }
 
     @Test func `ever new queries take half of the memory at most, and spare a large list`() throws {
         let rig = try makeRig(100, bytesMax: 1_000_000)
         _ = try rig.read(rig.eureka(.all))
-        let before = rig.lists.encodingCount
-        for number in 0..<100 { _ = try rig.read(rig.prometheus(zone: "z\(number)")) }
+        let long = String(repeating: "v", count: 20_000)
+        for number in 0..<100 {
+            _ = try rig.read(rig.consul(.services) { $0.nodeMeta = [["k\(number)", long]] })
+        }
         rig.node.dropViews()
-        #expect(rig.lists.count < 20 && rig.memory.bytes < 500_000)
+        #expect(rig.lists.count < 25 && (400_000...500_000).contains(rig.memory.bytes))
+        let encoded = rig.lists.encodingCount
         _ = try rig.read(rig.eureka(.all))
-        #expect(rig.lists.encodingCount == before)
+        #expect(rig.lists.encodingCount == encoded)
+    }
+
+    @Test func `a list counts for instances only once the registry has let them go`() throws {
+        let rig = try makeRig(100, bytesMax: 1_000_000)
+        for number in 0..<30 { _ = try rig.read(rig.prometheus(zone: "z\(number)")) }
+        rig.node.dropViews()
+        rig.sweep()
+        let shared = rig.memory.bytes
+        #expect(rig.lists.count == 30)
+        try rig.register(sample(1, value: 1))
+        rig.sweep()
+        #expect(rig.memory.bytes == shared + 30 * rig.node.retiredBytes)
+        #expect(rig.node.retiredBytes > 0)
+    }
+
+    @Test func `a read with little time leaves a large list to the sweep`() throws {
+        let rig = try makeRig(300, bytesMax: 10_000_000)
+        _ = try rig.read(rig.eureka(.all))
+        rig.memory.charge(8_000_000)
+        let reader = rig.consul(.services, env: "empty")
+        _ = try Responder.encode(
+            rig.outcome(reader.scope), with: reader.encoder, gzip: false, in: rig.memory,
+            changedBytesMax: 10_000)
+        #expect(rig.lists.count == 1)
+        rig.sweep()
+        #expect(rig.lists.count == 0)
+    }
+
+    @Test(arguments: [false, true])
+    func `one change of a quiet app is much work only for a delta that refills`(refills: Bool)
+        throws
+    {
+        let rig = try makeRig(300)
+        let reader = rig.eureka(.delta, refills: refills)
+        rig.pass(RecentChanges.window + Duration.second)
+        #expect(try rig.read(reader).body.count < 1_000)
+        try rig.register(sample(1, value: 1))
+        #expect(rig.instances.count == 300)
+        let response = try Responder.encode(
+            rig.outcome(reader.scope), with: reader.encoder, gzip: false, in: rig.memory,
+            changedBytesMax: 10_000)
+        #expect((response == nil) == refills)
     }
 
     @Test func `the number of lists has a limit`() throws {
@@ -184,7 +257,7 @@ import Testing
         rig.memory.charge(-11_000_000)
         #expect(try rig.read(reader).body.bytes == rig.readFromNothing(reader).body.bytes)
         rig.memory.charge(8_000_000)
-        rig.lists.sweep()
+        rig.sweep()
         #expect(rig.lists.count == 0)
     }
 }

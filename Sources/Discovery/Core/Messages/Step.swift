@@ -2,6 +2,8 @@
 struct Journal {
     var statistics = NodeStatistics()
     var events = EventRing()
+    /// See `Node.retiredBytes`.
+    var retiredBytes = 0
     fileprivate var throttle = LogThrottle<String>()
     /// When the next rejected register may become an event.
     fileprivate var nextRejection = Instant.min

@@ -44,6 +44,7 @@ extension Node {
         legacy.annotate(&draft, registry.drains)
         let new = Instance(draft)
         registry.replace(slot, with: new, renewed: renewed)
+        step.journal.retiredBytes += old.byteCount
         watches.dropCatalog(of: app)
 
         switch change {
@@ -112,6 +113,7 @@ extension Node {
         if leases[slot].exemption == nil { successors.noteDeparture(of: old.key, at: step.moment) }
         registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
+        step.journal.retiredBytes += old.byteCount
         leases.end(slot)
         crashes.forgetPorts(of: slot)
         _ = crashes.dropVerdict(on: slot)

@@ -13,6 +13,10 @@ extension Node {
     /// The memory for an app that exists only because one poll waits for it.
     package static let askedAppBytes = App.byteCount + Watches.subscriptionBytes
 
+    /// The memory of all instances that were replaced or removed so far. A view that is kept keeps
+    /// at most as much alive as this has grown since.
+    package var retiredBytes: Int { journal.retiredBytes }
+
     /// Roughly the memory that the node takes, without the views.
     package var byteCount: Int {
         mutating get {

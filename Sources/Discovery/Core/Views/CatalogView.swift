@@ -4,6 +4,8 @@ package final class CatalogView: Sendable {
         package let key: AppKey
         let zones: [ZoneGroup]
 
+        package var byteCount: Int { zones.reduce(0) { $0 + $1.byteCount } }
+
         /// The instances of every status, sorted by zone and hostname.
         package var instances: [Instance] { zones.flatMap { $0.members.map(\.instance) } }
     }
@@ -31,7 +33,7 @@ package final class CatalogView: Sendable {
         (self.env, self.number, self.latest) = (env, number, latest)
         (self.changes, self.audience, self.attachment) = (changes, audience, attachment)
         unsorted = apps
-        byteCount = apps.reduce(0) { sum, app in app.zones.reduce(sum) { $0 + $1.byteCount } }
+        byteCount = apps.reduce(0) { $0 + $1.byteCount }
     }
 
     /// Sorted by appid and env. Each use sorts anew, so the node leaves that to whoever encodes

@@ -134,7 +134,8 @@ struct Catalogs {
 
     /// `index`: nil for all envs.
     private mutating func makeView(
-        _ index: CatalogIndex?, of apps: PagedArray<App>, _ attach: AttachmentMaker?, at now: Instant
+        _ index: CatalogIndex?, of apps: PagedArray<App>, _ attach: AttachmentMaker?,
+        at now: Instant
     ) -> CatalogView {
         let catalog = index.map { catalogs[Int($0)] }
         let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {

@@ -7,6 +7,8 @@ struct MachineNames: InstanceNaming {
     /// Nil: all zones.
     var zone: [UInt8]?
 
+    var byteCount: Int { zone?.count ?? 0 }
+
     func names(of instance: Instance) -> [String]? {
         if let zone, instance.zone != zone { return nil }
         var names = Array(ExternalIDs(instance.content)?.hosts ?? [])

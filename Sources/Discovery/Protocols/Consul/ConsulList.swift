@@ -3,7 +3,7 @@ internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
 /// Chooses the instances of a view that a Consul client asks for, and writes them.
-struct ConsulList: ResponseEncoder {
+struct ConsulList: ResponseEncoder, ListForm {
     enum Kind: Hashable {
         /// Lists of one service.
         case health, checks, catalog
@@ -46,6 +46,12 @@ struct ConsulList: ResponseEncoder {
     var name = ""
     /// The caller's machine, if that is the node asked for.
     var agent: ConsulNode?
+
+    var byteCount: Int {
+        var count = zone.count + env.count + name.utf8.count + (filter?.byteCount ?? 0)
+        for text in Array(tags) + nodeMeta.joined() { count += text.utf8.count + 96 }
+        return count
+    }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead

@@ -47,6 +47,15 @@ struct EurekaCatalog: MaterializedList {
         counts.filter { $0.value > 0 }.map { "\($0.rawValue)_\($1)_" }.sorted().joined()
     }
 
+    /// An app that was not in the delta is refilled as a whole.
+    func extraWork(for diff: CatalogDiff) -> Int {
+        guard form.kind == .delta, form.refillsApps else { return 0 }
+        return diff.apps.reduce(0) { sum, app in
+            let isListed = EurekaApp.name(of: app.key).flatMap { groups[$0]?.listed } != nil
+            return sum + (isListed ? 0 : app.present?.byteCount ?? 0)
+        }
+    }
+
     mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
         throws(MemoryShortage)
     {

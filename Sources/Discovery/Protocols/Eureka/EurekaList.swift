@@ -3,7 +3,7 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// Writes the responses to Eureka's reads.
-struct EurekaList: ResponseEncoder {
+struct EurekaList: ResponseEncoder, ListForm {
     enum Kind: Hashable {
         case all, delta, app
         case vip(String, isSecure: Bool)
@@ -15,7 +15,11 @@ struct EurekaList: ResponseEncoder {
     /// Whether a delta replaces each app that has changed; see `EurekaApp.refill`.
     var refillsApps = false
 
+    var byteCount: Int { if case .vip(let vip, _) = kind { vip.utf8.count } else { 0 } }
+
     private struct IDs: InstanceNaming {
+        var byteCount: Int { 0 }
+
         func names(of instance: Instance) -> [String]? {
             [String(decoding: instance.id, as: UTF8.self)]
         }

@@ -3,12 +3,14 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// Which instances Prometheus asks for. An empty field means all.
-struct TargetQuery: ResponseEncoder {
+struct TargetQuery: ResponseEncoder, ListForm {
     var env: [UInt8] = []
     var appids: [[UInt8]] = []
     var zone: [UInt8] = []
     /// The scheme of the address to scrape. Empty: the first address with http or https.
     var scheme: [UInt8] = []
+
+    var byteCount: Int { (appids + [env, zone, scheme]).reduce(0) { $0 + $1.count + 48 } }
 
     init() {}
 

@@ -93,7 +93,6 @@ struct Daemon {
         var settings = configuration.node
         settings.hasStore = services.store.isOpen
         let lists = ListCache(in: memory)
-        repeatEvery(milliseconds: 1_000, "lists") { lists.sweep() }
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
@@ -101,6 +100,9 @@ struct Daemon {
         let queue = NodeQueue(
             node: node, log: NodeLog(logger: logger), memory: memory, onJoined: onJoined,
             onSave: services.store.write)
+        repeatEvery(milliseconds: 1_000, "lists") {
+            lists.sweep(retiredBytes: queue.look { $0.retiredBytes })
+        }
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
             identity: configuration.identity, queue: queue, counts: counts, services: services,

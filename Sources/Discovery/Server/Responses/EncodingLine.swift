@@ -65,6 +65,7 @@ final class EncodingLine: Sendable {
         let place: WaitingRoom.Place
         var tickets: [Ticket]
         var lane = Lane.quick
+        var wasDeferred = false
     }
 
     private struct State {
@@ -73,6 +74,8 @@ final class EncodingLine: Sendable {
         var isWorking = [false, false]
         /// Those that wait. Requests that come while a job runs share the next one.
         var jobs: [Subject: Job] = [:]
+        /// Those that have moved to the slow lane for the first time, since its last job ended.
+        var deferred: [Subject] = []
         /// The latest view of each scope, while jobs wait or run that need it.
         var views: [SharedView.Scope: (view: SharedView, jobCount: Int)] = [:]
     }
@@ -181,19 +184,22 @@ final class EncodingLine: Sendable {
                 job.tickets += later.tickets
                 _ = releaseView(of: later, in: &state)
             }
-            job.lane = .slow
+            if !job.wasDeferred { state.deferred.append(subject) }
+            (job.lane, job.wasDeferred) = (.slow, true)
             state.jobs[subject] = job
             enqueue(subject, .slow, from: job.source, in: &state)
         }
     }
 
-    /// The next job for the same list has little left to do, so it leaves the slow lane.
+    /// A job may have been deferred only because this one had its list. So those that were deferred
+    /// meanwhile try the quick lane once more, and so does the next job for the same bytes.
     private func finish(_ job: Job, of subject: Subject) {
         // The view is freed after the lock, because loops wait for that.
         _ = state.withLock { state in
-            if let later = state.jobs[subject], later.lane == .slow, job.lane == .slow {
-                state.jobs[subject]?.lane = .quick
-                enqueue(subject, .quick, from: later.source, in: &state)
+            for other in job.lane == .slow ? [subject] + exchange(&state.deferred, with: []) : [] {
+                guard let waiting = state.jobs[other], waiting.lane == .slow else { continue }
+                state.jobs[other]?.lane = .quick
+                enqueue(other, .quick, from: waiting.source, in: &state)
             }
             return releaseView(of: job, in: &state)
         }
