@@ -4,10 +4,12 @@
 // ratio against a yardstick that moves says nothing.
 //
 //   bench-baseline --port N [--body-bytes N | --body-file F] [--content-type T] [--hold]
+//                  [--waste PERCENT]
 //
 // Prints "listening PORT" when ready. With --hold a request to /hold is kept until GET /release
 // arrives; then all kept requests are answered, and the release last. GET /held tells how many are
 // kept (as the body "{"code":0,"held":N}"), so that a load generator knows when all have arrived.
+// With --waste it spins for that share of its CPU time: a known handicap, to test the benchmark.
 
 #include <event2/buffer.h>
 #include <event2/event.h>
@@ -18,16 +20,20 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 
 // More than the generator may open (20,000 files per process).
 #define HELD_COUNT_MAX 20000
 #define BODY_BYTES_MAX (64 * 1024 * 1024)
+// Reading the CPU time is a system call, so the waste of this many requests is made at once.
+#define WASTE_REQUESTS 64
 
 struct yardstick {
     char *body;
     size_t body_bytes;
     const char *content_type;
     int hold;
+    long waste_percent;
     struct evhttp_request *held[HELD_COUNT_MAX];
     int held_count;
 };
@@ -98,6 +104,24 @@ static void on_request(struct evhttp_request *request, void *unused) {
         }
     }
     answer(request, yardstick.body, yardstick.body_bytes);
+}
+
+static long long cpu_nanoseconds(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return time.tv_sec * 1000000000LL + time.tv_nsec;
+}
+
+static void on_request_wasting(struct evhttp_request *request, void *unused) {
+    static long long requests, wasted;
+    if (++requests % WASTE_REQUESTS == 0) {
+        long long start = cpu_nanoseconds(), time = start;
+        while ((wasted + time - start) * 100 < time * yardstick.waste_percent) {
+            time = cpu_nanoseconds();
+        }
+        wasted += time - start;
+    }
+    on_request(request, unused);
 }
 
 static void on_signal(evutil_socket_t signal, short what, void *base) {
@@ -172,6 +196,8 @@ static long parse_arguments(int argc, char **argv) {
             make_body((size_t)number(value, BODY_BYTES_MAX));
         } else if (strcmp(flag, "--body-file") == 0) {
             read_body(value);
+        } else if (strcmp(flag, "--waste") == 0) {
+            yardstick.waste_percent = number(value, 50);
         } else if (strcmp(flag, "--content-type") == 0) {
             yardstick.content_type = value;
         } else {
@@ -192,7 +218,7 @@ int main(int argc, char **argv) {
     if (http == NULL) {
         fail("cannot start", "libevent");
     }
-    evhttp_set_gencb(http, on_request, NULL);
+    evhttp_set_gencb(http, yardstick.waste_percent > 0 ? on_request_wasting : on_request, NULL);
     struct evhttp_bound_socket *bound =
         evhttp_bind_socket_with_handle(http, "127.0.0.1", (ev_uint16_t)port);
     if (bound == NULL) {

@@ -30,8 +30,10 @@ struct BenchLoad {
             Console.result("smoke: all scenarios gave right answers")
             return 0
         case "versus":
-            Console.result(Machine(options).description + "\n\n" + Row.head)
+            let machine = Machine(options)
+            Console.result(machine.description + "\n\n" + Row.head)
             for row in try bench.versus() { Console.result(row.markdown) }
+            Console.result("\n" + machine.noise)
             return 0
         case "drive":
             try bench.drive()
@@ -73,14 +75,18 @@ struct BenchLoad {
 
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
-    case renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store, rights, greedy
-    case fairness, tls, crash, checks, deploy, floods, queue, consul, dns, soak
+    case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
+    case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
+        soak
 }
 
 extension Bench {
     func rows(of scenario: Scenario) throws -> [Row] {
         Console.progress("\(scenario.rawValue) ...")
+        let start = now()
+        defer { Console.progress("  \(decimal(Double(now() - start) / 1e9, places: 1)) s") }
         switch scenario {
+        case .precision: return try precision()
         case .renew: return try renew()
         case .fetch: return try fetch()
         case .register: return try register()
@@ -97,6 +103,7 @@ extension Bench {
         case .queue: return try queue()
         case .consul: return try consul()
         case .dns: return try dns()
+        case .catalogs: return try catalogs()
         case .soak: return try soak()
         case .store: return try store()
         case .rights: return try rights()

@@ -2,12 +2,14 @@ import BenchSupport
 
 /// Small searches in bytes: the tool reads heads, JSON and metrics without a parser of either.
 extension [UInt8] {
-    /// A node compresses a list to no less than a 24th.
+    /// One gzip member, which ends with the length of its content.
     func gunzipped() throws -> [UInt8] {
-        var list = [UInt8](repeating: 0, count: 25 * count)
+        let stated = suffix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
+        // Deflate compresses to a 1,032nd at best.
+        var list = [UInt8](repeating: 0, count: Swift.min(stated, 1_032 * count))
         let length = unsafe bench_gunzip(self, count, &list, list.count)
-        guard length > 0 else { throw BenchError("a list is not gzip") }
-        return Array(list[..<length])
+        guard length == stated else { throw BenchError("a list is not gzip") }
+        return list
     }
 
     /// Where `needle` begins, at `start` or later.

@@ -100,7 +100,7 @@ extension Bench {
             try node.stop()
             return Double(used) / Double(count)
         }
-        let rounds = try (0..<options.rounds).map { _ in
+        let rounds = try (0..<min(3, options.rounds)).map { _ in
             (with: try bytes(detectsCrashes: true), without: try bytes(detectsCrashes: false))
         }
         let extra = median(rounds.map { $0.with - $0.without })

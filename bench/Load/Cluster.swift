@@ -107,11 +107,12 @@ extension Bench {
             let three = try renew(fleet, count, at: apart)
             let joined = try renew(fleet, count, at: cluster.nodes)
             answers += joined.answers
-            costs.append((max(1, one.cost), max(1, three.cost), joined.cost))
+            costs.append((one.cost, three.cost, joined.cost))
         }
         let passed = Double(try cluster.renewalsSent() - sent) / Double(answers)
         try Server.stop([alone] + apart + cluster.nodes)
-        let ratios = costs.map { $0.joined / $0.one }
+        let ratio = Estimate(costs.map { $0.joined / $0.one })
+        let byStrangers = Estimate(costs.map { $0.joined / $0.apart })
         return Row(
             what: "replication, \(Cluster.nodeCount) nodes together against one alone",
             reach: "<= 1.5x the CPU per client renew",
@@ -119,20 +120,24 @@ extension Bench {
                 + " \(duration(median(costs.map(\.one)))) alone,"
                 + " \(duration(median(costs.map(\.apart)))) as \(Cluster.nodeCount) strangers;"
                 + " \(decimal(passed)) passed on for each",
-            ratio: "\(spread(ratios)); by strangers \(spread(costs.map { $0.joined / $0.apart }))",
-            verdict: median(ratios) <= Self.replicationRatioMax ? .reached : .missed)
+            ratio: "\(ratio.text); by strangers \(byStrangers.text)",
+            verdict: ratio.verdict(atMost: Self.replicationRatioMax))
     }
 
-    /// Their CPU includes what follows the last answer.
-    private func renew(_ fleet: Fleet, _ count: Int, at nodes: [Server]) throws -> Outcome {
+    /// The CPU of the nodes for a renewal, with what follows the last answer. The round is longer
+    /// than a batch of replication, which slices would leave half empty.
+    private func renew(
+        _ fleet: Fleet, _ count: Int, at nodes: [Server]
+    ) throws -> (answers: Int, cost: Double) {
         let generator = try Generator(
             nodes, connections: options.connections,
             Numbers(count: count, stride: Numbers.scattered))
         let before = nodes.reduce(0) { $0 + $1.cpuNanoseconds() }
-        var outcome = try generator.closedLoop(fleet.renew, until: .seconds(options.seconds))
+        let answers = try generator.closedLoop(fleet.renew, until: .seconds(options.roundSeconds))
+            .answers
         usleep(Cluster.settleMicroseconds)
-        outcome.serverNanoseconds = nodes.reduce(0) { $0 + $1.cpuNanoseconds() } - before
-        return outcome
+        let cpu = nodes.reduce(0) { $0 + $1.cpuNanoseconds() } - before
+        return (answers, Double(max(1, cpu)) / Double(answers))
     }
 
     /// From the start of a process until it answers for the first and the last app of its peer.

@@ -6,7 +6,7 @@ import Glibc
 /// Reading and parsing allocate nothing: one buffer for all, and a parser per connection that only
 /// keeps bytes when an answer's head arrives in pieces.
 ///
-/// `@safe`: the buffer never leaves this class and every access to it is bounded by its length.
+/// `@safe`: the buffer leaves this class only as a span, and every access to it is bounded by its length.
 @safe final class Connections {
     /// Takes a whole answer of the largest scenario in one read.
     private static let bufferBytes = 262_144
@@ -90,28 +90,34 @@ import Glibc
     func receive(
         waitingMilliseconds: Int32, _ take: (Int, Answer) throws -> Void
     ) throws -> Int {
-        let count = unsafe bench_wait(epoll, &ready, Int32(Self.readyMax), waitingMilliseconds)
-        guard count >= 0 else { throw BenchError("epoll: errno \(-count)") }
         var answers = 0
-        for position in 0..<Int(count) {
-            let connection = Int(ready[position])
-            guard let answer = try read(connection) else { continue }
+        try receiveBytes(waitingMilliseconds: waitingMilliseconds) { connection, bytes in
+            guard let answer = try parsers[connection].feed(bytes) else { return }
             answers += 1
             try take(connection, answer)
         }
         return answers
     }
 
-    private func read(_ connection: Int) throws -> Answer? {
+    /// Waits likewise, and hands over what one read of each ready connection gives.
+    func receiveBytes(
+        waitingMilliseconds: Int32, _ take: (Int, Span<UInt8>) throws -> Void
+    ) throws {
+        let count = unsafe bench_wait(epoll, &ready, Int32(Self.readyMax), waitingMilliseconds)
+        guard count >= 0 else { throw BenchError("epoll: errno \(-count)") }
+        for position in 0..<Int(count) { try read(Int(ready[position]), take) }
+    }
+
+    private func read(_ connection: Int, _ take: (Int, Span<UInt8>) throws -> Void) throws {
         let descriptor = descriptors[connection]
         let count = unsafe Glibc.read(descriptor, buffer.baseAddress, Self.bufferBytes)
         guard count > 0 else {
-            if count < 0, errno == EAGAIN || errno == EINTR { return nil }
+            if count < 0, errno == EAGAIN || errno == EINTR { return }
             throw BenchError(
                 count == 0
                     ? "the server closed a connection" : "a connection failed: errno \(errno)")
         }
-        return try unsafe parsers[connection].feed(
-            UnsafeBufferPointer(rebasing: buffer[..<count]).span)
+        let bytes = unsafe UnsafeBufferPointer(rebasing: buffer[..<count])
+        try unsafe take(connection, bytes.span)
     }
 }

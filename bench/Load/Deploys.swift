@@ -151,7 +151,7 @@ extension Bench {
         return rows + [try compareWithEtcd(results[2], plan(size))]
     }
 
-    private var runs: Range<Int> { 0..<(options.smoke ? 1 : 3) }
+    private var runs: Range<Int> { 0..<(options.full ? 3 : 1) }
 
     private func plan(_ instances: Int) -> Deploy.Plan {
         Deploy.Plan(

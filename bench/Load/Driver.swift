@@ -7,12 +7,13 @@ struct Driver {
     private let log: TemporaryFile
 
     /// `command`: what it does, `drive` or `spin`.
-    init(_ bench: Bench, _ node: Server, _ command: String, number: Int = 0) throws {
+    init(_ bench: Bench, _ node: Server, _ command: String, seconds: Double, number: Int = 0) throws
+    {
         log = try TemporaryFile()
         let options = bench.options
         let words = [
             "/proc/self/exe", command, "--port", "\(node.port)",
-            "--instances", "\(options.instances)", "--seconds", "\(options.seconds)",
+            "--instances", "\(options.instances)", "--seconds", "\(seconds)",
             "--connections", "\(max(1, options.connections / 2))", "--limit", "60",
         ]
         let arguments = (words.joined(separator: "\0") + "\0").utf8.map { CChar(bitPattern: $0) }

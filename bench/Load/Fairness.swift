@@ -21,7 +21,8 @@ extension Bench {
         var (quiet, disturbed): ([Double], [Double]) = ([], [])
         for round in 0...options.rounds {
             let before = try measure().latency
-            let spinner = try Driver(self, node, "spin")
+            // A little longer than the good clients are measured.
+            let spinner = try Driver(self, node, "spin", seconds: 1.3)
             // Until it has used up what it may send at once.
             usleep(200_000)
             let beside = try measure().latency
@@ -52,8 +53,7 @@ extension Bench {
         let connections = try Connections()
         try connections.open(options.connections, port: options.port, source: 2)
         let generator = Generator(connections, Numbers(count: 1))
-        // A little longer than the good clients are measured.
-        let outcome = try generator.closedLoop(Self.fleet.fetch, until: .seconds(1.3))
+        let outcome = try generator.closedLoop(Self.fleet.fetch, until: .seconds(options.seconds))
         Console.result("answers=\(outcome.answers)")
     }
 }

@@ -10,17 +10,18 @@ extension Bench {
                 + String(repeating: "x", count: 262_000))
         let names = (0..<200).map { "&appid=none.{N}.\($0)&latest_timestamp=0" }.joined()
         let floods = [
-            ("unfinished bodies of 256 KB", body, "[limits]\nmemory_megabytes = 400"),
-            ("polls of 200 unknown apps", SDK.get("/discovery/polls?env=dev\(names)"), ""),
+            ("unfinished bodies of 256 KB", body, "[limits]\nmemory_megabytes = 400", 100),
+            ("polls of 200 unknown apps", SDK.get("/discovery/polls?env=dev\(names)"), "", 50),
         ]
-        return try floods.map { what, request, settings in
+        return try floods.map { what, request, settings, milliseconds in
             let runs = try (0..<(options.smoke ? 1 : 5)).map { _ in
                 try worstRenewal(beside: request, count: count, settings: settings)
             }
             return Row(
-                what: "worst renewal beside \(count) \(what)", reach: "<= 100 ms in each run",
+                what: "worst renewal beside \(count) \(what)",
+                reach: "<= \(milliseconds) ms in each run",
                 measured: runs.map(duration).joined(separator: ", "),
-                verdict: runs.allSatisfy { $0 <= 100e6 } ? .reached : .missed)
+                verdict: runs.allSatisfy { $0 <= Double(milliseconds) * 1e6 } ? .reached : .missed)
         }
     }
 

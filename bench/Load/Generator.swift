@@ -32,14 +32,8 @@ struct Outcome {
         highestTrackableValue: 60_000_000_000, numberOfSignificantValueDigits: .three)
     /// The largest and the smallest body seen.
     var bodyBytes = 0...0
-    /// CPU time the server used, all its threads, user and system, in nanoseconds.
-    var serverNanoseconds: Int64 = 0
     /// Share of its core the generator itself used. Near 1 it is the bottleneck, not the server.
     var generatorShare = 0.0
-
-    var rate: Double { seconds > 0 ? Double(answers) / seconds : 0 }
-    /// Nanoseconds of the server's CPU per answer: what a busy neighbour disturbs least.
-    var cost: Double { Double(serverNanoseconds) / Double(max(1, answers)) }
 }
 
 /// Sends requests over connections to one server: closed-loop (the next when the last is answered)
@@ -50,7 +44,6 @@ struct Generator {
     /// An open-loop run that takes so many times its length cannot keep the rate.
     static let lateFactorMax = 3.0
 
-    let servers: [Server]
     let connections: Connections
     let numbers: Numbers
     /// Nil for a server of another protocol.
@@ -61,15 +54,13 @@ struct Generator {
         try self.init(servers, connections: count, numbers)
     }
 
-    /// For a server that another process has started: its CPU time is not measured.
+    /// For a server that another process has started.
     init(_ connections: Connections, _ numbers: Numbers) {
-        servers = []
         self.connections = connections
         self.numbers = numbers
     }
 
     init(_ servers: [Server], connections count: Int, _ numbers: Numbers) throws {
-        self.servers = servers
         self.numbers = numbers
         connections = try Connections()
         for server in servers {
@@ -77,16 +68,19 @@ struct Generator {
         }
     }
 
-    /// As many requests as the server can answer with one under way per connection.
-    func closedLoop(_ request: RequestTemplate, until limit: Limit) throws -> Outcome {
+    /// As many requests as the server can answer with one under way per connection. `first`:
+    /// the place in the walk of the numbers at which to begin.
+    func closedLoop(
+        _ request: RequestTemplate, from first: Int = 0, until limit: Limit
+    ) throws -> Outcome {
         var request = request
-        var run = Run(servers, connections.count, expectedCode)
+        var run = Run(connections.count, expectedCode)
         let start = now()
         let (requestsMax, end) = bounds(limit, from: start)
         var sent = 0
         for connection in 0..<min(connections.count, requestsMax) {
             run.sentAt[connection] = now()
-            try connections.send(&request, numbers.number(sent), on: connection)
+            try connections.send(&request, numbers.number(first + sent), on: connection)
             sent += 1
         }
         while run.answers < sent {
@@ -95,7 +89,7 @@ struct Generator {
                 try run.take(answer, from: connection, at: time)
                 guard sent < requestsMax, time < end else { return }
                 run.sentAt[connection] = time
-                try connections.send(&request, numbers.number(sent), on: connection)
+                try connections.send(&request, numbers.number(first + sent), on: connection)
                 sent += 1
             }
             try run.checkStall(received)
@@ -107,7 +101,7 @@ struct Generator {
     /// a stall of the server shows in every request it delayed, sent or not.
     func openLoop(_ request: RequestTemplate, rate: Double, seconds: Double) throws -> Outcome {
         var request = request
-        var run = Run(servers, connections.count, expectedCode)
+        var run = Run(connections.count, expectedCode)
         // Each connection has its turn. Servers close those that are idle for too long.
         var free = Array((0..<connections.count).reversed())
         var answered: [Int] = []
@@ -165,14 +159,10 @@ private struct Run {
     private var bodyBytesMin = Int.max
     private var bodyBytesMax = 0
     private let expectedCode: Int?
-    private let servers: [Server]
-    private let serverAtStart: Int64
     private let cpuAtStart = bench_cpu_nanoseconds(getpid())
     private var lastAnswerAt = now()
 
-    init(_ servers: [Server], _ connections: Int, _ expectedCode: Int?) {
-        self.servers = servers
-        serverAtStart = Self.cpu(servers)
+    init(_ connections: Int, _ expectedCode: Int?) {
         sentAt = [Int64](repeating: 0, count: connections)
         self.expectedCode = expectedCode
     }
@@ -199,20 +189,11 @@ private struct Run {
         }
     }
 
-    private static func cpu(_ servers: [Server]) -> Int64 {
-        servers.reduce(0) { $0 + $1.cpuNanoseconds() }
-    }
-
     func outcome(since start: Int64) -> Outcome {
-        let nanoseconds = now() - start
-        var outcome = Outcome()
-        outcome.answers = answers
-        outcome.seconds = Double(nanoseconds) / nanosecondsPerSecond
-        outcome.latency = latency
-        outcome.bodyBytes = min(bodyBytesMin, bodyBytesMax)...bodyBytesMax
-        outcome.serverNanoseconds = Self.cpu(servers) - serverAtStart
-        outcome.generatorShare =
-            Double(bench_cpu_nanoseconds(getpid()) - cpuAtStart) / Double(max(1, nanoseconds))
-        return outcome
+        let nanoseconds = Double(max(1, now() - start))
+        return Outcome(
+            answers: answers, seconds: nanoseconds / nanosecondsPerSecond, latency: latency,
+            bodyBytes: min(bodyBytesMin, bodyBytesMax)...bodyBytesMax,
+            generatorShare: Double(bench_cpu_nanoseconds(getpid()) - cpuAtStart) / nanoseconds)
     }
 }

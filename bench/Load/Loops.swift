@@ -8,12 +8,14 @@ extension Bench {
     private static let loopCount = 2
     /// A driver's start, end and its last answers.
     private static let driverMillisecondsMax: Int32 = 30_000
+    /// Long enough that it matters little which driver begins first.
+    private static let sliceSeconds = 0.2
     private static let fleet = Fleet(app: "loops", host: "host", perApp: 20)
 
     /// Renewals of a node with two loops against a node with one.
     func loops() throws -> [Row] {
         let what = "renew, \(Self.loopCount) loops against 1"
-        let reach = ">= 1.6x of one loop"
+        let reach = ">= 1.60"
         let cores = launcher.cores.usable.count
         let enough = launcher.cores.fit(servers: Self.loopCount + Self.generatorCount - 1)
         guard enough || options.smoke else {
@@ -29,19 +31,13 @@ extension Bench {
         let two = try launcher.node(loops: Self.loopCount)
         for node in [one, two] { try fill(node, Self.fleet, count: options.instances) }
         var comparison = Comparison()
-        for round in 0...options.rounds {
-            let first = try drive(two)
-            let second = try drive(one)
-            // Round 0 warms up.
-            if round > 0 { try comparison.add(node: first, baseline: second) }
-        }
+        try comparison.alternate(
+            Side(server: two, load: { try drive(two, seconds: $0) }, cores: Self.loopCount),
+            Side(server: one) { try drive(one, seconds: $0) },
+            seconds: options.seconds, connections: options.connections,
+            slice: min(Self.sliceSeconds, options.seconds / 2))
         try Server.stop([one, two])
-        return [
-            Row(
-                what: what, reach: reach, measured: comparison.measured("two loops", "one loop"),
-                ratio: comparison.ratioText,
-                verdict: comparison.ratio >= 1.6 ? .reached : .missed)
-        ]
+        return [comparison.row(what, ("two loops", "one loop"), atLeast: 1.6)]
     }
 
     /// The `drive` command: renews at the node of `--port` and prints what came of it.
@@ -58,10 +54,9 @@ extension Bench {
     }
 
     /// Runs the drivers against a node, all at once, and adds up what they did.
-    private func drive(_ node: Server) throws -> Outcome {
-        let before = node.cpuNanoseconds()
+    private func drive(_ node: Server, seconds: Double) throws -> Outcome {
         let drivers = try (0..<Self.generatorCount).map {
-            try Driver(self, node, "drive", number: $0)
+            try Driver(self, node, "drive", seconds: seconds, number: $0)
         }
         var sum = Outcome()
         for driver in drivers {
@@ -74,7 +69,6 @@ extension Bench {
             sum.seconds = max(sum.seconds, Double(nanoseconds) / nanosecondsPerSecond)
             sum.generatorShare = max(sum.generatorShare, Double(share) / 100)
         }
-        sum.serverNanoseconds = node.cpuNanoseconds() - before
         return sum
     }
 }

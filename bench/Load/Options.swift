@@ -8,9 +8,15 @@ struct Options {
     var other = ""
     var baseline = ""
     var callCount = ""
-    var rounds = 15
-    /// Length of one side of one round. Many short rounds: a disturbance spoils one of them.
-    var seconds = 0.5
+    /// Texts that the name of a row must all contain.
+    var only: [String] = []
+    /// The length of one comparison of rates.
+    var seconds = 6.0
+    /// How often the servers of a comparison are started.
+    var starts = 5
+    /// Repetitions of what cannot be cut into slices, and the length of those that have one.
+    var rounds = 9
+    var roundSeconds = 0.5
     var connections = 64
     /// Instances that renew in `renew`.
     var instances = 1_000
@@ -24,15 +30,18 @@ struct Options {
     var scale = 100_000
     /// Instances of the large app in `register`.
     var largeApp = 10_000
-    /// New instances per round in `register`. Two apps, 16 rounds: fewer cancels than a node keeps
-    /// tombstones (100,000), so that no round pays for their overflow.
-    var registers = 2_500
+    /// Instances of the smaller registry in `catalogs`.
+    var catalog = 20_000
+    /// New instances in a slice of registers: about 20 ms of them.
+    var registers = 1_000
     /// How long `park` watches a node do nothing.
     var idleSeconds = 5.0
     /// The length of `soak`.
     var minutes = 30
     /// Time limit of the whole run.
     var limitSeconds = 2_400
+    /// A million instances in `scale`, and three runs of each deploy.
+    var full = false
     /// Only the answers count, not the speed.
     var smoke = false
 
@@ -42,6 +51,7 @@ struct Options {
         usage: bench-load COMMAND [flags]
 
         commands
+          precision  whether the method sees 2 %: a node against itself, and a known handicap
           renew      renewals of registered instances
           fetch      fetch, fetchs and polls with news of an app of 20
           register   new instances in apps of 10 and in an app of 10,000
@@ -55,7 +65,8 @@ struct Options {
           checks     what HTTP checks and crash detection cost a node
           deploy     bytes and CPU while a large app changes: plain, gzip, deltas, and etcd
           consul     heartbeats and reads against Consul, if it is in PATH
-          dns        queries against CoreDNS, if it and dnsperf are in PATH
+          dns        an app of 2,000 against one of 20; against CoreDNS, if it is in PATH
+          catalogs   50 readers of everything, at 20,000 and 200,000 instances; and Consul
           floods     the worst renewal beside thousands of costly requests
           queue      the share of the serial queue in a renewal and a wake-up
           soak       three nodes in production for half an hour; not part of all
@@ -72,12 +83,15 @@ struct Options {
           --server PATH       the node (discovery, of the same kind of build)
           --baseline PATH     the yardstick (bench-baseline, next to this program)
           --call-count PATH (libbench-call-count.so, next to this program)
-          --rounds N          rounds, each node then baseline (15)
-          --seconds S         seconds per side and round (0.5)
+          --only TEXT         skips the comparisons and catalogs whose names lack it; repeatable
+          --seconds S         of each comparison of rates (6, in versus and precision 10)
+          --starts N          of its servers, which share that time (5)
+          --rounds N          of wake, cluster, queue and fairness (9)
           --connections N     (64)   --instances N  of renew (1000)
           --waiters N         of wake, crash, checks and soak (10000)
           --parked N          of park and tls (15000)
-          --scale N           instances of scale and soak (100000)   --full  a million of them
+          --scale N           instances of scale and soak (100000)
+          --full              a million of them, and three runs of each deploy
           --minutes N         of soak (30)
           --port N            of drive, which loops starts by itself
           --limit S           ends the run, whatever it does (2400)
@@ -93,16 +107,14 @@ struct Options {
         var rest = arguments[...]
         if let first = rest.popFirst() { command = first }
         if command == "smoke" { shrink() }
+        if command == "versus" || command == "precision" { seconds = 10 }
         while let flag = rest.popFirst() {
             if flag == "--full" {
-                scale = 1_000_000
+                (full, scale) = (true, 1_000_000)
                 continue
             }
             guard let value = rest.popFirst() else { throw BenchError("\(flag) needs a value") }
             try set(flag, value)
-        }
-        if scale > 9_999_999 || registers * (rounds + 1) > 9_999_999 {
-            throw BenchError("instances are numbered with seven digits: too many asked for")
         }
     }
 
@@ -112,10 +124,12 @@ struct Options {
         case "--other": other = value
         case "--baseline": baseline = value
         case "--call-count": callCount = value
+        case "--only": only.append(value)
+        case "--starts": starts = try Self.number(flag, value, 1...100)
         case "--rounds": rounds = try Self.number(flag, value, 1...100)
         case "--seconds": seconds = try Self.seconds(flag, value)
         case "--connections": connections = try Self.number(flag, value, 1...1_000)
-        case "--instances": instances = try Self.number(flag, value, 1...1_000_000)
+        case "--instances": instances = try Self.number(flag, value, 20...900_000)
         // The generator may open 20,000 files, some of which are not waiters.
         case "--waiters": waiters = try Self.number(flag, value, 1...19_000)
         case "--parked": parked = try Self.number(flag, value, 1...19_000)
@@ -131,20 +145,23 @@ struct Options {
     private mutating func shrink() {
         smoke = true
         rounds = 2
-        seconds = 0.05
+        roundSeconds = 0.05
+        seconds = 0.1
+        starts = 1
         connections = 8
         instances = 40
         waiters = 100
         parked = 100
         scale = 2_000
         largeApp = 200
+        catalog = 100
         registers = 100
         idleSeconds = 0.2
         limitSeconds = 120
     }
 
     var summary: String {
-        "\(rounds) rounds of \(decimal(seconds)) s per side, \(connections) connections,"
+        "\(decimal(seconds, places: 1)) s and \(starts) starts for a ratio, \(connections) connections,"
             + " \(waiters) waiters, \(scale) instances in scale"
     }
 
@@ -159,9 +176,9 @@ struct Options {
     }
 
     private static func seconds(_ flag: String, _ value: String) throws -> Double {
-        guard let seconds = Double(value), seconds > 0, seconds <= 20 else {
-            // Servers close connections that are idle while the other side has its turn.
-            throw BenchError("\(flag) must be more than 0 and at most 20, got \(value)")
+        guard let seconds = Double(value), seconds > 0, seconds <= 60 else {
+            // Instances that are only read must outlast a comparison, and a lease has 90 s.
+            throw BenchError("\(flag) must be more than 0 and at most 60, got \(value)")
         }
         return seconds
     }

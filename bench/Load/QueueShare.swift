@@ -17,7 +17,7 @@ extension Bench {
             Numbers(count: options.instances, stride: Numbers.scattered))
         let renewals = try (0..<options.rounds).map { _ in
             try share {
-                _ = try generator.closedLoop(fleet.renew, until: .seconds(options.seconds))
+                _ = try generator.closedLoop(fleet.renew, until: .seconds(options.roundSeconds))
             }
         }
         let wakes = try (0..<min(5, options.rounds)).map { round in
@@ -32,7 +32,8 @@ extension Bench {
         return [("a renewal", renewals), ("a wake-up", wakes)].map { what, shares in
             Row(
                 what: "share of \(what) on the serial queue", reach: "<= 10 %",
-                measured: "\(spread(shares)) %", verdict: median(shares) <= 10 ? .reached : .missed)
+                measured: "\(Estimate(shares).text) %",
+                verdict: Estimate(shares).verdict(atMost: 10))
         }
     }
 }

@@ -5,6 +5,8 @@ import Histogram
 enum Verdict: String {
     case reached
     case missed
+    /// The goal lies within the confidence interval.
+    case undecided = "too close to tell"
     /// Measured, but nothing is promised about it.
     case shown = "-"
     case notMeasured = "not measured"
@@ -58,18 +60,4 @@ func kilobytes(_ bytes: Double) -> String {
 func percentiles(_ histogram: Histogram<UInt64>) -> String {
     [50, 99, 99.9].map { duration(Double(histogram.valueAtPercentile($0))) }
         .joined(separator: ", ")
-}
-
-/// The middle value; of an even count the mean of the middle two. 0 of none.
-func median(_ values: [Double]) -> Double {
-    let sorted = values.sorted()
-    guard !sorted.isEmpty else { return 0 }
-    let middle = sorted.count / 2
-    return sorted.count % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2
-}
-
-/// A ratio with the range of its rounds: a wide range says that the machine was busy.
-func spread(_ ratios: [Double]) -> String {
-    guard let low = ratios.min(), let high = ratios.max() else { return "-" }
-    return "\(decimal(median(ratios))) (\(decimal(low))..\(decimal(high)))"
 }

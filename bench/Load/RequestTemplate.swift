@@ -84,7 +84,7 @@ enum SDK {
 /// A numbered set of instances: instance N is host `HOST-N` of app `bench.APP.(N / perApp)`.
 struct Fleet {
     let app: String
-    let host: String
+    var host: String
     /// Instances per app; `.max` keeps them all in app 0, whatever the index.
     var perApp = Int.max
     /// What its clients show to a node that needs rights; empty: nothing.

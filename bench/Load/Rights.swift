@@ -15,33 +15,28 @@ extension Bench {
                 tokens = ["sha256:\(Self.digest)"]
 
                 """.utf8))
-        let guarded = try launcher.node(
-            settings: """
-                [cluster]
-                token = "0123456789abcdef"
-                [auth]
-                mode = "enforce"
-                file = "\(file.path)"
-                """)
-        let open = try launcher.node()
-        let fleet = Fleet(app: "rights", host: "host", token: Self.token)
-        for node in [guarded, open] { try fill(node, fleet, count: options.instances) }
-        let renewals = try compare(
-            guarded, against: open, fleet.renew,
-            Numbers(count: options.instances, stride: Numbers.scattered))
-        let registers = try registers(guarded, against: open, token: Self.token)
-        try Server.stop([guarded, open])
-        return [
-            Row(
-                what: "renew, with rights enforced against without", reach: ">= 0.99 of the rate",
-                measured: renewals.measured("with rights", "open"), ratio: renewals.ratioText,
-                latency: renewals.latency("open"),
-                verdict: renewals.ratio >= 0.99 ? .reached : .missed),
-            Row(
-                what: "register, with rights enforced against without",
-                reach: ">= 0.97 of the rate",
-                measured: registers.measured("with rights", "open"), ratio: registers.ratioText,
-                verdict: registers.ratio >= 0.97 ? .reached : .missed),
+        let settings = """
+            [cluster]
+            token = "0123456789abcdef"
+            [auth]
+            mode = "enforce"
+            file = "\(file.path)"
+            """
+        defer { withExtendedLifetime(file) {} }
+        let fleet = Fleet(app: "rights", host: "host", perApp: 20, token: Self.token)
+        let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
+        let loads: [(String, Double, (Server) throws -> Side)] = [
+            ("renew", 0.99, { try side($0, fleet.renew, numbers) }),
+            ("register", 0.97, { try registering(at: $0, fleet, holds: fleet.perApp) }),
         ]
+        return try loads.flatMap { name, goal, load in
+            try selected("\(name), with rights enforced against without") {
+                try compare {
+                    let (guarded, open) = try (launcher.node(settings: settings), launcher.node())
+                    for node in [guarded, open] { try fill(node, fleet, count: options.instances) }
+                    return try (load(guarded), load(open))
+                }.row($0, ("with rights", "open"), atLeast: goal)
+            }
+        }
     }
 }

@@ -64,16 +64,17 @@ struct Rival {
                 cores: launcher.cores.forServer(1), port: port))
     }
 
+    static func waitForLeader(at server: Server) throws {
+        let control = Control(port: server.port)
+        try Waiters.wait("Consul to elect itself") {
+            try control.exchange(request("GET", "/v1/status/leader")).body.count > 3
+        }
+    }
+
     static func request(_ method: String, _ path: String, _ body: String = "") -> RequestTemplate {
         RequestTemplate(
             "\(method) \(path) HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                 + "Content-Length: \(RequestTemplate(body).byteCount)\r\n\r\n\(body)")
-    }
-
-    func generator(connections: Int, _ numbers: Numbers) throws -> Generator {
-        var generator = try Generator(server, connections: connections, numbers)
-        generator.expectedCode = nil
-        return generator
     }
 }
 
@@ -89,42 +90,38 @@ extension Bench {
             ("heartbeats", 42.0), ("reads of 20 instances", 41), ("the same TTL heartbeats", 25),
             ("the same reads of its API", 25),
         ]
-        var rows = goals.map { what, goal in
-            let row = Row(
-                what: "\(what), against Consul", reach: ">= \(Int(goal)) times its rate",
-                measured: "consul is not in PATH", verdict: .notMeasured)
-            return (row: row, goal: goal)
-        }
         let held = try heldQueries()
-        guard let consul = try Rival.consul(launcher) else { return rows.map(\.row) + [held] }
+        guard let consul = try Rival.consul(launcher) else {
+            return goals.map { what, goal in
+                Row(
+                    what: "\(what), against Consul", reach: ">= \(Int(goal))",
+                    measured: "consul is not in PATH", verdict: .notMeasured)
+            } + [held]
+        }
         let fleet = Fleet(app: "rival", host: "host", perApp: Self.perApp)
         let node = try launcher.node(settings: "[consul]\nenabled = true")
         let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
         try fill(consul.server, numbers)
         try fill(node, numbers)
         let heartbeat = Rival.request("PUT", "/v1/agent/check/pass/service:host-{N}")
-        let requests = [
-            (fleet.renew, heartbeat), (fleet.fetch, Self.read), (heartbeat, heartbeat),
-            (Self.read, Self.read),
+        let requests: [(own: RequestTemplate, code: Int?, foreign: RequestTemplate)] = [
+            (fleet.renew, 0, heartbeat), (fleet.fetch, 0, Self.read), (heartbeat, nil, heartbeat),
+            (Self.read, nil, Self.read),
         ]
-        for (index, (own, foreign)) in requests.enumerated() {
-            try fill(node, fleet, count: options.instances)
-            var ours = try Generator(node, connections: options.connections, numbers)
-            if index >= 2 { ours.expectedCode = nil }
-            let theirs = try consul.generator(connections: options.connections, numbers)
-            var comparison = Comparison()
-            for _ in 0..<options.rounds {
-                try comparison.add(
-                    node: try ours.closedLoop(own, until: .seconds(options.seconds)),
-                    baseline: try theirs.closedLoop(foreign, until: .seconds(options.seconds)))
+        let rows = try zip(goals, requests).flatMap { goal, request in
+            try selected("\(goal.0), against Consul") {
+                try fill(node, fleet, count: options.instances)
+                var comparison = Comparison()
+                try comparison.alternate(
+                    side(node, request.own, numbers, code: request.code),
+                    side(consul.server, request.foreign, numbers, code: nil),
+                    seconds: options.seconds, connections: options.connections)
+                return comparison.row($0, ("node", consul.title), atLeast: goal.1)
             }
-            rows[index].row.measured = comparison.measured("node", consul.title)
-            rows[index].row.ratio = comparison.ratioText
-            rows[index].row.verdict = comparison.ratio >= rows[index].goal ? .reached : .missed
         }
         consul.server.crash()
         try node.stop()
-        return rows.map(\.row) + [held]
+        return rows + [held]
     }
 
     private func heldQueries() throws -> Row {
@@ -150,10 +147,7 @@ extension Bench {
 
     /// Registers the instances through Consul's API, and waits until the catalog has them.
     private func fill(_ server: Server, _ numbers: Numbers) throws {
-        let control = Control(port: server.port)
-        try Waiters.wait("Consul to elect itself") {
-            try control.exchange(Rival.request("GET", "/v1/status/leader")).body.count > 3
-        }
+        try Rival.waitForLeader(at: server)
         let service = """
             {"ID":"host-{N}","Name":"bench.consul.{N/\(Self.perApp)}",\
             "Address":"10.0.0.1","Port":8000,\

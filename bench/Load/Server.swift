@@ -132,6 +132,10 @@ final class Server {
         try bench_load.residentBytes(of: process)
     }
 
+    func peakResidentBytes() throws -> Int {
+        try bench_load.residentBytes(of: process, atPeak: true)
+    }
+
     /// CPU time used so far, in nanoseconds.
     func cpuNanoseconds() -> Int64 {
         bench_cpu_nanoseconds(process)
@@ -181,11 +185,11 @@ struct Launcher {
                 preload: counter.map { (options.callCount, $0.path) }))
     }
 
-    /// The second yardstick: nginx, which answers `body` to everything by itself. Nil if it is not
-    /// installed.
-    func nginx(body: [UInt8]) throws -> Server? {
-        let program = "/usr/sbin/nginx"
-        guard unsafe access(program, X_OK) == 0 else { return nil }
+    private static let nginxProgram = "/usr/sbin/nginx"
+    static var hasNginx: Bool { unsafe access(nginxProgram, X_OK) == 0 }
+
+    /// The second yardstick: nginx, which answers `body` to everything by itself.
+    func nginx(body: [UInt8]) throws -> Server {
         let text = String(decoding: body, as: UTF8.self)
         guard !text.contains("'"), !text.contains("$"), !text.contains("\\") else {
             throw BenchError("nginx would not send this body as it is")
@@ -213,14 +217,14 @@ struct Launcher {
         return try Server(
             Server.Launch(
                 name: "nginx",
-                arguments: [program, "-e", "stderr", "-c", configuration.path],
+                arguments: [Self.nginxProgram, "-e", "stderr", "-c", configuration.path],
                 files: [configuration, identity], folders: folders, cores: cores.forServer(1),
                 port: port))
     }
 
-    /// The yardstick, answering `body` to everything.
+    /// The yardstick, answering `body` to everything. `waste`: a handicap, in percent of its time.
     func baseline(
-        body: [UInt8], hold: Bool = false, counter: TemporaryFile? = nil
+        body: [UInt8], hold: Bool = false, waste: Int = 0, counter: TemporaryFile? = nil
     ) throws -> Server {
         let file = try TemporaryFile(body)
         cores.pinGenerator(besides: 1)
@@ -228,7 +232,8 @@ struct Launcher {
             Server.Launch(
                 name: "the baseline",
                 arguments: [
-                    options.baseline, "--port", "0", "--body-file", file.path,
+                    options.baseline, "--port", "0", "--body-file", file.path, "--waste",
+                    "\(waste)",
                 ] + (hold ? ["--hold"] : []),
                 files: [file], cores: cores.forServer(1), portMarker: "listening ",
                 preload: counter.map { (options.callCount, $0.path) }))

@@ -1,74 +1,48 @@
-import Glibc
-
 /// What it costs to keep the registry on disk: a node with a store against one without.
 extension Bench {
     private static let perApp = 20
 
     func store() throws -> [Row] {
-        let folder = try TemporaryFolder()
-        let settings = "[store]\nfolder = \"\(folder.path)\""
-        let stored = try launcher.node(settings: settings)
-        let plain = try launcher.node()
-        let fleet = Fleet(app: "store", host: "host", perApp: Self.perApp)
-        for node in [stored, plain] { try fill(node, fleet, count: options.instances) }
-        try waitForStore(of: stored)
-        let renewals = try compare(
-            stored, against: plain, fleet.renew,
-            Numbers(count: options.instances, stride: Numbers.scattered))
-        let registers = try registers(stored, against: plain) { try waitForStore(of: stored) }
-        try Server.stop([stored, plain])
-        return [
-            Row(
-                what: "renew, with a store against without", reach: ">= 0.98 of the rate",
-                measured: renewals.measured("stored", "in memory"), ratio: renewals.ratioText,
-                latency: renewals.latency("in memory"),
-                verdict: renewals.ratio >= 0.98 ? .reached : .missed),
-            Row(
-                what: "register, with a store against without", reach: ">= 0.90 of the rate",
-                measured: registers.measured("stored", "in memory"), ratio: registers.ratioText,
-                verdict: registers.ratio >= 0.9 ? .reached : .missed),
-            try startFromStore(),
-        ]
+        let (folder, names) = (try TemporaryFolder(), ("stored", "in memory"))
+        var starts = 0
+        func nodes() throws -> (stored: Server, plain: Server, isSaved: () throws -> Bool) {
+            starts += 1
+            let settings = "[store]\nfolder = \"\(folder.path)/\(starts)\""
+            let stored = try filled(launcher.node(settings: settings))
+            let admin = try stored.admin
+            let isSaved = { try Gauge.sum(of: "discovery_store_unsaved", admin) == 0 }
+            try Waiters.wait("everything to be in the store", until: isSaved)
+            return (stored, try filled(launcher.node()), isSaved)
+        }
+        let renewals = try selected("renew, with a store against without") {
+            try compare {
+                let (stored, plain, _) = try nodes()
+                return try (side(stored, Self.usual.renew), side(plain, Self.usual.renew))
+            }.row($0, names, atLeast: 0.98)
+        }
+        let registers = try selected("register, with a store against without") {
+            try compare {
+                let (stored, plain, isSaved) = try nodes()
+                var first = try registering(at: stored, Self.usual, holds: Self.usual.perApp)
+                var second = try registering(at: plain, Self.usual, holds: Self.usual.perApp)
+                // Otherwise the last registers would be written during the untimed cancels. The
+                // plain node gets the same pauses.
+                (first.isSettled, second.isSettled) = (isSaved, { true })
+                return (first, second)
+            }.row($0, names, atLeast: 0.9)
+        }
+        return try renewals + registers
+            + selected("start with \(keptCount) instances in the store", startFromStore)
     }
 
-    /// Registers the same new instances at both nodes, in turn. Calls `settle` after each round.
-    func registers(
-        _ special: Server, against plain: Server, token: String = "",
-        settle: () throws -> Void = {}
-    ) throws -> Comparison {
-        var comparison = Comparison()
-        for round in 0...options.rounds {
-            let fleet = Fleet(
-                app: "store", host: "round\(round)", perApp: Self.perApp, token: token)
-            let numbers = Numbers(count: options.registers)
-            let isFirst = round.isMultiple(of: 2)
-            let first = try sendAll(fleet.register(), numbers, to: isFirst ? special : plain)
-            let second = try sendAll(fleet.register(), numbers, to: isFirst ? plain : special)
-            // Round 0 warms up.
-            if round > 0 {
-                try comparison.add(
-                    node: isFirst ? first : second, baseline: isFirst ? second : first)
-            }
-            for node in [special, plain] { try sendAll(fleet.cancel, numbers, to: node) }
-            try settle()
-        }
-        return comparison
-    }
-
-    /// Otherwise the rest of one measurement would be written during the next.
-    private func waitForStore(of node: Server) throws {
-        let admin = try node.admin
-        try Waiters.wait("everything to be in the store") {
-            try Gauge.sum(of: "discovery_store_unsaved", admin) == 0
-        }
-    }
+    private var keptCount: Int { min(options.scale, 100_000) }
 
     /// From the start of a process until it answers for the first and the last app of its store.
-    private func startFromStore() throws -> Row {
+    private func startFromStore(_ what: String) throws -> Row {
         let folder = try TemporaryFolder()
         let settings = "[store]\nfolder = \"\(folder.path)\""
         let fleet = Fleet(app: "kept", host: "host", perApp: Self.perApp)
-        let count = min(options.scale, 100_000)
+        let count = keptCount
         let before = try launcher.node(settings: settings)
         try fill(before, fleet, count: count)
         try before.stop()
@@ -80,7 +54,7 @@ extension Bench {
         let seconds = Double(now() - start) / nanosecondsPerSecond
         try node.stop()
         return Row(
-            what: "start with \(count) instances in the store", reach: "serving within 1 s",
+            what: what, reach: "serving within 1 s",
             measured: "\(decimal(seconds)) s", verdict: seconds <= 1 ? .reached : .missed)
     }
 }

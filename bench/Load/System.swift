@@ -97,9 +97,9 @@ func firstLine(printedBy command: String) -> String? {
     return text.isEmpty ? nil : text
 }
 
-/// Resident memory of a process in bytes.
-func residentBytes(of process: pid_t) throws -> Int {
-    guard let text = field("VmRSS", of: "/proc/\(process)/status"),
+/// Resident memory of a process in bytes: now, or the most that it has had.
+func residentBytes(of process: pid_t, atPeak: Bool = false) throws -> Int {
+    guard let text = field(atPeak ? "VmHWM" : "VmRSS", of: "/proc/\(process)/status"),
         let kibibytes = Int(text.prefix { $0.isNumber })
     else { throw BenchError("cannot read the memory of process \(process)") }
     return kibibytes * 1024

@@ -1,114 +1,120 @@
-import Glibc
-
 /// Scenarios in which one request is sent over and over: renew, fetch, fetchs, polls with news.
 extension Bench {
-    private static let perApp = 20
+    /// Instances in apps of 20.
+    static let usual = Fleet(app: "usual", host: "host", perApp: 20)
+    /// The share of its time that the handicapped baseline wastes.
+    private static let handicapPercent = 2
 
     /// Renewals of all instances in scattered order, as the Go SDK sends them.
     func renew() throws -> [Row] {
-        let fleet = Fleet(app: "renew", host: "host", perApp: Self.perApp)
-        let node = try launcher.node()
-        try fill(node, fleet, count: options.instances)
-        let comparison = try compare(
-            node, fleet.renew, Numbers(count: options.instances, stride: Numbers.scattered))
-        let row = Row(
-            what: "renew, 1 loop, \(options.connections) connections",
-            reach: ">= 1.30 of the baseline's rate", measured: comparison.measured(),
-            ratio: "\(comparison.ratioText); p99 \(spread(comparison.tailRatios))",
-            latency: comparison.latency(), verdict: comparison.ratio >= 1.3 ? .reached : .missed)
-        let other = try compareWithNginx(node, fleet)
-        try node.stop()
-        return [row, other]
+        let request = Self.usual.renew
+        let rows = try [options.instances, 10 * options.instances].flatMap { count in
+            try selected("renew, \(count) instances, against the baseline") {
+                try compareWithBaseline(request, count: count, latency: count == options.instances)
+                    .row($0, ("node", "baseline"), atLeast: 1.3)
+            }
+        }
+        return try rows + selected("renew, against nginx `return 200`", compareWithNginx)
     }
 
-    private func compareWithNginx(_ node: Server, _ fleet: Fleet) throws -> Row {
-        var row = Row(
-            what: "renew, against nginx `return 200`", reach: ">= 0.85 of its rate",
-            measured: "nginx is not installed", verdict: .notMeasured)
-        let body = try Control(port: node.port).succeed(fleet.renew).body
-        guard let nginx = try launcher.nginx(body: body) else { return row }
-        let comparison = try compare(
-            node, against: nginx, fleet.renew,
-            Numbers(count: options.instances, stride: Numbers.scattered))
-        try nginx.stop()
-        row.measured = comparison.measured("node", "nginx")
-        row.ratio = comparison.ratioText
-        row.latency = comparison.latency("nginx")
-        row.verdict = comparison.ratio >= 0.85 ? .reached : .missed
-        return row
+    private func compareWithNginx(_ what: String) throws -> Row {
+        guard Launcher.hasNginx else {
+            return Row(
+                what: what, reach: ">= 0.90", measured: "nginx is not installed",
+                verdict: .notMeasured)
+        }
+        return try compare(Self.usual.renew, count: options.instances, with: launcher.nginx)
+            .row(what, ("node", "nginx"), atLeast: 0.9)
     }
 
     /// Reads of one app of 20 instances.
     func fetch() throws -> [Row] {
-        let fleet = Fleet(app: "fetch", host: "host")
-        let node = try launcher.node()
-        try fill(node, fleet, count: Self.perApp)
+        let fleet = Self.usual
         let requests = [
             ("fetch", fleet.fetch), ("fetchs", fleet.fetchs),
             ("polls with news", fleet.polls(since: 0)),
         ]
-        let rows = try requests.map { name, request in
-            let comparison = try compare(node, request, Numbers(count: 1)) {
-                try keep(node, fleet, count: Self.perApp)
+        return try requests.flatMap { name, request in
+            try selected("\(name), \(fleet.perApp) instances, against the baseline") {
+                try compareWithBaseline(request, count: fleet.perApp, latency: true)
+                    .row($0, ("node", "baseline"), atLeast: 1.25)
             }
-            return Row(
-                what: "\(name), \(Self.perApp) instances",
-                reach: ">= 1.25 of the baseline's rate", measured: comparison.measured(),
-                ratio: comparison.ratioText, latency: comparison.latency(),
-                verdict: comparison.ratio >= 1.25 ? .reached : .missed)
         }
-        try node.stop()
-        return rows
     }
 
     /// This build against another one: what a change has cost or brought.
     func versus() throws -> [Row] {
         if options.other.isEmpty { throw BenchError("versus needs --other PATH") }
-        var otherLauncher = launcher
-        otherLauncher.options.server = options.other
-        let (node, other) = (try launcher.node(), try otherLauncher.node())
-        let fleet = Fleet(app: "versus", host: "host", perApp: Self.perApp)
-        let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
-        let requests = [
-            ("renew", fleet.renew), ("fetch", fleet.fetch),
-            ("polls with news", fleet.polls(since: 0)),
+        var other = launcher
+        other.options.server = options.other
+        let fleet = Self.usual
+        let loads: [(String, (Server) throws -> Side)] = [
+            ("renew", { try side($0, fleet.renew) }), ("fetch", { try side($0, fleet.fetch) }),
+            ("polls with news", { try side($0, fleet.polls(since: 0)) }),
+            ("register", { try registering(at: $0, fleet, holds: fleet.perApp) }),
         ]
-        var comparisons = try requests.map { name, request in
-            for server in [node, other] { try fill(server, fleet, count: options.instances) }
-            return (name, try compare(node, against: other, request, numbers))
-        }
-        comparisons.append(("register", try registers(node, against: other)))
-        try Server.stop([node, other])
-        return comparisons.map { name, comparison in
-            Row(
-                what: "\(name), against the other build", reach: ">= 0.98 of its rate",
-                measured: comparison.measured("node", "other"), ratio: comparison.ratioText,
-                verdict: comparison.ratio >= 0.98 ? .reached : .missed)
+        return try loads.flatMap { name, load in
+            try selected("\(name), against the other build") {
+                // Another release may have other fields, or compress otherwise.
+                try compare(sameBytes: false) {
+                    try (load(filled(launcher.node())), load(filled(other.node())))
+                }.row($0, ("node", "other"), atLeast: 1)
+            }
         }
     }
 
-    /// The node against a yardstick that answers the bytes the node just answered.
-    func compare(
-        _ node: Server, _ request: RequestTemplate, _ numbers: Numbers,
-        refresh: () throws -> Void = {}
-    ) throws -> Comparison {
-        let body = try Control(port: node.port).succeed(request, numbers.first).body
-        let baseline = try launcher.baseline(body: body)
-        let comparison = try compare(
-            node, against: baseline, request, numbers, refresh: refresh)
-        try baseline.stop()
-        return comparison
+    /// Whether the method finds no difference where none is, and a small one where it is known.
+    func precision() throws -> [Row] {
+        let request = Self.usual.renew
+        func row(_ what: String, _ comparison: Comparison, truth: Double) -> Row {
+            var row = comparison.row(
+                what, ("one", "the other"), reach: "within 0.01 of \(decimal(truth))")
+            row.verdict = abs(comparison.ratio.value - truth) <= 0.01 ? .reached : .missed
+            return row
+        }
+        func renewals() throws -> Side { try side(filled(launcher.node()), request) }
+        func baseline(wasting percent: Int) throws -> Side {
+            try side(launcher.baseline(body: Array("{\"code\":0,}".utf8), waste: percent), request)
+        }
+        return try selected("renew, the node against a copy of itself") {
+            row($0, try compare { try (renewals(), renewals()) }, truth: 1)
+        }
+            + selected("a baseline that wastes \(Self.handicapPercent) %, against a plain one") {
+                let comparison = try compare {
+                    try (baseline(wasting: Self.handicapPercent), baseline(wasting: 0))
+                }
+                return row($0, comparison, truth: 1 - Double(Self.handicapPercent) / 100)
+            }
     }
 
-    func compare(
-        _ node: Server, against other: Server, _ request: RequestTemplate, _ numbers: Numbers,
-        refresh: () throws -> Void = {}
+    /// The node with the usual instances.
+    func filled(_ node: Server) throws -> Server {
+        try fill(node, Self.usual, count: options.instances)
+        return node
+    }
+
+    /// The request for each of the usual instances, in scattered order.
+    func side(_ server: Server, _ request: RequestTemplate) throws -> Side {
+        try side(server, request, Numbers(count: options.instances, stride: Numbers.scattered))
+    }
+
+    private func compareWithBaseline(
+        _ request: RequestTemplate, count: Int, latency: Bool
     ) throws -> Comparison {
-        let count = options.connections
-        return try Comparison.run(
-            options,
-            node: try Generator(node, connections: count, numbers),
-            baseline: try Generator(other, connections: count, numbers),
-            request, refresh: refresh)
+        try compare(request, count: count, latency: latency) { try launcher.baseline(body: $0) }
+    }
+
+    /// A node with `count` instances against a yardstick that answers the bytes of the node.
+    private func compare(
+        _ request: RequestTemplate, count: Int, latency: Bool = false,
+        with yardstick: (_ body: [UInt8]) throws -> Server
+    ) throws -> Comparison {
+        let numbers = Numbers(count: count, stride: Numbers.scattered)
+        return try compare(latency: latency) {
+            let node = try launcher.node()
+            try fill(node, Self.usual, count: count)
+            let body = try Control(port: node.port).succeed(request).body
+            return try (side(node, request, numbers), side(yardstick(body), request, numbers))
+        }
     }
 }

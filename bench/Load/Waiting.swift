@@ -140,7 +140,7 @@ extension Bench {
     }
 
     private func wakeRow(_ wakes: [Waiters.Wake], _ releases: [Waiters.Wake]) -> Row {
-        let ratios = zip(wakes, releases).map { $0.last / max(1, $1.last) }
+        let ratio = Estimate(zip(wakes, releases).map { $0.last / max(1, $1.last) })
         var latency = Outcome().latency
         for wake in wakes { latency.add(wake.latency) }
         let node = (median(wakes.map(\.first)), median(wakes.map(\.last)))
@@ -151,7 +151,7 @@ extension Bench {
             measured: "first \(duration(node.0)), last \(duration(node.1));"
                 + " baseline first \(duration(yardstick.0)), last \(duration(yardstick.1));"
                 + " bodies of \(wakes.first?.bodyBytes.upperBound ?? 0) bytes",
-            ratio: spread(ratios), latency: percentiles(latency),
-            verdict: median(ratios) <= 0.5 ? .reached : .missed)
+            ratio: ratio.text, latency: percentiles(latency),
+            verdict: ratio.verdict(atMost: 0.5))
     }
 }

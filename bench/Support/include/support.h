@@ -46,6 +46,10 @@ void bench_remove_file(const char *path);
 /// descriptor or -errno.
 int bench_connect(uint16_t port, int nonblocking, int timeout_milliseconds, uint8_t source);
 
+/// A blocking UDP socket that sends to 127.0.0.1. Reads give up after `timeout_milliseconds`. The
+/// descriptor or -errno.
+int bench_connect_udp(uint16_t port, int timeout_milliseconds);
+
 /// A port of 127.0.0.1 that nobody uses now, or -errno.
 int bench_free_port(void);
 
