@@ -3,8 +3,8 @@ import Histogram
 /// Two servers that take turns in short slices, in the order AB BA.
 ///
 /// The speed of a shared machine drifts by tens of percent within seconds, but hardly between
-/// neighbouring slices. The order cancels what is left of the drift, and the median of the pairs
-/// ignores those that a stall has spoilt.
+/// neighbouring slices. The order cancels what is left of the drift, and the median ignores the
+/// slices that a stall has spoilt.
 struct Comparison {
     private static let sliceSecondsMin = 0.02
     /// A slow server gets slices so long that each connection has this many turns.
@@ -52,10 +52,28 @@ struct Comparison {
     var first: Account { accounts[0] }
     var second: Account { accounts[1] }
     /// The first side's rate by the second's.
-    var ratio: Estimate { Estimate(zip(first.rates, second.rates).map(/)) }
+    var ratio: Estimate { Self.ratio(first.rates, by: second.rates) }
     /// The same of the CPU for a request: in the usual pair, and in all of them together.
-    var usualCostRatio: Estimate { Estimate(zip(first.costs, second.costs).map(/)) }
+    var usualCostRatio: Estimate { Self.ratio(first.costs, by: second.costs) }
     var costRatio: Double { first.cost / max(1, second.cost) }
+
+    /// One sample is the geometric mean of AB and BA. A slice that follows one of the same side
+    /// finds warm caches and a stricter scheduler, so single pairs would fall into two heaps, with
+    /// the median anywhere between them.
+    private static func ratio(_ first: [Double], by second: [Double]) -> Estimate {
+        var samples: [Double] = []
+        var forward: Double?
+        for (own, other) in zip(first, second) {
+            let ratio: Double = own / other
+            guard let earlier = forward.take() else {
+                forward = ratio
+                continue
+            }
+            let product: Double = earlier * ratio
+            samples.append(product.squareRoot())
+        }
+        return Estimate(samples)
+    }
 
     /// Warms both sides up, and adds pairs of slices for `seconds`, but `pairsMax` at most.
     mutating func alternate(

@@ -13,8 +13,9 @@ private final class Resolver {
     private let recordsMin: Int
     private var sent = 0
 
-    init(port: UInt16, apps: [String], _ type: RecordType, recordsMin: Int) throws {
-        self.recordsMin = recordsMin
+    init(port: UInt16, apps: [String], _ type: RecordType) throws {
+        // 512 bytes hold the A records of 20 instances, but only some of their SRV records.
+        recordsMin = type == .a ? 20 : 4
         queries = apps.map { app in
             let labels = "\(app).app.discovery".utf8.split(separator: UInt8(ascii: "."))
             let name = labels.flatMap { [UInt8($0.count)] + Array($0) }
@@ -61,22 +62,20 @@ private final class Resolver {
 /// DNS: a node against CoreDNS, and a large app against a small one.
 extension Bench {
     private static let smallApp = 20
-    private static let changeNanoseconds: Int64 = 100_000_000
+    private static let loneApp = "bench.dns.0"
+
+    private var appSizes: [Int] { [options.smoke ? 100 : 2_000, Self.smallApp] }
 
     func dns() throws -> [Row] {
-        let large = options.smoke ? 100 : 2_000
-        let types: [(String, Resolver.RecordType)] = [("A", .a), ("SRV", .srv)]
-        return try selected("DNS, against CoreDNS with a zone file", compareWithCoreDNS)
-            + types.flatMap { name, type in
-                try selected("DNS, \(name) of an app of \(large) against one of \(Self.smallApp)") {
-                    let comparison = try compare(sameBytes: false) {
-                        try (changingApp(of: large, type), changingApp(of: Self.smallApp, type))
-                    }
-                    var row = comparison.row($0, ("large", "small"), reach: "CPU <= 2.00")
-                    row.verdict = comparison.costRatio <= 2 ? .reached : .missed
-                    return row
-                }
+        let apps = "an app of \(appSizes[0]) against one of \(appSizes[1])"
+        var rows = try selected("DNS, against CoreDNS with a zone file", compareWithCoreDNS)
+        rows += try selected("DNS, A of \(apps), at full speed", compareSizes)
+        for (name, type) in [("A", Resolver.RecordType.a), ("SRV", .srv)] {
+            rows += try selected("DNS, \(name) of \(apps), 50 queries and 10 changes a second") {
+                try compareChangingApps($0, type)
             }
+        }
+        return rows
     }
 
     private func compareWithCoreDNS(_ what: String) throws -> Row {
@@ -93,39 +92,64 @@ extension Bench {
         let (node, port) = try nameServer(apps: apps, of: Self.smallApp)
         var comparison = Comparison()
         try comparison.alternate(
-            queries(at: node, port: port, apps: apps, .a),
-            queries(at: rival.server, port: rival.server.port, apps: apps, .a),
+            queries(at: node, port: port, apps: apps),
+            queries(at: rival.server, port: rival.server.port, apps: apps),
             seconds: options.seconds, connections: options.connections)
         try node.stop()
         return comparison.row(what, ("node", rival.title), atLeast: 2)
     }
 
-    /// Queries for one app that changes ten times in each second of them, so that its cost includes
-    /// what the node prepares after a change.
-    private func changingApp(of size: Int, _ type: Resolver.RecordType) throws -> Side {
-        let app = "bench.dns.0"
-        let (node, port) = try nameServer(apps: [app], of: size)
-        var side = try queries(at: node, port: port, apps: [app], type)
-        let (ask, writer) = (side.load, Control(port: node.port))
-        var (elapsed, changes) = (0.0, Int64(0))
-        side.load = { seconds in
-            if Int64(elapsed * nanosecondsPerSecond) >= changes * Self.changeNanoseconds {
-                changes += 1
-                _ = try writer.succeed(Self.register(0, in: app, version: changes))
-            }
-            let outcome = try ask(seconds)
-            elapsed += outcome.seconds
-            return outcome
+    private func compareSizes(_ what: String) throws -> Row {
+        func load(_ size: Int) throws -> Side {
+            let (node, port) = try nameServer(apps: [Self.loneApp], of: size)
+            return try queries(at: node, port: port, apps: [Self.loneApp])
         }
-        return side
+        let comparison = try compare { try (load(appSizes[0]), load(appSizes[1])) }
+        var row = comparison.row(what, ("large", "small"), reach: "CPU <= 2.00")
+        row.verdict = comparison.costRatio <= 2 ? .reached : .missed
+        return row
     }
 
-    private func queries(
-        at server: Server, port: UInt16, apps: [String], _ type: Resolver.RecordType
-    ) throws -> Side {
-        // 512 bytes hold all A records of a small app, but only some of its SRV records.
-        let resolver = try Resolver(
-            port: port, apps: apps, type, recordsMin: type == .a ? Self.smallApp : 4)
+    /// The CPU of two nodes under the same light load. At full speed, thousands of queries would
+    /// share what a node prepares after a change, and hide it.
+    private func compareChangingApps(_ what: String, _ type: Resolver.RecordType) throws -> Row {
+        let nodes = try appSizes.map { size in
+            let (node, port) = try nameServer(apps: [Self.loneApp], of: size)
+            let resolver = try Resolver(port: port, apps: [Self.loneApp], type)
+            _ = try resolver.closedLoop(underWay: 1, seconds: 0)
+            return (server: node, resolver: resolver, writer: Control(port: node.port))
+        }
+        let (before, start) = (nodes.map { $0.server.cpuNanoseconds() }, now())
+        let end = start + Int64(options.seconds / 2 * nanosecondsPerSecond)
+        var step = 0
+        while now() < end {
+            for node in nodes {
+                if step.isMultiple(of: 5) {
+                    _ = try node.writer.succeed(Self.register(0, in: Self.loneApp, port: 81 + step))
+                }
+                _ = try node.resolver.closedLoop(underWay: 1, seconds: 0)
+            }
+            step += 1
+            let due: Int64 = start + Int64(step) * 20_000_000
+            let left: Int64 = (due - now()) / 1_000
+            usleep(UInt32(max(200, left)))
+        }
+        var costs: [Double] = []
+        for (node, cpu) in zip(nodes, before) {
+            let used: Int64 = node.server.cpuNanoseconds() - cpu
+            costs.append(Double(used) / Double(step))
+        }
+        let (large, small) = (costs[0], costs[1])
+        for node in nodes { node.server.crash() }
+        return Row(
+            what: what, reach: "CPU <= 2.00",
+            measured: "large \(duration(large)) CPU for each query, small \(duration(small))",
+            ratio: decimal(large / small),
+            verdict: large <= 2 * small ? .reached : .missed)
+    }
+
+    private func queries(at server: Server, port: UInt16, apps: [String]) throws -> Side {
+        let resolver = try Resolver(port: port, apps: apps, .a)
         return Side(server: server) {
             try resolver.closedLoop(underWay: options.connections, seconds: $0)
         }
@@ -144,11 +168,11 @@ extension Bench {
     private static func address(_ index: Int) -> String { "10.0.\(index / 250).\(index % 250 + 1)" }
 
     private static func register(
-        _ index: Int, in app: String, version: Int64 = 0
+        _ index: Int, in app: String, port: Int = 80
     ) -> RequestTemplate {
         SDK.post(
             "/discovery/register",
             form: "appid=\(app)&env=dev&zone=sh001&hostname=host-\(index)"
-                + "&addrs=\(address(index)):80&status=1&version=\(version)")
+                + "&addrs=\(address(index)):\(port)&status=1")
     }
 }

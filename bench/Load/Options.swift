@@ -32,8 +32,8 @@ struct Options {
     var largeApp = 10_000
     /// Instances of the smaller registry in `catalogs`.
     var catalog = 20_000
-    /// New instances in a slice of registers: about 20 ms of them.
-    var registers = 1_000
+    /// New instances in a slice of registers: 10 to 20 ms of them.
+    var registers = 500
     /// How long `park` watches a node do nothing.
     var idleSeconds = 5.0
     /// The length of `soak`.

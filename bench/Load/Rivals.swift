@@ -115,7 +115,8 @@ extension Bench {
                 try comparison.alternate(
                     side(node, request.own, numbers, code: request.code),
                     side(consul.server, request.foreign, numbers, code: nil),
-                    seconds: options.seconds, connections: options.connections)
+                    // Its slices are long, so that it takes more time to have a few.
+                    seconds: 1.5 * options.seconds, connections: options.connections)
                 return comparison.row($0, ("node", consul.title), atLeast: goal.1)
             }
         }

@@ -66,10 +66,15 @@ extension Bench {
     /// Whether the method finds no difference where none is, and a small one where it is known.
     func precision() throws -> [Row] {
         let request = Self.usual.renew
-        func row(_ what: String, _ comparison: Comparison, truth: Double) -> Row {
+        let handicapped = 1 - Double(Self.handicapPercent) / 100
+        func row(_ what: String, _ comparison: Comparison, truth: Double, not other: Double) -> Row
+        {
             var row = comparison.row(
-                what, ("one", "the other"), reach: "within 0.01 of \(decimal(truth))")
-            row.verdict = abs(comparison.ratio.value - truth) <= 0.01 ? .reached : .missed
+                what, ("one", "the other"),
+                reach: "within 0.01 of \(decimal(truth)), and surely not \(decimal(other))")
+            let ratio = comparison.ratio
+            let isSeen = abs(ratio.value - truth) <= 0.01 && !ratio.interval.contains(other)
+            row.verdict = isSeen ? .reached : .missed
             return row
         }
         func renewals() throws -> Side { try side(filled(launcher.node()), request) }
@@ -77,13 +82,13 @@ extension Bench {
             try side(launcher.baseline(body: Array("{\"code\":0,}".utf8), waste: percent), request)
         }
         return try selected("renew, the node against a copy of itself") {
-            row($0, try compare { try (renewals(), renewals()) }, truth: 1)
+            row($0, try compare { try (renewals(), renewals()) }, truth: 1, not: handicapped)
         }
             + selected("a baseline that wastes \(Self.handicapPercent) %, against a plain one") {
                 let comparison = try compare {
                     try (baseline(wasting: Self.handicapPercent), baseline(wasting: 0))
                 }
-                return row($0, comparison, truth: 1 - Double(Self.handicapPercent) / 100)
+                return row($0, comparison, truth: handicapped, not: 1)
             }
     }
 

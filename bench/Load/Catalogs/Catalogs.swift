@@ -110,13 +110,13 @@ extension Bench {
     private func row(_ what: String, _ reading: Reading) -> Row {
         let first = duration(reading.first.reads.first ?? 0)
         var row = Row(
-            what: what, reach: "-", measured: "no list for a lone reader after \(first)",
+            what: what, reach: "-", measured: "a lone reader was refused, or given up after 20 s",
             verdict: .shown)
         guard let all = reading.all, let list = reading.first.responses.first else { return row }
         let failures = all.failures > 0 ? ", \(all.failures) refused or given up" : ""
         row.measured =
             "worst read \(duration(all.reads.max() ?? 0)), median \(duration(median(all.reads)))"
-            + " (\(all.reads.count) reads\(failures), \(all.changes) changes), first \(first);"
+            + " (\(all.responses.count) read\(failures), \(all.changes) changes), first \(first);"
             + " \(decimal(all.coreShare)) of a core;"
             + " \(list.byteCount / 1_024) KB each, \(list.plainByteCount / 1_024) KB unpacked"
         return row

@@ -41,6 +41,7 @@ struct Readers {
     private static let keptEvery = 101
 
     /// Nanoseconds from when a read was due until its last byte, or until it was given up.
+    /// Refused reads are left out.
     private(set) var reads: [Double] = []
     private(set) var worstRenewal = 0.0
     private(set) var changes = 0
@@ -102,7 +103,7 @@ struct Readers {
         }
         guard isComplete, let download = clients[index].download else { return }
         let client = clients[index]
-        note(client)
+        if download.status == 200 { note(client) }
         switch (client.role, download.status) {
         case (.reader, 200): responses.append(download)
         case (.reader, 503): failures += 1
