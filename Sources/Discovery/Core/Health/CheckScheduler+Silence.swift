@@ -98,10 +98,11 @@ extension CheckScheduler {
             let majority = roster.majoritySince(in: entry.zone)
         else { return }
         if entry.key.isOfMachine {
-            // A partition puts off the conclusion, but not the end of a TTL.
+            // A partition may put off the conclusion, or hide a short end of the silence. The last
+            // heartbeat is the same at all nodes.
             let check = entry.checks[silence.check]
             let unheard = heartbeats.age(of: entry.slot, check: silence.check, at: now)
-            let length = max(now - silence.since, check.kind == .ttl ? unheard - check.ttl : 0)
+            let length = check.kind == .ttl ? unheard - check.ttl : now - silence.since
             request(.reviewMachine(entry.slot, silentSince: step.wall - length))
         }
         guard silence.isHidden,
