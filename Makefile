@@ -53,7 +53,7 @@ all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade fuzz-files soak test-interop chaos
+    package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release
 
 # List the targets.
 help:
@@ -164,6 +164,11 @@ format:
 bench: build
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load all
+
+# Compare the speed of this build with that of the last release. Needs git history.
+bench-release: build $(call released_program,$(lastword $(RELEASED)))
+	$(SWIFT) build -c release --package-path bench
+	bench/.build/release/bench-load versus --other $(lastword $^)
 
 # Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.
 soak: build

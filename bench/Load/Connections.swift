@@ -6,7 +6,7 @@ import Glibc
 /// Reading and parsing allocate nothing: one buffer for all, and a parser per connection that only
 /// keeps bytes when an answer's head arrives in pieces.
 ///
-/// `@safe`: the buffer leaves this class only as a span, and every access to it is bounded by its length.
+/// `@safe`: the buffer leaves this class only as a span, and each access is bounded by its length.
 @safe final class Connections {
     /// Takes a whole answer of the largest scenario in one read.
     private static let bufferBytes = 262_144

@@ -161,8 +161,8 @@ struct Options {
     }
 
     var summary: String {
-        "\(decimal(seconds, places: 1)) s and \(starts) starts for a ratio, \(connections) connections,"
-            + " \(waiters) waiters, \(scale) instances in scale"
+        "\(decimal(seconds, places: 1)) s and \(starts) starts for a ratio,"
+            + " \(connections) connections, \(waiters) waiters, \(scale) instances in scale"
     }
 
     private static func number(

@@ -161,21 +161,39 @@ extension Bench {
             }
         }
         defer { consul.server.crash() }
+        let perApp = Self.fleet.perApp
+        func service(_ app: String, version: Int) -> String {
+            """
+            {"ID":"s","Service":"bench.catalog.\(app)","Port":8000,\
+            "Tags":["version=\(version).0.0"],"Meta":{"color":"blue","weight":"10"}}
+            """
+        }
+        // One transaction for each app, because single registers would take a minute.
+        let operations: [String] = (0..<perApp).map { host in
+            let node = "\"Node\":\"host-{N}-\(host)\""
+            return """
+                {"Node":{"Verb":"set","Node":{\(node),"Address":"10.0.0.1"}}},\
+                {"Service":{"Verb":"set",\(node),"Service":\(service("{N}", version: 1))}},\
+                {"Check":{"Verb":"set","Check":{\(node),"CheckID":"service:s","Name":"check",\
+                "ServiceID":"s","Status":"passing"}}}
+                """
+        }
         func register(version: Int) -> RequestTemplate {
-            Rival.request(
+            let app = "{N/\(perApp)}"
+            return Rival.request(
                 "PUT", "/v1/catalog/register",
                 """
-                {"Node":"host-{N}","Address":"10.0.0.1","Service":{"ID":"s","Port":8000,\
-                "Service":"bench.catalog.{N/\(Self.fleet.perApp)}",\
-                "Tags":["version=\(version).0.0"],"Meta":{"color":"blue","weight":"10"}},\
-                "Check":{"CheckID":"service:s","Name":"check","ServiceID":"s","Status":"passing"}}
+                {"Node":"host-\(app)-0","Address":"10.0.0.1",\
+                "Service":\(service(app, version: version))}
                 """)
         }
         try Rival.waitForLeader(at: consul.server)
-        var generator = try Generator(
-            consul.server, connections: options.connections, Numbers(count: count))
+        let apps = Numbers(count: count / perApp)
+        var generator = try Generator(consul.server, connections: 4, apps)
         generator.expectedCode = nil
-        _ = try generator.closedLoop(register(version: 1), until: .requests(count))
+        _ = try generator.closedLoop(
+            Rival.request("PUT", "/v1/txn", "[\(operations.joined(separator: ","))]"),
+            until: .requests(apps.count))
         return try wanted.enumerated().map { index, wanted in
             let reading = try read(
                 wanted.catalog, count: count, at: consul.server,

@@ -44,6 +44,8 @@ final class Soak {
                     (apps[places[$0].app].request("register", host: places[$0].offset), $0)
                 })
         }
+        // The first lists must be whole, so no register may still be on its way to a peer.
+        try cluster.waitUntilAllList(apps)
         start = now()
         for index in 0..<count {
             let isLarge = index < count * 3 / 10

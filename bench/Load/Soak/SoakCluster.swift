@@ -79,6 +79,19 @@ final class SoakCluster {
         }
     }
 
+    func waitUntilAllList(_ apps: [SoakApp]) throws {
+        for port in ports {
+            let control = Control(port: port)
+            for app in apps {
+                let fetch = SDK.get("/discovery/fetch?appid=\(app.name)&env=dev&status=1")
+                try Waiters.wait("every node to list \(app.name)") {
+                    let body = try control.exchange(fetch).body
+                    return body.occurrences(of: "\"hostname\":") == app.hosts.count
+                }
+            }
+        }
+    }
+
     func sample() throws -> Sample {
         let files = try FileManager.default.contentsOfDirectory(
             atPath: "/proc/\(nodes[0].process)/fd")
