@@ -2,6 +2,7 @@ import DiscoveryProtocolKit
 import TestSupport
 import Testing
 
+@testable import DiscoveryConsul
 @testable import DiscoveryCore
 @testable import DiscoveryDNS
 @testable import DiscoveryHTTP
@@ -77,6 +78,22 @@ import Testing
                 try work(selection, in: view) - view.byteCount / 64 < 2 * view.byteCount / 2_000)
             #expect(try work(selection, in: view) == 0)
         }
+    }
+
+    @Test func `the first name under consul counts as parsing the app again`() throws {
+        let view = try Fleet(count: 200).view
+        _ = try work(DNSSelection(), in: view)
+        #expect(try work(Self.selections[3], in: view) > view.byteCount / 2)
+        #expect(try work(Self.selections[4], in: view) < view.byteCount / 4)
+    }
+
+    /// SRV multiplies a weight by 65,535.
+    @Test func `a weight of warning is no larger than any other can be`() throws {
+        let text = #"{"id":"a","address":"","port":1,"warningWeight":65535,"addsWeight":true}"#
+        let instance = try Sample(metadata: [("discovery.consul", text), ("weight", "1")])
+            .instance()
+        let record = try #require(ConsulRecord.of(instance))
+        #expect(record.warningWeight(of: instance, shownAs: 2_000_000_001) == Balancing.weightMax)
     }
 
     @Test func `after any changes, the records are those of the present instances`() throws {

@@ -27,7 +27,8 @@ struct ConsulRecord: Codable {
         // Any client can write the record.
         guard let sent = warningWeight.map({ min(max($0, 0), 65_535) }) else { return passing }
         guard addsWeight == true else { return sent }
-        return sent * ConsulWeights.factor * min(passing, Balancing.weightMax) / instance.weight
+        let scaled = sent * ConsulWeights.factor * min(passing, Balancing.weightMax)
+        return min(scaled / instance.weight, Balancing.weightMax)
     }
 
     static func of(_ instance: Instance) -> ConsulRecord? {

@@ -63,8 +63,9 @@ final class DNSApp {
         var name =
             names.last?.selection == selection ? names.removeLast() : Name(selection: selection)
         for instance in index.instances[name.choices.count...] {
+            let parses = selection.isConsul && !instance.knowsConsul
+            work += instance.instance.byteCount / (parses ? 1 : Self.judgingRatio)
             name.choices.append(choice(of: instance, selection))
-            work += instance.instance.byteCount / Self.judgingRatio
         }
         work += view.byteCount / Self.weighingRatio
         let targets = DNSTargets(

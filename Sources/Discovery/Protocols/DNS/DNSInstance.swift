@@ -19,7 +19,17 @@ final class DNSInstance {
     /// In lower case.
     private let tags: Set<String>
     private let hostname: String
-    private(set) lazy var consul = ConsulListing(instance, InstanceFacts(instance))
+    private var listing: ConsulListing?
+
+    /// Whether `consul` costs nothing. Its first use parses the instance again.
+    var knowsConsul: Bool { listing != nil }
+
+    var consul: ConsulListing {
+        if let listing { return listing }
+        let made = ConsulListing(instance, InstanceFacts(instance))
+        listing = made
+        return made
+    }
 
     init(_ instance: Instance) {
         let facts = InstanceFacts(instance)
