@@ -36,11 +36,9 @@ package final class ListCache: Sendable {
         var instanceBytes = 0
         /// `Table.retiredBytes` when it took that view.
         var retiredBefore = 0
-        /// The most that it can keep alive of the instances that the registry has let go since.
-        var retained: Charge?
         var idleSeconds = 0
 
-        var byteCount: Int { form.byteCount + ownBytes + (retained?.byteCount ?? 0) }
+        var byteCount: Int { form.byteCount + ownBytes }
         /// Making the list takes a time in proportion to this, and so does freeing it.
         var size: Int { ownBytes + instanceBytes }
         /// The lowest goes first. So many small lists do not push out one that took seconds.
@@ -49,14 +47,31 @@ package final class ListCache: Sendable {
 
     private struct Table {
         var entries: [Key: Entry] = [:]
-        var byteCount = 0
+        private var entryBytes = 0
         /// `Node.retiredBytes` at the last sweep.
         var retiredBytes = 0
+        /// The most that the lists keep alive of the instances that the registry has let go.
+        private var retained: Charge?
+
+        var byteCount: Int { entryBytes + (retained?.byteCount ?? 0) }
 
         mutating func put(_ entry: Entry?, for key: Key) -> Entry? {
             let old = exchange(&entries[key], with: entry)
-            byteCount += (entry?.byteCount ?? 0) - (old?.byteCount ?? 0)
+            entryBytes += (entry?.byteCount ?? 0) - (old?.byteCount ?? 0)
             return old
+        }
+
+        /// A list keeps at most its own instances, and only those retired since it took its view.
+        /// Lists share instances, so all together keep no more than was retired since the oldest.
+        mutating func chargeRetained(to memory: MemoryBudget) {
+            var (sum, widest) = (0, 0)
+            for entry in entries.values where entry.instanceBytes > 0 {
+                let retired = retiredBytes - entry.retiredBefore
+                (sum, widest) = (sum + min(entry.instanceBytes, retired), max(widest, retired))
+            }
+            // The old charge goes first, or the budget would count both for a moment.
+            retained = nil
+            retained = Charge(min(sum, widest), to: memory)
         }
     }
 
@@ -139,11 +154,10 @@ package final class ListCache: Sendable {
     package func sweep(retiredBytes: Int) {
         _ = table.withLock { table in
             table.retiredBytes = retiredBytes
+            defer { table.chargeRetained(to: memory) }
             return table.entries.map { key, entry in
                 var entry = entry
                 entry.idleSeconds += 1
-                let retained = min(entry.instanceBytes, retiredBytes - entry.retiredBefore)
-                entry.retained = Charge(retained, to: memory)
                 return table.put(entry.idleSeconds > Self.idleSecondsMax ? nil : entry, for: key)
             }
         }
@@ -171,6 +185,7 @@ package final class ListCache: Sendable {
     {
         let evicted: Entry? = table.withLock { table in
             guard isNeeded(table) else { return nil }
+            defer { table.chargeRetained(to: memory) }
             let least = table.entries.lazy
                 .filter { $0.value.slot !== spared && $0.value.size <= sizeMax ?? .max }
                 .min { $0.value.worth < $1.value.worth }

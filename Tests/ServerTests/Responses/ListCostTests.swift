@@ -45,6 +45,7 @@ import Testing
 
     private final class Sent: Sendable {
         let responses = Mutex<[Response?]>([])
+        let tickets = Mutex<[UInt64]>([])
 
         func wait(for count: Int) -> [Response?] {
             #expect(eventually(within: 120) { responses.withLock { $0.count >= count } })
@@ -172,6 +173,34 @@ import Testing
         _ = sent.wait(for: 4)
     }
 
+    @Test func `a reader that shares a job does not wait for the other's backlog`() throws {
+        let (rig, order, quickLane) = (try makeRig(1_000), Sent(), DispatchSemaphore(value: 0))
+        let large = LargeResponses(memory: rig.memory) { response, ticket in
+            order.tickets.withLock { $0.append(ticket.rawValue) }
+            order.responses.withLock { $0.append(response) }
+            if ticket.rawValue == 4 { quickLane.wait() }
+        }
+        let (reader, lists) = (rig.consul(.services), (0..<4).map { _ in HeldList(.init()) })
+        func ask(_ encoder: AnyEncoder, ticket: Int, from source: SourceAddress) throws {
+            try large.add(
+                rig.outcome(reader.scope), with: encoder, for: Ticket(rawValue: UInt64(ticket)),
+                from: source, percentMax: 100)
+        }
+        _ = try rig.read(reader)
+        try ask(AnyEncoder(lists[0]), ticket: 0, from: .local(1))
+        lists[0].gate.entered.wait()
+        for number in 1...3 { try ask(AnyEncoder(lists[number]), ticket: number, from: .local(1)) }
+        // The response to this read shows that the three before it wait in the slow lane.
+        try ask(reader.encoder, ticket: 4, from: .local(1))
+        _ = order.wait(for: 1)
+        try ask(AnyEncoder(lists[3]), ticket: 5, from: .local(2))
+        for list in lists { list.gate.opened.signal() }
+        _ = order.wait(for: 2)
+        quickLane.signal()
+        _ = order.wait(for: 6)
+        #expect(order.tickets.withLock { $0.last } == 2)
+    }
+
     @Test func `lists count as memory, and go when nobody reads them`() throws {
         let rig = try makeRig(100)
         let count = try rig.read(rig.eureka(.all)).body.count
@@ -206,8 +235,13 @@ import Testing
         #expect(rig.lists.count == 30)
         try rig.register(sample(1, value: 1))
         rig.sweep()
-        #expect(rig.memory.bytes == shared + 30 * rig.node.retiredBytes)
+        #expect(rig.memory.bytes == shared + rig.node.retiredBytes, "once, for all lists")
         #expect(rig.node.retiredBytes > 0)
+        for number in 0..<30 { _ = try rig.read(rig.prometheus(zone: "z\(number)")) }
+        rig.node.dropViews()
+        let before = rig.memory.bytes
+        rig.sweep()
+        #expect(rig.memory.bytes == before - rig.node.retiredBytes)
     }
 
     @Test func `a read with little time leaves a large list to the sweep`() throws {

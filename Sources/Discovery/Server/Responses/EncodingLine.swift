@@ -61,7 +61,8 @@ final class EncodingLine: Sendable {
         /// Without its shared view: the job takes the latest one of `scope` when it begins.
         let outcome: Outcome
         let scope: SharedView.Scope?
-        let source: SourceAddress
+        /// The job waits once for each, and is done in the first of their turns.
+        var sources: Set<SourceAddress>
         let place: WaitingRoom.Place
         var tickets: [Ticket]
         var lane = Lane.quick
@@ -112,23 +113,26 @@ final class EncodingLine: Sendable {
             if var job = state.jobs.removeValue(forKey: subject) {
                 if let view { keepLatest(view, forJobs: 0, in: &state) }
                 job.tickets.append(ticket)
-                // This source may have its turn before the one that asked first.
-                if source != job.source { enqueue(subject, job.lane, from: source, in: &state) }
+                if job.sources.insert(source).inserted {
+                    enqueue(subject, job.lane, for: [source], in: &state)
+                }
                 state.jobs[subject] = job
                 return
             }
             state.jobs[subject] = Job(
-                outcome: rest, scope: view?.scope, source: source, place: try enter(),
+                outcome: rest, scope: view?.scope, sources: [source], place: try enter(),
                 tickets: [ticket])
             if let view { keepLatest(view, forJobs: 1, in: &state) }
-            enqueue(subject, .quick, from: source, in: &state)
+            enqueue(subject, .quick, for: [source], in: &state)
         }
     }
 
     private func enqueue(
-        _ subject: Subject, _ lane: Lane, from source: SourceAddress, in state: inout State
+        _ subject: Subject, _ lane: Lane, for sources: Set<SourceAddress>, in state: inout State
     ) {
-        state.orders[lane.rawValue].add(subject, from: source, byteCount: 1)
+        for source in sources {
+            state.orders[lane.rawValue].add(subject, from: source, byteCount: 1)
+        }
         if exchange(&state.isWorking[lane.rawValue], with: true) { return }
         queues[lane.rawValue].async { [self] in work(in: lane) }
     }
@@ -182,12 +186,13 @@ final class EncodingLine: Sendable {
             var job = job
             if let later = state.jobs[subject] {
                 job.tickets += later.tickets
+                job.sources.formUnion(later.sources)
                 _ = releaseView(of: later, in: &state)
             }
             if !job.wasDeferred { state.deferred.append(subject) }
             (job.lane, job.wasDeferred) = (.slow, true)
             state.jobs[subject] = job
-            enqueue(subject, .slow, from: job.source, in: &state)
+            enqueue(subject, .slow, for: job.sources, in: &state)
         }
     }
 
@@ -199,7 +204,7 @@ final class EncodingLine: Sendable {
             for other in job.lane == .slow ? [subject] + exchange(&state.deferred, with: []) : [] {
                 guard let waiting = state.jobs[other], waiting.lane == .slow else { continue }
                 state.jobs[other]?.lane = .quick
-                enqueue(other, .quick, from: waiting.source, in: &state)
+                enqueue(other, .quick, for: waiting.sources, in: &state)
             }
             return releaseView(of: job, in: &state)
         }
