@@ -33,4 +33,18 @@ import Testing
         #expect(watch.isBehindStall(at: end + Duration.second - 1))
         #expect(!watch.isBehindStall(at: end + Duration.second))
     }
+
+    @Test func `a backlog behind a stop is from before it, however long it takes`() {
+        let watch = StallWatch()
+        watch.ran(at: 0, next: Self.due)
+        #expect(!watch.isBehindStall(at: Self.due, hasBacklog: true), "there was no stop")
+        var now = Self.due + 3 * Duration.second
+        for _ in 0..<10 {
+            #expect(watch.isBehindStall(at: now, hasBacklog: true))
+            watch.ran(at: now, next: nil)
+            now += Duration.second / 2
+        }
+        #expect(watch.isBehindStall(at: now), "the turn that takes the rest")
+        #expect(!watch.isBehindStall(at: now + Duration.second))
+    }
 }

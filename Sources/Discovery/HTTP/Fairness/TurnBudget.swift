@@ -17,7 +17,7 @@ extension EventLoop {
 
     var isTurnFull: Bool { turnWork >= limits.turnWorkMax }
 
-    var hasLines: Bool { !overflow.isEmpty || !largeRequests.isEmpty }
+    package var hasLines: Bool { !overflow.isEmpty || !largeRequests.isEmpty }
 
     /// Whether a whole request is parsed at once. If so, its work is counted.
     func admits(_ byteCount: Int, _ frames: FrameGuard) -> Bool {

@@ -79,7 +79,7 @@ final class LoopDriver: LoopDelegate {
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
         if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
         if let checker, checker.hasResults { turn.batch.inputs += checker.takeResults() }
-        if context.stalls.isBehindStall(at: now.monotonic) {
+        if context.stalls.isBehindStall(at: now.monotonic, hasBacklog: loop.hasLines) {
             gateway.dropAbandoned(from: &turn.batch)
         }
         messages?.resume(into: &turn.batch)

@@ -30,12 +30,11 @@ final class StallWatch: Sendable {
         due.store(max(now, next ?? .max), ordering: .relaxed)
     }
 
-    func isBehindStall(at now: Int64) -> Bool {
-        let due = due.load(ordering: .relaxed)
-        if due < now - StallWatch.lateness {
-            echoEnd.store(now + StallWatch.echo, ordering: .relaxed)
-            return true
-        }
-        return now < echoEnd.load(ordering: .relaxed)
+    /// `hasBacklog`: requests wait in line, and the echo lasts until they have been read.
+    func isBehindStall(at now: Int64, hasBacklog: Bool = false) -> Bool {
+        let isLate = due.load(ordering: .relaxed) < now - StallWatch.lateness
+        guard isLate || now < echoEnd.load(ordering: .relaxed) else { return false }
+        if isLate || hasBacklog { echoEnd.store(now + StallWatch.echo, ordering: .relaxed) }
+        return true
     }
 }
