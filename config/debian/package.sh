@@ -9,7 +9,7 @@ chmod 0755 "$root"
 trap 'rm -rf "$root"' EXIT
 files=$PWD/config/debian
 
-make install DESTDIR="$root" PREFIX=/usr BUILD_FLAGS=--static-swift-stdlib
+make install DESTDIR="$root" PREFIX=/usr
 strip --strip-unneeded "$root/usr/bin/discovery"
 version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
