@@ -24,6 +24,8 @@ FROM ?= 1
 # How long the chaos test runs, in seconds, and its first seed; without one it draws them.
 CHAOS_SECONDS ?= 1800
 SEED ?=
+# Arguments for pytest in `make test-interop`, such as -k grpc.
+INTEROP ?=
 # Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
 # and leaves the package's own build out of date.
 EXAMPLE_BUILD ?= .build-example
@@ -34,6 +36,7 @@ released_program = .build-released/$(1)/.build/release/discovery
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
+export DISCOVERY_FAST_SIMULATOR ?= $(if $(TEST_FLAGS),1)
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
 # `BUILD_PROGRAM=` takes the program that `make test` has built.
@@ -70,12 +73,13 @@ deps:
 	@if ! { [ -e /usr/include/event2/event.h ] && [ -e /usr/include/sqlite3.h ] && \
 	    [ -e /usr/include/zlib.h ] && [ -e /usr/include/expat.h ] && \
 	    [ -e /usr/include/openssl/sha.h ] && [ -e /usr/include/toml++/toml.h ] && \
+	    [ -e /usr/include/nghttp2/nghttp2.h ] && \
 	    ls /usr/lib/*/pkgconfig/libevent_extra.pc >/dev/null 2>&1 && \
 	    command -v git >/dev/null && command -v g++ >/dev/null && \
 	    command -v dpkg-shlibdeps >/dev/null; }; then \
 	    $(APT_INSTALL) \
 	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev libexpat1-dev \
-	        g++ dpkg-dev git ca-certificates; fi
+	        libnghttp2-dev g++ dpkg-dev git ca-certificates; fi
 
 # Build the server for production.
 build: deps
@@ -110,7 +114,7 @@ $(call released_program,%): | deps
 test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
-	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh
+	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed
@@ -131,8 +135,8 @@ test-bench: deps
 
 # Test a web service that uses the libraries, in a package of its own.
 test-example: deps
-	DISCOVERY_STRICT= SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) test $(TEST_FLAGS) \
-	    --package-path Tests/WebExample --scratch-path $(EXAMPLE_BUILD)
+	DISCOVERY_STRICT= DISCOVERY_FAST_SIMULATOR= SWIFT_DETERMINISTIC_HASHING=1 \
+	    $(SWIFT) test $(TEST_FLAGS) --package-path Tests/WebExample --scratch-path $(EXAMPLE_BUILD)
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps

@@ -18,6 +18,13 @@ let strict: [SwiftSetting] =
         .strictMemorySafety(),
     ] + warnings
 
+/// For what the simulator runs, which without optimisation takes most of the time of all tests.
+/// Assertions stay on. The Makefile sets the variable.
+let simulated: [SwiftSetting] =
+    Context.environment["DISCOVERY_FAST_SIMULATOR"] == "1"
+    ? strict + [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+    : strict
+
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
     api("Bilibili", uses: ["OpenAPIFile"], exclude: ["Files"]),
@@ -70,7 +77,7 @@ let package = Package(
             name: "CLibevent", pkgConfig: "libevent_extra", providers: [.apt(["libevent-dev"])]),
 
         // The domain: pure, deterministic, no imports.
-        .target(name: "DiscoveryCore", path: "Sources/Discovery/Core", swiftSettings: strict),
+        .target(name: "DiscoveryCore", path: "Sources/Discovery/Core", swiftSettings: simulated),
         // Go nodes (bilibili/discovery) in the words of Core: pure too.
         .target(
             name: "DiscoveryGoNodes", dependencies: ["DiscoveryCore"],
@@ -78,7 +85,7 @@ let package = Package(
         // Bytes <-> values of Core and GoNodes.
         .target(
             name: "DiscoveryWire", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
-            path: "Sources/Discovery/Wire", swiftSettings: strict),
+            path: "Sources/Discovery/Wire", swiftSettings: simulated),
         // The language of Consul's `?filter=`: pure, no imports.
         .target(name: "DiscoveryFilter", path: "Sources/Discovery/Filter", swiftSettings: strict),
         // SQLite. Only DiscoveryStore may import it.
@@ -92,11 +99,14 @@ let package = Package(
         .systemLibrary(
             name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        // HTTP/2, for gRPC.
+        .systemLibrary(
+            name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
         // Reads the XML of Eureka's clients. XMLCoder would bring all of Foundation.
         .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
         // HTTP over libevent: the only target that may import CLibevent. Knows no registry word.
         .target(
-            name: "DiscoveryHTTP", dependencies: ["CLibevent", "COpenSSL", "CZlib"],
+            name: "DiscoveryHTTP", dependencies: ["CLibevent", "CNghttp2", "COpenSSL", "CZlib"],
             path: "Sources/Discovery/HTTP", swiftSettings: strict),
         // TOML, with the headers of toml++ (libtomlplusplus-dev).
         .target(name: "CTOML"),
@@ -170,7 +180,7 @@ let package = Package(
         .target(
             name: "Simulator",
             dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire"],
-            path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: strict),
+            path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: simulated),
         .executableTarget(
             name: "simulate",
             dependencies: [
@@ -180,7 +190,7 @@ let package = Package(
 
         // What several test targets need.
         .target(
-            name: "TestSupport", dependencies: ["DiscoveryCore", "COpenSSL", "CZlib"],
+            name: "TestSupport", dependencies: ["DiscoveryCore", "CNghttp2", "COpenSSL", "CZlib"],
             path: "Tests/Support",
             swiftSettings: strict),
         .testTarget(
@@ -285,7 +295,7 @@ if Context.environment["DISCOVERY_FUZZ"] == "1" {
             name: "fuzz-files",
             dependencies: [
                 "DiscoveryServer", "DiscoveryShared", "DiscoveryCore", "DiscoveryWire",
-                "DiscoveryFilter",
+                "DiscoveryFilter", "DiscoveryEnvoy",
             ],
             path: "Tests/Fuzz", swiftSettings: warnings,
             linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))

@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <string.h>
 
 // Swift cannot import what OpenSSL defines as macros, so these calls are here.
 
@@ -31,6 +32,22 @@ static inline int discovery_ssl_configure(SSL_CTX *context) {
 static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host)) return 1;
     return SSL_set_tlsext_host_name(session, host) && SSL_set1_host(session, host);
+}
+
+// ALPN: HTTP/2 only for a client that offers nothing else that a node speaks, as one of gRPC does.
+// curl and Go would send their plain requests by it. OpenSSL has checked the lengths in the list.
+static inline int discovery_ssl_choose_protocol(SSL *session, const unsigned char **chosen,
+                                                unsigned char *length, const unsigned char *list,
+                                                unsigned int size, void *unused) {
+    const unsigned char *h2 = NULL;
+    for (const unsigned char *name = list; name < list + size; name += 1 + name[0]) {
+        if (name[0] == 8 && !memcmp(name + 1, "http/1.", 7)) return SSL_TLSEXT_ERR_NOACK;
+        if (name[0] == 2 && !memcmp(name + 1, "h2", 2)) h2 = name + 1;
+    }
+    if (!h2) return SSL_TLSEXT_ERR_NOACK;
+    *chosen = h2;
+    *length = 2;
+    return SSL_TLSEXT_ERR_OK;
 }
 
 // A CRL that is missing or out of date must not lock everybody out. What it lists still counts.

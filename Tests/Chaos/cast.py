@@ -56,14 +56,14 @@ class Kind:
     name: str
     # native, consul, eureka, or run for `discovery run`.
     client: str
-    # http, tcp, ttl, or none.
+    # http, grpc, tcp, ttl, or none.
     check: str = ""
     permanent: bool = True
     starts_critical: bool = False
 
     @property
     def is_probed(self) -> bool:
-        return self.check in ("http", "tcp")
+        return self.check in ("http", "grpc", "tcp")
 
     @property
     def beats(self) -> bool:
@@ -76,7 +76,7 @@ class Kind:
     @property
     def failures(self) -> tuple[State, ...]:
         """The states that a node can tell from health."""
-        if self.check == "http":
+        if self.check in ("http", "grpc"):
             return (State.ERRORS, State.REFUSING, State.HANGING)
         return (State.REFUSING, State.HANGING) if self.beats else (State.REFUSING,)
 
@@ -87,6 +87,7 @@ KINDS = {kind.name: kind for kind in (
     Kind("ttl", "native", "ttl"),
     Kind("http", "native", "http"),
     Kind("tcp", "native", "tcp"),
+    Kind("grpc", "native", "grpc"),
     Kind("gated", "native", "http", starts_critical=True),
     Kind("unchecked", "native"),
     # Its lease outlasts the round.

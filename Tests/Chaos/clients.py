@@ -20,11 +20,12 @@ class Client(Protocol):
     def hold(self, is_on: bool) -> None: ...
 
 
-def declared_check(instance: Instance) -> str:
+def declared_check(instance: Instance, port: int) -> str:
     kind = instance.kind
     if kind.check == "ttl":
         return f"ttl={TTL}s"
-    return (f"{'/health' if kind.check == 'http' else 'tcp'} interval={INTERVAL}s "
+    target = {"http": "/health", "grpc": f"grpc://{instance.address(port)}"}.get(kind.check, "tcp")
+    return (f"{target} interval={INTERVAL}s "
             f"timeout={TIMEOUT}s failures={FAILURES}{' initial=critical' * kind.starts_critical}")
 
 
@@ -37,7 +38,7 @@ class Native:
         instance = self.instance
         metadata = {"discovery.lease": "permanent" if instance.kind.permanent else f"{LEASE}s"}
         if instance.kind.check:
-            metadata["discovery.check"] = declared_check(instance)
+            metadata["discovery.check"] = declared_check(instance, port)
         if instance.remove_after:
             metadata["discovery.remove_after"] = f"{instance.remove_after}s"
         self.connection.native(

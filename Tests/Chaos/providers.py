@@ -21,6 +21,21 @@ OWN_CLIENTS: Clients = {
 LIBRARY_CLIENTS: Clients = {**OWN_CLIENTS, "consul": libraries.Consul, "eureka": libraries.Eureka}
 
 
+def http_response(is_healthy: bool) -> bytes:
+    status = b"200 OK" if is_healthy else b"503 Unavailable"
+    return b"HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n" % status
+
+
+def grpc_response(is_healthy: bool) -> bytes:
+    """The frames of HTTP/2 for SERVING or NOT_SERVING: settings, head, message and trailers."""
+    frames = [
+        (4, 0, 0, b""), (1, 4, 1, b"\x88"), (0, 0, 1, bytes([0, 0, 0, 0, 2, 8, 2 - is_healthy])),
+        (1, 5, 1, b"\x00\x0bgrpc-status\x010")]
+    return b"".join(
+        bytes([0, 0, len(payload), kind, flags, 0, 0, 0, stream]) + payload
+        for kind, flags, stream, payload in frames)
+
+
 @dataclass(frozen=True)
 class Request:
     """A write that is still to be acknowledged."""
@@ -93,9 +108,8 @@ class Provider:
             connection.settimeout(10)
             while connection.recv(4096):
                 if self.state is not State.HANGING:
-                    status = b"200 OK" if self.state is State.HEALTHY else b"503 Unavailable"
-                    connection.sendall(
-                        b"HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n" % status)
+                    respond = grpc_response if self.instance.kind.check == "grpc" else http_response
+                    connection.sendall(respond(self.state is State.HEALTHY))
                     return
 
     def start(self, launcher: Launcher, makers: Clients, history: History) -> None:
@@ -106,7 +120,7 @@ class Provider:
                 instance.machine, instance.name, "run", APP, instance.name, "--env", ENV,
                 "--zone", instance.zone, "--server", ",".join(addresses(instance.zone)),
                 "--addr", f"http://{instance.address(self.port)}", "--shared-port", "--lease", "1h",
-                "--check", clients.declared_check(instance), "--", "cat")
+                "--check", clients.declared_check(instance, self.port), "--", "cat")
             self.orders.clear()
             return
         nodes = deque((node, makers[instance.kind.client](instance, node))

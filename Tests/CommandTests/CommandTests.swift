@@ -27,6 +27,22 @@ import Testing
         #expect(DiscoveryCommand.configuration.version == "discovery 1.2.0")
     }
 
+    @Test(arguments: [
+        ("registry:7171", "dns:///registry:7171"), ("a:1,b:1", nil),
+        ("https://[::1]:1,[::2]:1", nil),
+        ("10.0.0.1:1,10.0.0.2:1", "ipv4:10.0.0.1:1,10.0.0.2:1"), ("a:1/path", nil),
+        ("https://[::1]:1,https://[::2]:1", "ipv6:[::1]:1,[::2]:1"), ("10.0.0.1:1,[::1]:1", nil),
+    ])
+    func `gRPC gets one target for all nodes, or none`(nodes: String, target: String?) throws {
+        let addresses = try NodeOptions.addresses(nodes, of: "--server")
+        do {
+            let found = try XDSBootstrapCommand.target(of: addresses)
+            #expect(found == target)
+        } catch {
+            #expect(target == nil)
+        }
+    }
+
     @Test(arguments: [CompletionShell.bash, .zsh, .fish])
     func `completions know every command and its flags`(_ shell: CompletionShell) {
         let script = DiscoveryCommand.completionScript(for: shell)

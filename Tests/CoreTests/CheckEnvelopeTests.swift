@@ -25,13 +25,15 @@ import Testing
                 + "interval=1h failures=100 successes=100")
     }
 
-    @Test(arguments: ["http://h/a,b/?c", "https://h", "https://[::1]:1", "tcp://0.0.0.0:1"])
+    @Test(arguments: [
+        "http://h/a,b/?c", "https://h", "https://[::1]:1", "tcp://0.0.0.0:1", "grpcs://h:1/a.B",
+    ])
     func `every check is read as it was written`(url: String) throws {
         for bits in 0..<64 {
             func has(_ bit: Int) -> Bool { bits >> bit & 1 == 1 }
             var check = try Check(foreignURL: Array(url.utf8))
             (check.verifiesCertificate, check.serverName) = (has(0), has(1) ? "n" : nil)
-            (check.startsCritical, check.shakesHands) = (has(2), has(3) && !check.isHTTP)
+            (check.startsCritical, check.shakesHands) = (has(2), has(3) && check.kind == .tcp)
             if check.isHTTP {
                 (check.method, check.hasBody) = (has(3) ? "PUT" : "HEAD", has(4))
                 check.redirects = has(5) ? .off : .lenient
@@ -54,6 +56,21 @@ import Testing
 
     @Test func `a fragment makes no check unsafe, and may have later options`() {
         #expect(declared("http://h/#1.2/method=POST,body,later=1") == declared("http://h/"))
+    }
+
+    @Test(arguments: [[], ["d1", "d2"]])
+    func `a gRPC check gets a stand-in only while a node needs one`(earlier: [String]) throws {
+        let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
+        rig.cluster.withoutWitness = Set(earlier)
+        rig.run(seconds: 25)
+        for index in 0..<10 { rig.register("h\(index)", "grpc", at: "d3", address: "grpc://a:1") }
+        rig.run(seconds: 3)
+        let held = try #require(rig["d1"].held("h0"))
+        let text = String(
+            decoding: held.content.value(for: "discovery.check.0") ?? [], as: UTF8.self)
+        #expect(earlier.isEmpty ? text == "grpc" : text.hasPrefix("http://0/1.2/"))
+        #expect(Declarations(held.content).checks == declared("grpc://a:1").checks)
+        #expect((rig["d3"].node.checks.table.ownedCount == 10) == !earlier.isEmpty)
     }
 
     @Test(arguments: [["d1", "d2"], ["d1", "d2", "d3"]])

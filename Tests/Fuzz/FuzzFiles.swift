@@ -1,11 +1,12 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
+@testable internal import DiscoveryEnvoy
 @testable internal import DiscoveryServer
 @testable internal import DiscoveryShared
 
 /// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
-/// the exchange, and to filters. Errors are expected; a trap or a sanitizer's report is a finding.
+/// the exchange and of xDS, and to filters. A trap or a sanitizer's report is a finding.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -15,6 +16,8 @@ public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     _ = Result { try ExchangeReader.exchange(bytes.span) }
     _ = Result { try ExchangeReader.reply(bytes.span) }
     _ = Result { try SnapshotCoding.read(bytes.span) }
+    _ = Result { try AggregatedStream(.init(NodeSettings())).decode(bytes.span) }
+    _ = GRPCHealth.result(of: bytes)
     let checksum = withUnsafeBytes(of: ByteHash.common.wide(bytes.span).bigEndian) { Array($0) }
     for format in StoreFormat.allCases {
         _ = Result { try StoredRecord.record(checksum + bytes, in: format, WireLimits()) }

@@ -260,6 +260,10 @@ final class ScriptedDelegate: LoopDelegate {
         }
     }
 
+    func servesStreams(on listener: Int) -> Bool { true }
+
+    func opened(_ stream: GRPCStream, _ head: GRPCHead) { stream.handler = EchoHandler(stream) }
+
     func clientLeft(_ ticket: Ticket) { events.add(.left(ticket)) }
 
     func hostHungUp(_ address: CallAddress) { events.add(.hungUp(port: address.port)) }

@@ -1,7 +1,8 @@
-"""Real Envoy with the cluster of the manual."""
+"""Real Envoy with the files of the manual."""
 import collections
 import json
 import re
+import urllib.request
 
 import yaml
 
@@ -37,7 +38,8 @@ def test_traffic_follows_a_schedule_and_a_drain(programs, tmp_path):
     node = start_node(programs, tmp_path, settings)
     for host, zone in [("a", "sh001"), ("b", "sh002")]:
         register(node, "demo.hello", host, start_backend(host), "dev", zone)
-    example = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/reference/envoy.md").read_text(), re.S)
+    page = (ROOT / "docs/reference/envoy.md").read_text()
+    example = re.search(r"^## EDS over REST\n.*?```yaml\n(.*?)```", page, re.S | re.M)
     settings, port = yaml.safe_load(example[1].replace("7171", node.split(":")[1])), free_port()
     settings["static_resources"]["listeners"] = [listener(port)]
     admin = free_port()
@@ -62,3 +64,36 @@ def test_traffic_follows_a_schedule_and_a_drain(programs, tmp_path):
     before = updates()
     eventually(lambda: updates()["attempt"] >= before["attempt"] + 2)
     assert [updates()[name] for name in ["success", "failure"]] == [before["success"], 0]
+
+
+@needs("envoy")
+def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path):
+    node = start_node(programs, tmp_path, "envoy.enabled = true")
+    for host, weight in [("a", "1"), ("b", "3")]:
+        register(node, "demo.hello", host, start_backend(host), "dev", "sh002", {"weight": weight})
+    register(node, "demo.hello", "spare", start_backend("spare"), "dev", "sh001")
+    page = (ROOT / "docs/reference/envoy.md").read_text()
+    example = re.search(r"^## ADS\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
+    port, admin = free_port(), free_port()
+    settings = yaml.safe_load(
+        example.replace("7171", node.split(":")[1]).replace("8080", str(port)))
+    settings["admin"] = {"address": listener(admin)["address"]}
+    (tmp_path / "envoy.json").write_text(json.dumps(settings))
+    programs.start(
+        "envoy", "-c", tmp_path / "envoy.json", "--concurrency", 1, "--disable-hot-restart")
+
+    def served(app, count):
+        request = urllib.request.Request(f"http://127.0.0.1:{port}/", headers={"Host": app})
+        return collections.Counter(get(request) for _ in range(count))
+
+    eventually(lambda: served("demo.hello", 1), seconds=30)
+    shares = served("demo.hello", 100)
+    assert set(shares) == {"a", "b"} and 24 <= shares["a"] <= 26
+    # An app comes, goes and comes again, and each time its cluster needs endpoints.
+    for host in ["first", "second"]:
+        register(node, "demo.new", host, start_backend(host), "dev", "sh001")
+        eventually(lambda: served("demo.new", 1) == {host: 1}, seconds=5)
+        post(node, "cancel", appid="demo.new", hostname=host, env="dev", zone="sh001")
+        eventually(lambda: "demo.new" not in get(f"http://127.0.0.1:{admin}/clusters"))
+    rejected = get(f"http://127.0.0.1:{admin}/stats?filter=update_rejected")
+    assert set(re.findall(r": (\d+)", rejected)) == {"0"}

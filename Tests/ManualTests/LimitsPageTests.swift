@@ -146,6 +146,18 @@ import Testing
             ])
     }
 
+    @Test func streams() throws {
+        let http = settings.http
+        try check(
+            "Streams",
+            [
+                "streams": [StreamServer.streamsMax], "names": [DiscoveryRequest.namesMax],
+                "a head": [http.headBytesMax >> 10, HTTP2Session.fieldBytesMax >> 20],
+                "a message": [http.bodyBytesMax >> 10, http.bodySecondsMax],
+                "time": [http.writeSecondsMax, http.idleSecondsMax],
+            ])
+    }
+
     @Test func `other protocols`() throws {
         try check(
             "Other protocols",

@@ -85,6 +85,12 @@ import Glibc
         }
     }
 
+    func send(_ bytes: [UInt8], on connection: Int) throws {
+        guard unsafe write(descriptors[connection], bytes, bytes.count) == bytes.count else {
+            throw BenchError("bytes could not be written: errno \(errno)")
+        }
+    }
+
     /// Waits for answers, hands each with its connection's number to `take`, and returns how many
     /// there were. 0 milliseconds: only what is there already.
     func receive(

@@ -14,20 +14,29 @@ extension Bench {
             ("polls of 200 unknown apps", SDK.get("/discovery/polls?env=dev\(names)"), "", 50),
         ]
         return try floods.map { what, request, settings, milliseconds in
-            let runs = try (0..<(options.smoke ? 1 : 5)).map { _ in
-                try worstRenewal(beside: request, count: count, settings: settings)
-            }
-            return Row(
-                what: "worst renewal beside \(count) \(what)",
-                reach: "<= \(milliseconds) ms in each run",
-                measured: runs.map(duration).joined(separator: ", "),
-                verdict: runs.allSatisfy { $0 <= Double(milliseconds) * 1e6 } ? .reached : .missed)
+            var request = request
+            return try floodRow(
+                "\(count) \(what)", milliseconds: milliseconds, count: count, settings: settings
+            ) { _ = request.send($0, to: $1) }
         }
+    }
+
+    /// `send` gets the number and the descriptor of each connection.
+    func floodRow(
+        _ what: String, milliseconds: Int, count: Int, settings: String, send: (Int, Int32) -> Void
+    ) throws -> Row {
+        let runs = try (0..<(options.smoke ? 1 : 5)).map { _ in
+            try worstRenewal(count: count, settings: settings, beside: send)
+        }
+        return Row(
+            what: "worst renewal beside \(what)", reach: "<= \(milliseconds) ms in each run",
+            measured: runs.map(duration).joined(separator: ", "),
+            verdict: runs.allSatisfy { $0 <= Double(milliseconds) * 1e6 } ? .reached : .missed)
     }
 
     /// One renewal is under way at all times, from the first request until the node is at rest.
     private func worstRenewal(
-        beside request: RequestTemplate, count: Int, settings: String
+        count: Int, settings: String, beside send: (Int, Int32) -> Void
     ) throws -> Double {
         let (node, fleet) = (try launcher.node(settings: settings), Fleet(app: "good", host: "h"))
         try fill(node, fleet, count: 1)
@@ -40,14 +49,14 @@ extension Bench {
             guard descriptor >= 0 else { throw BenchError("cannot connect: errno \(-descriptor)") }
             flood.append(descriptor)
         }
-        var (request, sent, worst) = (request, 0, Int64(0))
+        var (sent, worst) = (0, Int64(0))
         var end = Int64.max
         while now() < end {
             let start = now()
             try good.send(renewal)
             while sent < count {
                 // A connection that the node has closed meanwhile takes nothing.
-                _ = request.send(sent, to: flood[sent])
+                send(sent, flood[sent])
                 sent += 1
                 if sent == count { end = now() + (options.smoke ? 100_000_000 : 3_000_000_000) }
                 if good.isReadable() { break }

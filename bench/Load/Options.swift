@@ -68,6 +68,7 @@ struct Options {
           dns        an app of 2,000 against one of 20; against CoreDNS, if it is in PATH
           catalogs   50 readers of everything, at 20,000 and 200,000 instances; and Consul
           floods     the worst renewal beside thousands of costly requests
+          streams    memory of gRPC streams, one change for all, and floods of frames
           queue      the share of the serial queue in a renewal and a wake-up
           soak       three nodes in production for half an hour; not part of all
           store      what it costs to keep the registry on disk
@@ -88,7 +89,7 @@ struct Options {
           --starts N          of its servers, which share that time (5)
           --rounds N          of wake, cluster, queue and fairness (9)
           --connections N     (64)   --instances N  of renew (1000)
-          --waiters N         of wake, crash, checks and soak (10000)
+          --waiters N         of wake, streams, crash, checks and soak (10000)
           --parked N          of park and tls (15000)
           --scale N           instances of scale and soak (100000)
           --full              a million of them, and three runs of each deploy

@@ -29,6 +29,19 @@ public struct HealthCheck: Sendable, Hashable {
             declaration: "\(target) \(options(interval, timeout, failures, successes))")
     }
 
+    /// A call of `grpc.health.v1.Health` that has to return `SERVING`. Needs nodes of 1.2.
+    ///
+    /// - Parameter target: a URL like `grpc://host:port/service`, or `grpcs://…` for TLS; nil for
+    ///   the whole server at the first such address of the instance.
+    public static func grpc(
+        _ target: String? = nil, interval: Duration = .seconds(10), timeout: Duration = .seconds(2),
+        failures: Int = 2, successes: Int = 1, verifiesCertificate: Bool = true
+    ) -> HealthCheck {
+        http(
+            target ?? "grpc", interval: interval, timeout: timeout, failures: failures,
+            successes: successes, verifiesCertificate: verifiesCertificate)
+    }
+
     /// Fails if no renewal has come for this long. The client renews three times as often.
     public static func ttl(_ time: Duration) -> HealthCheck {
         HealthCheck(declaration: "ttl=\(time.declared)")

@@ -11,7 +11,7 @@ package enum ClientCommands {
             subcommands: [
                 AppsCommand.self, FetchCommand.self, WatchCommand.self, BalanceCommand.self,
                 WhyCommand.self, NodesCommand.self, TopCommand.self, UpgradeCheckCommand.self,
-                DrainsCommand.self, DiffCommand.self, ExportCommand.self,
+                DrainsCommand.self, DiffCommand.self, ExportCommand.self, XDSBootstrapCommand.self,
             ]),
         CommandGroup(
             name: "Writing",

@@ -65,6 +65,8 @@ package enum Decoded {
     indirect case blocking(Watched, any BlockingQuery, AnyEncoder)
     /// The same as the other, with a warning in the log.
     indirect case logging(String, Decoded)
+    /// The same as the other, from a client that says why it has rejected its last response.
+    indirect case complaining(String, Decoded)
     /// A response that shows nothing of the registry, such as a file.
     case response(Response)
     /// The protocol's refusal of what this registry does not do. Clients may swallow it, so the

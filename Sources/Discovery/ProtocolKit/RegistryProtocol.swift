@@ -24,12 +24,16 @@ package protocol RegistryProtocol: Equatable, Sendable {
     /// Called on each event loop, at the start and after each reload. Only that loop uses the
     /// routes, so their decoders may share state without a lock.
     func routes(in context: ProtocolContext) -> [HTTPRoute]
+
+    /// The same for gRPC. By default none, and a port without any takes no HTTP/2.
+    func streamRoutes(in context: ProtocolContext) -> [StreamRoute]
 }
 
 extension RegistryProtocol {
     package static var listener: ListenerRole { .clients }
     package static var routingErrorHeaders: [HTTPHeader] { [] }
     package var listen: Endpoint? { nil }
+    package func streamRoutes(in context: ProtocolContext) -> [StreamRoute] { [] }
     package static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String] {
         []
     }

@@ -67,13 +67,23 @@ package struct Protocols: Equatable, Sendable {
     {
         let routes = all.map { $0.routes(in: context) }
         return listeners.map { audience in
-            let served = all.indices.filter {
-                audience == .protocol($0) || audience == .role(type(of: all[$0]).listener)
-            }
+            let served = served(to: audience)
             return Router(
                 served.flatMap { routes[$0] },
                 errorHeaders: served.flatMap { type(of: all[$0]).routingErrorHeaders },
                 row: counts.row)
+        }
+    }
+
+    /// For one loop: the gRPC methods of each listener.
+    func streamRoutes(for listeners: [Audience], in context: ProtocolContext) -> [[StreamRoute]] {
+        let routes = all.map { $0.streamRoutes(in: context) }
+        return listeners.map { served(to: $0).flatMap { routes[$0] } }
+    }
+
+    private func served(to audience: Audience) -> [Int] {
+        all.indices.filter {
+            audience == .protocol($0) || audience == .role(type(of: all[$0]).listener)
         }
     }
 }

@@ -52,11 +52,12 @@ extension SideBySideTests {
 
         @Test func `the sum of the weights fits into 32 bits`() throws {
             for host in ["a", "b", "c"] {
-                #expect(
-                    try node.register(host, [("metadata", #"{"weight":"2000000000"}"#)]).code == 0)
+                let address = ("addrs", "http://[::\(host)]:80")
+                let weight = ("metadata", #"{"weight":"2000000000"}"#)
+                #expect(try node.register(host, [address, weight]).code == 0)
             }
             #expect(
-                try endpoints(ask("demo.app")).first == "sh001/1999999998 10.0.0.1:80/666666666")
+                try endpoints(ask("demo.app")).first == "sh001/1999999998 ::a:80/666666666")
         }
 
         @Test func `a request is held, and gets 304 before Envoy gives up`() throws {
@@ -67,7 +68,7 @@ extension SideBySideTests {
             var status = 0
             let time = try seconds { status = try post("demo.app", version: version).status }
             #expect(time >= 0.3 && status == 304)
-            #expect(try node.register("b").code == 0)
+            #expect(try node.register("b", [("addrs", "http://10.0.0.2:80")]).code == 0)
             #expect(try endpoints(post("demo.app", version: version).json).count == 2)
         }
 

@@ -8,6 +8,7 @@ import Testing
 
 @testable import DiscoveryConsul
 @testable import DiscoveryDNS
+@testable import DiscoveryEnvoy
 @testable import DiscoveryEureka
 @testable import DiscoveryServer
 
@@ -41,6 +42,34 @@ import Testing
             if try take(input) { accepted += 1 }
         }
         #expect(accepted > rounds / 50 && accepted < rounds, "\(seed)")
+    }
+
+    @Test func `damaged requests of xDS give subscriptions and whole responses, or a reason`()
+        throws
+    {
+        let node = XDSMessages.node(zone: "z", metadata: ["discovery.env": "uat"])
+        let samples = [XDSMessages.listener, XDSMessages.cluster, XDSMessages.endpoints].map {
+            XDSMessages.request(
+                $0, ["a", "e/b?scheme=x", "*"], node: node, version: "9", error: "no")
+        }
+        let response = Response(ResponseHead(resourcesOf: 7, digest: 1), SharedBody([UInt8]()))
+        try fuzz(samples) { input in
+            let stream = AggregatedStream(.init(context.node))
+            do throws(Rejection) {
+                var open: Set<[UInt8]> = []
+                for message in [input] + samples {
+                    let request = try stream.decode(message.span)
+                    open = open.subtracting(request.ended).union(request.begun.map(\.name))
+                    for each in request.begun { _ = stream.take(response, for: each.name) }
+                }
+                let messages = Array(AnyIterator(stream.nextMessage).prefix(20))
+                #expect((4...5).contains(messages.count) && open.count == 3, "\(seed)")
+                return true
+            } catch {
+                #expect(!error.message.isEmpty)
+                return false
+            }
+        }
     }
 
     /// Registers at a node, and reads the app in every form.

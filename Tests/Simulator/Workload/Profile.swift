@@ -58,6 +58,13 @@ struct Profile {
         Profile(probe: Probe(interval: 2, timeout: 1), ttl: 12, isPermanent: true, isSteady: true),
     ]
 
+    /// The same, but a flaky service is asked by gRPC's health protocol instead of HTTP.
+    var overGRPC: Profile {
+        var profile = self
+        if service == .flaky, probe?.target == "/health" { profile.probe?.target = "grpc" }
+        return profile
+    }
+
     var declared: [InstanceContent.Entry] {
         let check = probe.map {
             "\($0.target) interval=\($0.interval)s timeout=\($0.timeout)s failures=\($0.failures) "

@@ -7,8 +7,8 @@ struct DeclarationOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Health check that the registry makes: a URL with http, https or tcp, a path like \
-            /health, tcp for the first address, or ttl=30s. Options may follow: \
+            Health check that the registry makes: a URL with http, https, grpc, grpcs or tcp, a \
+            path like /health, grpc or tcp for the first address, or ttl=30s. Options may follow: \
             "/health interval=5s timeout=1s failures=3". Repeat the flag for each check.
             """, valueName: "target"))
     var check: [String] = []

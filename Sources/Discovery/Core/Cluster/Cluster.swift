@@ -102,6 +102,9 @@ struct Cluster {
         }
     }
 
+    /// Whether every other node has said that it knows all kinds of checks.
+    var knowsAllChecks: Bool { others.allSatisfy { peers[$0].capabilities.contains(.witness) } }
+
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 
     /// Whether this node calls a peer in vain.

@@ -1,8 +1,9 @@
-/// One run of a TCP or HTTP check. The owner of the `Node` reports the result exactly once: by
+/// One run of a check that is no TTL. The owner of the `Node` reports the result exactly once: by
 /// `Input.checked` with the same `id`.
 package struct CheckRun: Sendable {
     /// A text continues the name of the check: "refuses connections".
     package enum Result: Equatable, Sendable {
+        /// A port accepts, or a service of gRPC is serving.
         case connected
         case status(Int)
         /// The service has answered with a redirect that says nothing of its health.

@@ -14,12 +14,12 @@ extension Check {
     private static let standInStart = "http://0/1.2/"
     private static let standInOptions = "interval=1h failures=100 successes=100"
 
-    /// The text that declares this TCP or HTTP check.
+    /// The text that declares this check, unless it is a TTL.
     package var declaration: String {
         let target = "\(kind.rawValue)://\(authority)\(path)"
         // Release 1.1 expects the name of the host in a certificate.
         let hasOtherName = serverName != nil || (alias != nil && verifiesCertificate)
-        if isUnsafe || shakesHands || (kind == .https && hasOtherName) {
+        if isUnsafe || shakesHands || isGRPC || (kind == .https && hasOtherName) {
             let options = (plainOptions + enclosedOptions).joined(separator: ",")
             return "\(Self.standInStart)\(options)/\(target) \(Self.standInOptions)"
         }
@@ -49,6 +49,20 @@ extension Check {
         if let serverName { words.append("server_name=\(serverName)") }
         if shakesHands { words.append("tls") }
         return words + (hasBody ? ["body"] : [])
+    }
+
+    /// Stand-ins for the gRPC checks that these entries declare plainly, which release 1.1 cannot
+    /// read. A malformed entry stays, so that the client is told what it has written.
+    static func standIns(for entries: [InstanceContent.Entry], addresses: [[UInt8]])
+        -> [InstanceContent.Entry]
+    {
+        entries.compactMap { entry in
+            guard !entry.value.starts(with: standInStart.utf8),
+                let check = Declarations(metadata: [entry], addresses: addresses).checks.first,
+                check.isGRPC
+            else { return nil }
+            return InstanceContent.Entry(key: entry.key, value: Array(check.declaration.utf8))
+        }
     }
 
     /// Nil if the target is no stand-in.

@@ -1,7 +1,7 @@
 /// A health check that an instance declares. Durations are nanoseconds.
 package struct Check: Equatable, Sendable {
     package enum Kind: String, Sendable {
-        case tcp, http, https
+        case tcp, http, https, grpc, grpcs
         /// Fails while the last renewal is older than `interval`.
         case ttl
     }
@@ -20,7 +20,7 @@ package struct Check: Equatable, Sendable {
     /// A name or an IP address, in lower case.
     package var host = ""
     package var port: UInt16 = 0
-    /// With the query.
+    /// With the query. For gRPC, a slash and the name of the service.
     package var path = ""
     package var interval = 10 * Duration.second
     package var timeout = 2 * Duration.second
@@ -40,7 +40,7 @@ package struct Check: Equatable, Sendable {
     package var shakesHands = false
     /// Whether the request has a body; see `CheckHeader.bodyName`.
     package var hasBody = false
-    /// Whether release 1.1 reads a stand-in in place of the check; see `Check+Envelope.swift`.
+    /// Whether release 1.1 cannot make the check, and needs a stand-in; see `Check+Envelope.swift`.
     var hasStandIn = false
     /// Whether crash detection has added the check; see `CheckScheduler+Ports.swift`.
     var isImplicit = false
@@ -50,8 +50,9 @@ package struct Check: Equatable, Sendable {
     static let callerAliases = ["127.0.0.1", "::1", "0.0.0.0", "::"]
 
     package var isHTTP: Bool { kind == .http || kind == .https }
-    package var usesTLS: Bool { kind == .https || shakesHands }
-    package var sendsBytes: Bool { isHTTP || shakesHands }
+    package var isGRPC: Bool { kind == .grpc || kind == .grpcs }
+    package var usesTLS: Bool { kind == .https || kind == .grpcs || shakesHands }
+    package var sendsBytes: Bool { isHTTP || isGRPC || shakesHands }
     /// Whether the check could change something, so that a client could use a node to stop other
     /// services. To a server of a protocol with lines, a body is any command.
     package var isUnsafe: Bool { hasBody || !Self.safeMethods.contains(method) }
@@ -124,7 +125,7 @@ package struct Malformed: Error {
 extension Check {
     static let bytesMax = 1_024
 
-    /// `addresses`: those of the instance, to which the targets `tcp` and `/path` refer.
+    /// `addresses`: those of the instance, to which the targets `tcp`, `grpc` and `/path` refer.
     init(_ text: [UInt8], addresses: [[UInt8]]) throws(Malformed) {
         if text.count > Self.bytesMax { throw Malformed("more than \(Self.bytesMax) bytes") }
         let words = text.split { $0 == 0x20 || (0x09...0x0D).contains($0) }
@@ -140,6 +141,7 @@ extension Check {
             return
         }
         self = try Self.read(target, addresses)
+        hasStandIn = isGRPC
         for word in words.dropFirst() { try set(word) }
         try readFragment(of: target)
     }
@@ -151,17 +153,25 @@ extension Check {
             }
             return try check(.tcp, at: url, path: [])
         }
+        if target.elementsEqual("grpc".utf8) {
+            for url in addresses.compactMap(URLParts.init) {
+                guard let kind = kind(of: url), Check(kind: kind).isGRPC else { continue }
+                return try check(kind, at: url, path: [])
+            }
+            throw Malformed("grpc needs a grpc:// or grpcs:// address with a port in addrs")
+        }
         if target.first == UInt8(ascii: "/") {
             for url in addresses.compactMap(URLParts.init) {
-                guard let kind = kind(of: url), kind != .tcp else { continue }
+                guard let kind = kind(of: url), Check(kind: kind).isHTTP else { continue }
                 return try check(kind, at: url, path: target.prefix { $0 != UInt8(ascii: "#") })
             }
             throw Malformed("a path needs an http:// or https:// address in addrs")
         }
         guard let url = URLParts(target), let kind = kind(of: url) else {
             throw Malformed(
-                "the check must begin like http://host:port/path, tcp://host:port, /path, tcp or "
-                    + "ttl=30s, got \(Malformed.quote(target))")
+                "the check must begin like http://host:port/path, grpc://host:port/service, "
+                    + "tcp://host:port, /path, grpc, tcp or ttl=30s, got \(Malformed.quote(target))"
+            )
         }
         if url.hasUser { throw Malformed("a URL must have no password: consumers see metadata") }
         if kind == .tcp, url.path.count > 1 { throw Malformed("a tcp check has no path") }
@@ -209,13 +219,13 @@ extension Check {
             }
             if name == "failures" { failures = count } else { successes = count }
         case "verify":
-            guard kind == .https, let flag = Bool(text) else {
-                throw Malformed("verify must be true or false, and is only for https")
+            guard kind == .https || kind == .grpcs, let flag = Bool(text) else {
+                throw Malformed("verify must be true or false, and is only for https and grpcs")
             }
             verifiesCertificate = flag
         case "method":
             guard isHTTP, Self.safeMethods.contains(text) else {
-                throw Malformed("method must be GET, HEAD or OPTIONS, and is not for tcp")
+                throw Malformed("method must be GET, HEAD or OPTIONS, and is only for http")
             }
             method = text
         case "initial":

@@ -68,6 +68,7 @@ extension Node {
                             + "together with what is stored already"))
             }
             content = content.withoutDrainMark
+            if request.sender.isClient, settings.isHealthAware { content = withStandIns(content) }
             var state = Record.State(
                 content: content, status: change.status ?? old.ownStatus,
                 registered: old.registered, upSince: old.upSince)

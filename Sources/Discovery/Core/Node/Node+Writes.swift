@@ -60,8 +60,8 @@ extension Node {
         let version = step.nextVersion(
             after: old?.version, cancelled, removals.evictionVersion(of: key, at: step.now))
         var state = Record.State(
-            content: registration.content, status: registration.status, registered: step.wall,
-            upSince: old?.upSince ?? step.wall)
+            content: mayDeclare ? withStandIns(registration.content) : registration.content,
+            status: registration.status, registered: step.wall, upSince: old?.upSince ?? step.wall)
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
         let hasOrders = mayDeclare || (!orders.isEmpty && settings.isHealthAware)
@@ -95,6 +95,15 @@ extension Node {
             carryOutCheckActions(in: &step)
         }
         return nil
+    }
+
+    /// The content of a client's write as all nodes of the cluster can read it.
+    func withStandIns(_ content: InstanceContent) -> InstanceContent {
+        guard content.hasReservedKey, !cluster.knowsAllChecks else { return content }
+        let parts = content.unpacked
+        let standIns = Check.standIns(for: parts.metadata, addresses: parts.addrs)
+        if standIns.isEmpty { return content }
+        return settings.withinLimit(content.merging(standIns, keepsOld: true)) ?? content
     }
 
     /// A register with a basis is a `set` to other nodes: it yields to a cancel or a register that

@@ -6,6 +6,10 @@ package enum ProbeOutcome: Equatable, Sendable {
     case open
     /// `location`: the value of that header.
     case status(Int, location: [UInt8]? = nil)
+    /// The response to a gRPC call.
+    case message([UInt8])
+    /// The status of a gRPC call, other than 0.
+    case callFailed(Int)
     /// The host has answered with a reset, as it does if nothing listens.
     case refused
     /// What accepts connections fails at TLS or HTTP.
@@ -17,11 +21,27 @@ package enum ProbeOutcome: Equatable, Sendable {
     case notTried(reason: String)
 }
 
-/// A request of which only the head of the response matters.
+/// What a probe sends.
 package struct ProbeRequest: Sendable {
-    let bytes: [UInt8]
-    let isHEAD: Bool
+    enum Content {
+        case http(bytes: [UInt8], isHEAD: Bool)
+        case grpc([HTTP2Field], message: [UInt8])
+    }
 
+    let content: Content
+
+    /// A gRPC call with one message.
+    package init(grpc path: String, at authority: String, usesTLS: Bool, message: [UInt8]) {
+        let fields = [
+            (":method", "POST"), (":scheme", usesTLS ? "https" : "http"), (":path", path),
+            (":authority", authority), ("content-type", GRPCMessage.contentType),
+            ("te", "trailers"), ("user-agent", "discovery-check"),
+        ]
+        content = .grpc(fields, message: message)
+    }
+
+    /// A request of HTTP/1.1, of whose response only the head matters.
+    ///
     /// Traps if a text would break the request apart. `body`: nil for no `Content-Length`.
     package init(
         method: String, target: String, headers: [(name: String, value: String)], body: [UInt8]?
@@ -30,7 +50,7 @@ package struct ProbeRequest: Sendable {
         let framing = body.map { [("Content-Length", "\($0.count)")] } ?? []
         let head = headLines(
             "\(method) \(target) HTTP/1.1", headers + framing + [("Connection", "close")])
-        (bytes, isHEAD) = (head + "\r\n".utf8 + (body ?? []), method == "HEAD")
+        content = .http(bytes: head + "\r\n".utf8 + (body ?? []), isHEAD: method == "HEAD")
     }
 }
 
@@ -55,15 +75,17 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     private var isIPv4 = false
     /// Read to its end if it is short: a close before that would reset the connection.
     private var reply: ProbeReply
+    /// In place of `reply`, for gRPC.
+    private var call: UnaryCall?
 
     fileprivate init(
         _ loop: EventLoop, _ request: ProbeRequest?, _ security: ProbeTLS?,
         completion: @escaping (ProbeOutcome) -> Void
     ) {
         (self.request, self.security, self.completion) = (request, security, completion)
-        reply = ProbeReply(
-            headBytesMax: Self.headBytesMax,
-            bodyBytesMax: request?.isHEAD == true ? 0 : Self.bodyBytesMax)
+        let bodyBytesMax =
+            if case .http(_, true)? = request?.content { 0 } else { Self.bodyBytesMax }
+        reply = ProbeReply(headBytesMax: Self.headBytesMax, bodyBytesMax: bodyBytesMax)
         super.init(loop)
     }
 
@@ -104,6 +126,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         guard let (authorities, host) = security else { return sendRequest() }
         tls = TLSSession(authorities, for: host, on: descriptor)
         if tls == nil { return finish(.notTried(reason: "out of memory")) }
+        if case .grpc? = request?.content { tls?.offerHTTP2() }
         stage = .shakingHands
         wake(when: .readable)
         shakeHands()
@@ -126,8 +149,18 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     }
 
     private func sendRequest() {
-        guard let bytes = request?.bytes else { return finish(.open) }
         stage = .reading
+        switch request?.content {
+        case nil: finish(.open)
+        case .http(let bytes, _): write(bytes)
+        case .grpc(let fields, let message):
+            call = UnaryCall(fields, message: message)
+            write(call?.output() ?? [])
+        }
+    }
+
+    private func write(_ bytes: [UInt8]) {
+        if bytes.isEmpty { return }
         wake(when: send(bytes.span) == .part ? [.readable, .writable] : .readable)
     }
 
@@ -139,6 +172,12 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
             finish(reply.outcome ?? .broken(reason: "the connection ends without a response"))
         case .bytes(let count):
             let inbox = unsafe loop.inbox
+            if let call {
+                call.read(unsafe inbox.span.extracting(..<count))
+                write(call.output())
+                if let outcome = call.outcome { finish(outcome) }
+                return
+            }
             reply.read(unsafe inbox.span.extracting(..<count))
             if reply.isComplete, let outcome = reply.outcome { return finish(outcome) }
             if case .status(300..<400, .some)? = reply.outcome, case .until(let end) = timeLimit {

@@ -12,6 +12,7 @@ extension Connection {
 
     /// Closes to make room for others. A client that waits for its reply is told why.
     func giveUp(_ sentence: String) {
+        if let streams { return streams.hangUp(sentence, isFault: false) }
         if isAsked { tellDelegate() }
         if isAsked || isWaiting { turnAway(sentence) }
         close()

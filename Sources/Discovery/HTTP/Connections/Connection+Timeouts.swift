@@ -28,6 +28,7 @@ extension Connection {
             LoopLog.limitReached("a reply is read too slowly", by: source)
             close()
         case .postponed: parseOrQueue()
+        case .multiplexed: streams?.review()
         // The client waits for the server.
         case .queued, .answering, .parked, .closed: break
         }

@@ -2,36 +2,7 @@ internal import Glibc
 
 /// One connection from a client: its socket, and how far the present request and reply have got.
 /// Loop thread only. Owned by `EventLoop.connections` until it is closed.
-///
-/// ```
-///            a whole request       the turn ends
-///  reading ─────────────────▶ answering ─────▶ parked
-///   ▲  └─ a large one ─▶ queued ─┘  │            │     reply
-///   │  all of it is sent            ▼            ▼
-///   └──────────────────────────── writing ◀──────┘
-///
-///  answering ◀──▶ postponed
-///  reading ── a violation ──▶ lingering        any state ──▶ closed
-/// ```
 @safe final class Connection: Socket {
-    enum State {
-        /// A request is awaited, or the rest of one. In a busy turn the rest waits in line.
-        case reading
-        /// A whole request waits in line; see `EventLoop.serveLines`.
-        case queued
-        /// The delegate wants the request again in a second.
-        case postponed
-        /// A request has arrived in this turn.
-        case answering
-        /// The request is held unanswered beyond its turn.
-        case parked
-        /// The socket has not taken the whole reply yet.
-        case writing
-        /// The request was refused. Further bytes are thrown away until the client closes.
-        case lingering
-        case closed
-    }
-
     let listener: Listener
     let source: SourceAddress
     let clientBits: (high: UInt64, low: UInt64)
@@ -48,6 +19,7 @@ internal import Glibc
         unsafe SocketAddress.written { unsafe getpeername(descriptor, $0, $1) }?.host ?? ""
 
     private var partial: PartialRequest?
+    private(set) var streams: StreamServer?
     /// Bytes that came after the request that is being answered. The frame guard has not seen them.
     private(set) var ahead: [UInt8] = []
     /// Memory that the delegate keeps for the request; see `EventLoop.setDelegateMemory`.
@@ -93,13 +65,15 @@ internal import Glibc
     // MARK: Reading
 
     override var joinsReadBatch: Bool {
-        isIdle && !isInBatch && !isEncrypted && ahead.isEmpty && !loop.isTurnFull
+        state == .reading && partial == nil && !isInBatch && !isEncrypted && ahead.isEmpty
+            && !loop.isTurnFull
     }
 
     override func ready() {
         switch state {
         case .reading where joinsReadBatch: read(mayBatch: true)
         case .writing: writeUnsent()
+        case .multiplexed: streams?.ready()
         case .reading where tls?.isShakingHands == true: awaitHandshakeStep()
         case .reading where !ahead.isEmpty:
             let bytes = ahead
@@ -133,6 +107,7 @@ internal import Glibc
         switch state {
         case .reading: readRequest(bytes)
         case .queued, .postponed, .parked: keepAhead(bytes)
+        case .multiplexed: streams?.take(bytes)
         default: drop(bytes.count)
         }
     }
@@ -143,7 +118,7 @@ internal import Glibc
         do throws(Violation) {
             if let partial { try partial.add(bytes) } else { try readNewRequest(bytes) }
         } catch {
-            return refuse(error)
+            return multiplex(partial?.bytes ?? Array(copying: bytes), orRefuse: error)
         }
         guard let partial else { return }
         defer { countOwn() }
@@ -155,6 +130,16 @@ internal import Glibc
         keepAhead(surplus.span)
         state = .queued
         parseOrQueue()
+    }
+
+    /// Looks for HTTP/2 only in what HTTP/1 refuses, so that it costs no request anything.
+    private func multiplex(_ bytes: [UInt8], orRefuse violation: Violation) {
+        guard lastReply == 0, bytes.starts(with: StreamServer.greeting),
+            loop.delegate?.servesStreams(on: listener.position) == true
+        else { return refuse(violation) }
+        (state, partial) = (.multiplexed, nil)
+        streams = StreamServer(self)
+        streams?.take(bytes.span)
     }
 
     /// Parses the whole request in `partial`. A costly one may wait in line first.
@@ -238,7 +223,7 @@ internal import Glibc
     // MARK: Fair shares
 
     /// Whether nothing is under way on the connection.
-    var isIdle: Bool { state == .reading && partial == nil }
+    var isIdle: Bool { state == .reading ? partial == nil : streams?.isIdle ?? false }
 
     /// How many requests the loop has taken since the last one of this connection.
     var age: UInt32 { loop.lastNumber &- number }
@@ -246,6 +231,7 @@ internal import Glibc
     /// Roughly the memory that closing this connection would free.
     var keptCount: Int {
         ownCount + (unsent?.sharedCount ?? 0) + (state == .parked ? delegateCount : 0)
+            + (streams?.unsentCount ?? 0)
     }
 
     /// Updates `ownCount`. Called where the memory may have grown, and at the end, but not for a
@@ -255,7 +241,7 @@ internal import Glibc
             state == .closed
             ? 0
             : (partial?.bytes.capacity ?? 0) + ahead.capacity + (unsent?.ownCount ?? 0)
-                + (tls?.byteCount ?? 0)
+                + (tls?.byteCount ?? 0) + (streams?.byteCount ?? 0)
         loop.connectionMemory?.add(count - ownCount)
         ownCount = count
     }
@@ -375,6 +361,7 @@ internal import Glibc
                 loop.delegate?.connectionEnded(watchID, byClient: byClient)
             }
         }
+        streams.take()?.close()
         loop.closed(self)
         state = .closed
         release()

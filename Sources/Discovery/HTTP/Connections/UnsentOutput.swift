@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// Bytes that a socket has not taken yet. Owned by its `Socket`; loop thread only.
+/// Bytes that a socket, or a stream on it, has not taken yet. Loop thread only.
 final class UnsentOutput {
     private var pieces: ArraySlice<SharedBody.Piece> = []
     /// How many bytes of the first piece are sent.
@@ -41,6 +41,15 @@ final class UnsentOutput {
             bytes += piece.bytes.prefix(Self.sendBytesMin - bytes.count)
         }
         return bytes
+    }
+
+    func moveFirst(_ movedCount: Int, to target: inout [UInt8]) {
+        let end = target.count + movedCount
+        while target.count < end, let first = pieces.first {
+            let part = first.bytes[offset...].prefix(end - target.count)
+            target += part
+            removeFirst(part.count)
+        }
     }
 
     func removeFirst(_ sentCount: Int) {

@@ -46,7 +46,9 @@ extension EventLoop {
     func serveLines() -> Bool {
         turnWork = limits.turnWorkMax / 2
         while !isTurnFull, let connection = overflow.next() {
-            if connection.state == .reading {
+            if let streams = connection.streams {
+                streams.read()
+            } else if connection.state == .reading {
                 connection.wake(when: .readable)
                 connection.read()
             } else {

@@ -26,6 +26,7 @@ extension EventLoop {
     private func closeQuiet() -> Bool {
         for case let connection? in connections
         where connection.state != .writing && connection.state != .lingering {
+            connection.streams?.hangUp(Self.stoppingSentence, isFault: false)
             connection.close()
         }
         return statistics.connectionsOpen > 0

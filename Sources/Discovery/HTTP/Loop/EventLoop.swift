@@ -43,6 +43,8 @@ internal import Glibc
     /// What counts towards `HTTPLimits.turnWorkMax` so far.
     var turnWork = 0
     var handshakes = HandshakeQueue()
+    /// See `StreamServer.flushSoon`.
+    var dueFlushes: [StreamServer] = []
     /// Connections to other hosts. Each serves one call at a time.
     var callPool: [CallAddress: [CallConnection]] = [:]
     var probes: [ObjectIdentifier: PortProbe] = [:]
@@ -129,6 +131,7 @@ internal import Glibc
         for action in handle.takeActions() { action(self) }
         runDeferred()
         delegate?.turnEnded(self)
+        if !dueFlushes.isEmpty { for server in exchange(&dueFlushes, with: []) { server.flush() } }
         for connection in turnRequests where connection.state == .answering { connection.park() }
         turnRequests.removeAll(keepingCapacity: true)
         turnWork = 0
@@ -136,7 +139,9 @@ internal import Glibc
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
         // Without a wake-up, work that is left would wait until a client sends something.
-        if !deferred.isEmpty || hasLinesLeft || !handshakes.isEmpty { handle.wake() }
+        if !deferred.isEmpty || hasLinesLeft || !handshakes.isEmpty || !dueFlushes.isEmpty {
+            handle.wake()
+        }
         statistics.turns &+= 1
         let end = nanoseconds(of: steadyClock)
         statistics.longestTurns.record(end &- monotonicNanoseconds, at: end)
@@ -207,6 +212,6 @@ internal import Glibc
         (alarm, connectionMemory, delegate, deferred) = (nil, nil, nil, [])
         // The queues may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), ConnectionShares())
-        (overflow, handshakes) = (FairQueue(), HandshakeQueue())
+        (overflow, handshakes, dueFlushes) = (FairQueue(), HandshakeQueue(), [])
     }
 }

@@ -10,6 +10,12 @@ package protocol LoopDelegate: AnyObject {
     /// or `EventLoop.ignore` before this turn ends.
     func received(_ message: Span<UInt8>, from sender: MessageSender)
 
+    /// Whether the listener at this position takes HTTP/2. By default none does.
+    func servesStreams(on listener: Int) -> Bool
+
+    /// A client has begun a gRPC call. Give the stream a handler, or finish it.
+    func opened(_ stream: GRPCStream, _ head: GRPCHead)
+
     /// The client of an unanswered request hung up, or the loop had to answer the request itself.
     /// The ticket is stale already: replying to it does nothing.
     func clientLeft(_ ticket: Ticket)
@@ -27,6 +33,8 @@ package protocol LoopDelegate: AnyObject {
 }
 
 extension LoopDelegate {
+    package func servesStreams(on listener: Int) -> Bool { false }
+    package func opened(_ stream: GRPCStream, _ head: GRPCHead) {}
     package func connectionEnded(_ id: UInt32, byClient: Bool) {}
     package func received(_ message: Span<UInt8>, from sender: MessageSender) {}
 }

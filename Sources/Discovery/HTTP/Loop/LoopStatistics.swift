@@ -24,6 +24,8 @@ package struct LoopStatistics: Sendable {
 
     /// Requests that are held beyond their turn at present.
     package var parked = 0
+    /// Streams of gRPC that are open at present.
+    package var streamsOpen = 0
 
     package var callsFailed = 0
     /// Present connections to other hosts, including those still being opened.

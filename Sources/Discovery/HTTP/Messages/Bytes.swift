@@ -72,6 +72,8 @@ extension Span<UInt8> {
 }
 
 extension Array<UInt8> {
+    init(copying bytes: Span<UInt8>) { self.init(capacity: bytes.count) { $0.write(bytes) } }
+
     mutating func append(_ bytes: Span<UInt8>) {
         unsafe bytes.withUnsafeBytes { unsafe append(contentsOf: $0) }
     }

@@ -14,7 +14,7 @@ package final class SharedBody: Sendable {
         private static let overhead = 112
 
         init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
-            bytes = Array(capacity: contents.count) { $0.write(contents) }
+            bytes = Array(copying: contents)
             self.memory = memory
             memory?.charge(bytes.count + Self.overhead)
         }

@@ -23,6 +23,14 @@ package struct Ticket: Hashable, Sendable {
     /// Nil for the ticket of a request.
     package var message: Int? { slot == Self.descriptorMax ? Int(number) : nil }
 
+    /// For one of the waits of a stream. The delegate chooses the number.
+    package init(loop: Int, wait: UInt32) {
+        self.init(loop: loop, descriptor: Self.descriptorMax - 1, number: wait)
+    }
+
+    /// Nil for the ticket of a request or a message.
+    package var wait: UInt32? { slot == Self.descriptorMax - 1 ? number : nil }
+
     /// Index of the loop that holds the request.
     package var loop: Int { Int(rawValue >> 56) }
 

@@ -41,6 +41,7 @@ package final class Certificate: Sendable {
     package init(chain: String, key: String, clients: ClientCheck = .none) throws(TLSProblem) {
         context = try unsafe TLSContext(TLS_server_method())
         validity = try context.load(chain: chain, key: key)
+        unsafe SSL_CTX_set_alpn_select_cb(context.pointer, discovery_ssl_choose_protocol, nil)
         let (authority, mode): (String, Int32)
         switch clients {
         case .none: return

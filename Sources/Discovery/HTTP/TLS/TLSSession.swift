@@ -31,6 +31,12 @@ internal import Glibc
 
     deinit { unsafe SSL_free(session) }
 
+    /// For the client's side, before the handshake. Servers of gRPC insist on this.
+    func offerHTTP2() {
+        let names = [2] + Array("h2".utf8)
+        _ = unsafe SSL_set_alpn_protos(session, names, UInt32(names.count))
+    }
+
     /// Goes on with the client's handshake, whenever there is something to read. Returns
     /// `.bytes(0)` when it is done.
     func shakeHands() -> Socket.Received {

@@ -60,14 +60,14 @@ struct ConsulCheck: Codable {
 
 extension ConsulCheck {
     private static let unsupported = [
-        "Args", "ScriptArgs", "Script", "DockerContainerID", "GRPC", "H2PING", "UDP", "OSService",
+        "Args", "ScriptArgs", "Script", "DockerContainerID", "H2PING", "UDP", "OSService",
         "AliasService", "AliasNode",
     ]
 
     init(_ object: ConsulObject, id: String) throws(Rejection) {
         if let key = Self.unsupported.first(where: object.has) {
             throw .unsupported(
-                "Invalid check: \(key) is not supported; TTL, HTTP and TCP checks are")
+                "Invalid check: \(key) is not supported; TTL, HTTP, TCP and GRPC checks are")
         }
         let start = try object.status("Status") ?? .critical
         self.init(
@@ -75,14 +75,16 @@ extension ConsulCheck {
             notes: try object.text("Notes").map(Self.shortened),
             removeAfter: try object.milliseconds("DeregisterCriticalServiceAfter"))
         let (ttl, interval) = (try object.milliseconds("TTL"), try object.milliseconds("Interval"))
-        if let ttl, interval == nil, !object.has("HTTP"), !object.has("TCP") {
+        let targets = ["HTTP", "TCP", "GRPC"].count(where: object.has)
+        if let ttl, interval == nil, targets == 0 {
             let length = DurationText.text(milliseconds: min(max(ttl, 1_000), 86_400_000))
             declaration = "ttl=\(length)"
             report = start == .passing ? nil : Report(start, output: nil)
             return
         }
-        guard let interval, ttl == nil, object.has("HTTP") != object.has("TCP") else {
-            throw Rejection("Invalid check: it needs either TTL, or Interval with HTTP or TCP")
+        guard let interval, ttl == nil, targets == 1 else {
+            throw Rejection(
+                "Invalid check: it needs either TTL, or Interval with HTTP, TCP or GRPC")
         }
         var probe = try ConsulProbe(object)
         let timeout = try object.milliseconds("Timeout") ?? 10_000
@@ -105,10 +107,10 @@ extension ConsulCheck {
 
 /// What entries show of the definition.
 extension ConsulCheck {
-    /// "ttl", "http" or "tcp"; empty without a declaration.
+    /// "ttl", "http", "grpc" or "tcp"; empty without a declaration.
     var type: String {
         if isTTL { return "ttl" }
-        return probe.map { $0.isHTTP ? "http" : "tcp" } ?? ""
+        return probe.map { $0.isHTTP ? "http" : $0.isGRPC ? "grpc" : "tcp" } ?? ""
     }
 
     /// As Go prints durations; empty for a TTL.
@@ -122,7 +124,7 @@ extension ConsulCheck {
             metadata: [
                 .init(key: Array(Declarations.checkKey.utf8), value: Array(declaration.utf8))
             ],
-            addresses: [Array("http://localhost".utf8)]
+            addresses: [Array("http://localhost".utf8), Array("grpc://localhost:1".utf8)]
         ).checks.first
     }
 

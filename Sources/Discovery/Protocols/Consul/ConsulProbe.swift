@@ -1,32 +1,44 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// What an HTTP or TCP check of Consul's calls, and what it sends.
+/// What an HTTP, TCP or gRPC check of Consul's calls, and what it sends.
 struct ConsulProbe {
     var check: Check
     /// With the password of the URL and the body: all that may be secret.
     private(set) var headers: [(name: String, value: String)] = []
 
     init(_ object: ConsulObject) throws(Rejection) {
-        let (http, tcp) = (try object.text("HTTP"), try object.text("TCP"))
-        let url = Array((http ?? "tcp://\(tcp ?? "")").utf8)
-        check = try Self.target(url, isHTTP: http != nil)
+        let url: [UInt8]
+        if let http = try object.text("HTTP") {
+            url = Array(http.utf8)
+            check = try Self.target(url, "HTTP must be a URL like http://host:80/path", \.isHTTP)
+        } else if let grpc = try object.text("GRPC") {
+            // The name of a service is any text, and no URL.
+            let escaped = grpc.flatMap { ["%": "%25", "#": "%23"][$0] ?? String($0) }
+            url = Array(
+                "\(try object.flag("GRPCUseTLS") ? "grpcs" : "grpc")://\(String(escaped))".utf8)
+            check = try Self.target(url, "GRPC must be host:port or host:port/service", \.isGRPC)
+        } else {
+            url = Array("tcp://\(try object.text("TCP") ?? "")".utf8)
+            check = try Self.target(url, "TCP must be host:port") { $0.kind == .tcp }
+        }
         if check.isHTTP {
             try readRequest(object)
             try readHeaders(object, url: url)
-        } else {
+        } else if check.kind == .tcp {
             check.shakesHands = try object.flag("TCPUseTLS")
         }
         // A redirect can lead a plain check to TLS.
         if check.sendsBytes { try readTLS(object) }
     }
 
-    private static func target(_ url: [UInt8], isHTTP: Bool) throws(Rejection) -> Check {
-        let rule = isHTTP ? "HTTP must be a URL like http://host:80/path" : "TCP must be host:port"
+    private static func target(_ url: [UInt8], _ rule: String, _ hasKind: (Check) -> Bool)
+        throws(Rejection) -> Check
+    {
         var cause = "it has a control character"
         do throws(Malformed) {
             let check = try Check(foreignURL: url)
-            if check.isHTTP != isHTTP {
+            if !hasKind(check) {
                 cause = "its scheme is \(check.kind.rawValue)"
             } else if url.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) {
                 return check

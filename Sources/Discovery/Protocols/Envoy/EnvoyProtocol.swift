@@ -4,7 +4,8 @@ package import DiscoveryProtocolKit
 package import DiscoveryShared
 internal import DiscoveryWire
 
-/// Envoy's endpoint discovery (EDS) over REST, as a long poll.
+/// xDS, the protocol of Envoy and gRPC: all resources on one gRPC stream (ADS), or endpoints alone
+/// over REST, as a long poll (EDS).
 package struct EnvoyProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
 
@@ -27,6 +28,14 @@ package struct EnvoyProtocol: RegistryProtocol {
         return settings.isEnabled ? [route] : []
     }
 
+    package func streamRoutes(in context: ProtocolContext) -> [StreamRoute] {
+        let defaults = AggregatedStream.Defaults(context.node)
+        let path =
+            "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
+        let route = StreamRoute("envoy/ads", path) { AggregatedStream(defaults) }
+        return settings.isEnabled ? [route] : []
+    }
+
     private static func decode(
         _ request: borrowing Request, _ node: NodeSettings, _ batch: inout Batch
     ) throws(Rejection) -> Decoded {
@@ -39,32 +48,19 @@ package struct EnvoyProtocol: RegistryProtocol {
         guard names.count == 1, let name = names[0].textIfAny else {
             throw Rejection("resource_names must have one name, like [ENV/]APPID[?scheme=grpc]")
         }
-        let (app, scheme) = try resource(name, env: node.env)
+        let resource = try ResourceName(Array(name.utf8), env: Array(node.env.utf8))
         let locality = body["node"]["locality"]["zone"].text
         let zone = try Parameters([("zone", locality.isEmpty ? node.zone : locality)]).name("zone")
         let known = max(0, Int64(version) ?? 0)
-        let apps = batch.store(apps: [(app, known)])
+        let apps = batch.store(apps: [(resource.app, known)])
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
-        return .operation(
+        let choice = EndpointChoice(zone: zone, scheme: resource.scheme.map { .only($0) } ?? .any)
+        let read = Decoded.operation(
             .query(Query(.apps(apps), wait: wait)),
-            AnyEncoder(LoadAssignment(name: name, scheme: scheme, zone: zone, known: known)))
-    }
-
-    private static func resource(_ name: String, env: String) throws(Rejection)
-        -> (app: AppKey, scheme: String?)
-    {
-        let path = name.prefix { $0 != "?" }
-        let (option, prefix) = (name[path.endIndex...], "?scheme=")
-        guard option.isEmpty || option.hasPrefix(prefix) && (9...64).contains(option.utf8.count)
-        else {
-            throw Rejection("a resource's name may end in ?scheme=NAME, but in no other option")
-        }
-        let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(
-            String.init)
-        let key = Parameters([
-            ("env", parts.count == 2 ? parts[0] : env), ("appid", parts.last ?? ""),
-        ])
-        return (try key.app(), option.isEmpty ? nil : option.dropFirst(prefix.count).lowercased())
+            AnyEncoder(LoadAssignment(name: name, choice: choice, known: known)))
+        guard let error = [body["error_detail"], body["errorDetail"]].first(where: { $0 != .null })
+        else { return read }
+        return .complaining("\(XDS.Kind.endpoints.rawValue): \(error["message"].text)", read)
     }
 
     /// Most of the time that Envoy waits for a response: a second unless it says otherwise.

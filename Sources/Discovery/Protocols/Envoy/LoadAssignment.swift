@@ -1,16 +1,15 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 
-/// Writes what `balance` gives a caller in `zone` as a `ClusterLoadAssignment`.
-///
-/// A locality's weight is the sum of those of its endpoints. So the shares are right whether or not
-/// Envoy balances by locality.
+/// Writes the endpoints of a caller as a `ClusterLoadAssignment` in JSON, for EDS over REST.
 struct LoadAssignment: ResponseEncoder {
+    /// Where Envoy's subsets look for metadata.
+    static let metadataNamespace = "envoy.lb"
+
     /// The resource's name, exactly as Envoy has asked for it.
     let name: String
-    /// Nil: an instance's first address with an IP.
-    let scheme: String?
-    let zone: [UInt8]
+    let choice: EndpointChoice
     /// The version that Envoy has; 0 if none.
     let known: Int64
 
@@ -24,43 +23,25 @@ struct LoadAssignment: ResponseEncoder {
         if known > 0, view.latest == known {
             return StatusEncoder().encode(.unchanged, into: &body)
         }
-        let rows = view.balanced(for: zone) { address(of: InstanceFacts($0)) != nil }.rows
-        // Envoy refuses weights whose sum does not fit into 32 bits.
-        let divisor = rows.reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
-        var localities: [Locality] = []
-        for row in rows {
-            let facts = InstanceFacts(row.instance)
-            guard let address = address(of: facts) else { continue }
-            if localities.last?.locality["zone"] != facts.zone {
-                localities.append(Locality(locality: ["region": facts.region, "zone": facts.zone]))
-            }
-            localities[localities.count - 1].add(facts, at: address, max(1, row.weight / divisor))
-        }
+        let groups = choice.localities(of: view).map(Group.init)
         body.append(
             json: DiscoveryResponse(
                 versionInfo: "\(view.latest)",
-                resources: [Resource(clusterName: name, endpoints: localities)]))
+                resources: [Resource(clusterName: name, endpoints: groups)]))
         return Self.head
-    }
-
-    /// One host name would make Envoy refuse the whole list.
-    private func address(of facts: InstanceFacts) -> InstanceFacts.Address? {
-        facts.addresses.first { $0.isIP && (scheme == nil || $0.scheme == scheme) }
     }
 }
 
 private struct DiscoveryResponse: Encodable {
     let versionInfo: String
     let resources: [Resource]
-    let typeUrl = Resource.typeURL
+    let typeUrl = XDS.Kind.endpoints.typeURL
 }
 
 private struct Resource: Encodable {
-    static let typeURL = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
-
-    let type = Self.typeURL
+    let type = XDS.Kind.endpoints.typeURL
     let clusterName: String
-    let endpoints: [Locality]
+    let endpoints: [Group]
 
     enum CodingKeys: String, CodingKey {
         case type = "@type"
@@ -68,7 +49,7 @@ private struct Resource: Encodable {
     }
 }
 
-private struct Locality: Encodable {
+private struct Group: Encodable {
     struct SocketAddress: Encodable {
         let address: String
         let portValue: UInt16
@@ -87,19 +68,21 @@ private struct Locality: Encodable {
     }
 
     let locality: [String: String]
-    private var loadBalancingWeight: Int64 = 0
-    private var lbEndpoints: [Member] = []
+    let priority: Int
+    let loadBalancingWeight: Int64
+    let lbEndpoints: [Member]
 
-    init(locality: [String: String]) { self.locality = locality }
-
-    /// The metadata goes where Envoy's subsets look for it.
-    mutating func add(_ facts: InstanceFacts, at address: InstanceFacts.Address, _ weight: Int64) {
-        let socket = SocketAddress(address: address.host, portValue: address.port)
-        loadBalancingWeight += weight
-        lbEndpoints.append(
-            Member(
-                endpoint: Endpoint(hostname: facts.hostname, address: ["socketAddress": socket]),
-                loadBalancingWeight: weight,
-                metadata: ["filterMetadata": ["envoy.lb": Dictionary(facts.metadata) { $1 }]]))
+    init(_ group: Locality) {
+        locality = ["region": group.region, "zone": group.zone, "subZone": "\(group.weight)"]
+        (priority, loadBalancingWeight) = (group.priority, group.totalWeight)
+        lbEndpoints = group.endpoints.map { each in
+            let socket = SocketAddress(address: each.host.description, portValue: each.port)
+            let metadata = Dictionary(each.facts.metadata) { $1 }
+            return Member(
+                endpoint: Endpoint(
+                    hostname: each.facts.hostname, address: ["socketAddress": socket]),
+                loadBalancingWeight: group.weight,
+                metadata: ["filterMetadata": [LoadAssignment.metadataNamespace: metadata]])
+        }
     }
 }

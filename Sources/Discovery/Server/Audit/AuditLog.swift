@@ -13,11 +13,13 @@ final class AuditLog: Sendable {
     enum Topic: String {
         case refusedReads = "refused reads"
         case refusedWrites = "refused writes"
+        case complaints = "rejected responses"
         case sets
         case moreHosts = "lines with further hosts of sets"
         case drains
     }
 
+    private let complaints = Atomic<UInt64>(0)
     private let nextAddressWarning = Atomic(Int64.min)
     private let nextHeaderWarning = Atomic(Int64.min)
 
@@ -86,6 +88,14 @@ final class AuditLog: Sendable {
         logger.warning("\(sentence)")
         note(sentence)
     }
+
+    func noteComplaint(_ sentence: String, _ source: SourceAddress) {
+        complaints.add(1, ordering: .relaxed)
+        noteRefusal(sentence, .complaints, from: source)
+    }
+
+    /// The responses that clients have rejected since the start.
+    var complaintCount: UInt64 { complaints.load(ordering: .relaxed) }
 
     /// Notes that a request was refused for its `Origin` or its `Host`; see `WebPages`.
     func noteWebPage(_ request: borrowing Request, isWrite: Bool) {

@@ -136,6 +136,9 @@ final class Gateway {
             context.audit.noteRefusal(
                 "\(message) (from \(request.remoteAddress))", .refusedWrites, from: request.source)
             return try admit(next, of: request, entry, &entered, &batch)
+        case .complaining(let reason, let next):
+            context.noteComplaint(reason, of: request.remoteAddress, from: request.source)
+            return try admit(next, of: request, entry, &entered, &batch)
         case .response(let response): return .served(response)
         case .unsupported(let message, let response):
             context.audit.noteRefusal(

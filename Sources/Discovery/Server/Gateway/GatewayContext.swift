@@ -1,5 +1,6 @@
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
+internal import DiscoveryWire
 
 /// What the gateways of all loops share.
 struct GatewayContext: Sendable {
@@ -25,4 +26,10 @@ struct GatewayContext: Sendable {
     /// One for each loop.
     let counts: [RequestCounts]
     let rates: [ClientRates]
+
+    /// Logs and counts that a client has rejected a response.
+    func noteComplaint(_ reason: String, of address: String, from source: SourceAddress) {
+        let shown = Message.shown(String(reason.unicodeScalars.prefix(300)))
+        audit.noteComplaint("a client has rejected a response: \(shown) (from \(address))", source)
+    }
 }

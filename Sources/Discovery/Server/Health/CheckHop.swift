@@ -30,6 +30,7 @@ struct CheckHop {
 
     /// Nil for a TCP check.
     var request: ProbeRequest? {
+        if check.isGRPC { return GRPCHealth.request(for: check) }
         guard check.isHTTP else { return nil }
         let usual = [
             ("Host", check.hostHeader), ("User-Agent", "discovery-check"), ("Accept", "*/*"),

@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 
-/// Carries out the node's TCP and HTTP checks, which Core bounds in number and rate. Used on the
+/// Carries out the node's network checks, which Core bounds in number and rate. Used on the
 /// first loop's thread only.
 final class CheckRunner {
     /// A run on its way.
@@ -133,6 +133,8 @@ final class CheckRunner {
             case .status(let code, let location) where (300..<400).contains(code):
                 follow(code, to: location, flight, until: deadline)
             case .status(let code, _): finish(flight, .status(code))
+            case .message(let message): finish(flight, GRPCHealth.result(of: message))
+            case .callFailed(let status): finish(flight, GRPCHealth.result(ofStatus: status))
             case .broken(let reason): finish(flight, .failed("fails: \(reason)"))
             case _ where !rest.isEmpty && (outcome != .timedOut || flight.deadline == nil):
                 call(rest, flight, tls)

@@ -58,7 +58,8 @@ final class Prober {
             switch state {
             case .open: .open
             case .refused: .refused(port: target.port)
-            case .status, .broken, .timedOut, .unreachable, .notTried: .unknown
+            case .status, .message, .callFailed, .broken, .timedOut, .unreachable, .notTried:
+                .unknown
             }
         if loop.monotonicNanoseconds >= recentEnd {
             (recent, recentEnd) = ([:], loop.monotonicNanoseconds + Self.reuseNanoseconds)

@@ -108,12 +108,7 @@ struct Daemon {
             identity: configuration.identity, queue: queue, counts: counts, services: services,
             reloader: reloader, log: log, libevent: LoopLog.libeventVersion)
         let large = LargeResponses(memory: memory) { response, ticket in
-            loops[ticket.loop].tell { driver in
-                guard let response else {
-                    return driver.gateway.deliver(Responder.outOfMemory, to: ticket)
-                }
-                driver.gateway.deliver(response, to: ticket)
-            }
+            loops[ticket.loop].tell { $0.deliver(large: response, to: ticket) }
         }
         let gateway = GatewayContext(
             protocols: configuration.protocols,

@@ -160,6 +160,8 @@ struct MetricsPage: Sendable {
             text.gauge(
                 "discovery_connections", help: "Open connections.", labels: label,
                 loop.connectionsOpen)
+            text.gauge(
+                "discovery_streams", help: "Open gRPC streams.", labels: label, loop.streamsOpen)
             text.counter(
                 "discovery_connections_accepted_total", help: "Accepted connections.",
                 labels: label, UInt64(loop.connectionsAccepted))
@@ -293,6 +295,10 @@ struct MetricsPage: Sendable {
             help: "Requests over limits.client_requests_per_second. They wait for a second if "
                 + "limits.client_mode = enforce.",
             services.rates.reduce(0) { $0 + $1.lateTotal })
+        text.counter(
+            "discovery_xds_rejections_total",
+            help: "Responses that Envoy or gRPC has rejected. The log has their reasons.",
+            services.audit.complaintCount)
     }
 
     private func writeReload(_ text: inout PrometheusText) {

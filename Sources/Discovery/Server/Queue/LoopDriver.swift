@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 /// Collects the inputs of a loop's turn, runs them on the node's queue, and hands out what comes
@@ -18,6 +19,7 @@ final class LoopDriver: LoopDelegate {
     static let callingLoop = 0
 
     let gateway: Gateway
+    private let streams: StreamGateway
     let messages: MessageGateway?
     /// Only `callingLoop` has these three.
     let caller: PeerCaller?
@@ -36,6 +38,7 @@ final class LoopDriver: LoopDelegate {
         self.loop = loop
         self.context = context
         gateway = Gateway(loop: loop, context: context.gateway)
+        streams = StreamGateway(loop: loop, context: context.gateway)
         messages = loop.index == 0 ? MessageGateway(loop: loop, context: context.gateway) : nil
         caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
         prober = loop.index == Self.callingLoop ? Prober(loop: loop) : nil
@@ -49,6 +52,10 @@ final class LoopDriver: LoopDelegate {
     func received(_ message: Span<UInt8>, from sender: MessageSender) {
         messages?.receive(message, from: sender, into: &turn.batch)
     }
+
+    func servesStreams(on listener: Int) -> Bool { streams.serves(listener) }
+
+    func opened(_ stream: GRPCStream, _ head: GRPCHead) { streams.open(stream, head) }
 
     func clientLeft(_ ticket: Ticket) {
         gateway.clientLeft(ticket)
@@ -83,10 +90,12 @@ final class LoopDriver: LoopDelegate {
             gateway.dropAbandoned(from: &turn.batch)
         }
         messages?.resume(into: &turn.batch)
+        if !streams.isQuiet { streams.resume(into: &turn.batch) }
         if !turn.batch.inputs.isEmpty { runTurn(at: now) }
         turn.removeAll()
         gateway.turnEnded()
         messages?.turnEnded()
+        if !streams.isQuiet { streams.turnEnded() }
     }
 
     private func runTurn(at now: Moment) {
@@ -106,11 +115,22 @@ final class LoopDriver: LoopDelegate {
             for delivery in deliveries {
                 if let number = delivery.ticket.message {
                     messages?.deliver(delivery.outcome, toMessage: number)
+                } else if let number = delivery.ticket.wait {
+                    streams.deliver(delivery.outcome, toWait: number)
                 } else {
                     gateway.deliver(delivery.outcome, to: delivery.ticket)
                 }
             }
         }
+    }
+
+    /// Takes a response of `LargeResponses`; nil if the memory has run out.
+    func deliver(large response: Response?, to ticket: Ticket) {
+        guard let response else {
+            return deliver([Turn.Delivery(ticket: ticket, outcome: Responder.outOfMemory)])
+        }
+        guard let number = ticket.wait else { return gateway.deliver(response, to: ticket) }
+        streams.deliver(response, toWait: number)
     }
 
     /// Starts the errands, or hands them to the loop that does.
@@ -141,6 +161,7 @@ final class LoopDriver: LoopDelegate {
     /// Takes the settings that can change while the node runs.
     func take(_ configuration: Configuration) {
         gateway.reconfigure(configuration)
+        streams.reconfigure(configuration)
         messages?.reconfigure(configuration)
         // The first loop also changes what all loops share.
         caller?.reconfigure(configuration)

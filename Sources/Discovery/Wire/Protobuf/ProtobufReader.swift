@@ -3,17 +3,17 @@
 ///
 /// Each step consumes bytes or throws, and unknown fields are skipped without a look inside. So
 /// time and depth are bounded, whatever the bytes are.
-struct ProtobufReader {
+package struct ProtobufReader {
     private var position: Int
     private let end: Int
 
-    init(_ range: Range<Int>) { (position, end) = (range.lowerBound, range.upperBound) }
+    package init(_ range: Range<Int>) { (position, end) = (range.lowerBound, range.upperBound) }
 
     var isAtEnd: Bool { position == end }
 
     /// The next field that `Field` knows; nil at the end of the message.
     @inline(__always)
-    mutating func next<Field: ProtobufField>(
+    package mutating func next<Field: ProtobufField>(
         _ fields: Field.Type, _ bytes: Span<UInt8>
     ) throws(Rejection) -> (Field, ProtobufValue)? {
         while !isAtEnd {
@@ -66,12 +66,13 @@ struct ProtobufReader {
 }
 
 /// The value of one field. Each accessor throws if the field has another wire type.
-struct ProtobufValue {
+package struct ProtobufValue {
     fileprivate let tag: UInt64
     fileprivate var number: UInt64 = 0
     fileprivate var content = 0..<0
 
-    func varint<Number: FixedWidthInteger>(_ type: Number.Type) throws(Rejection) -> Number {
+    package func varint<Number: FixedWidthInteger>(_ type: Number.Type) throws(Rejection) -> Number
+    {
         try expect(.varint)
         guard let value = Number(exactly: number) else {
             throw Rejection("field \(tag >> 3) of a message is too large: \(number)")
@@ -86,7 +87,7 @@ struct ProtobufValue {
         return Number(truncatingIfNeeded: number)
     }
 
-    func range() throws(Rejection) -> Range<Int> {
+    package func range() throws(Rejection) -> Range<Int> {
         try expect(.bytes)
         return content
     }

@@ -1,5 +1,5 @@
 /// The fields of one message, by their numbers on the wire.
-protocol ProtobufField: RawRepresentable<UInt8> {}
+package protocol ProtobufField: RawRepresentable<UInt8> {}
 
 /// Tells a reader how long a field is, so that it can skip one that it does not know.
 enum WireType: UInt64 {
@@ -11,7 +11,7 @@ enum WireType: UInt64 {
 
 /// Writes the wire format of Protocol Buffers.
 extension [UInt8] {
-    mutating func append(_ field: some ProtobufField, varint value: UInt64) {
+    package mutating func append(_ field: some ProtobufField, varint value: UInt64) {
         appendTag(field, .varint)
         append(varint: value)
     }
@@ -26,7 +26,7 @@ extension [UInt8] {
     }
 
     /// Empty bytes are left out: a reader takes a missing field for empty.
-    mutating func append(_ field: some ProtobufField, bytes: some Collection<UInt8>) {
+    package mutating func append(_ field: some ProtobufField, bytes: some Collection<UInt8>) {
         if bytes.isEmpty { return }
         appendTag(field, .bytes)
         append(varint: UInt64(bytes.count))
@@ -35,7 +35,7 @@ extension [UInt8] {
 
     /// Appends a message or a packed list, whose content `write` appends.
     @inline(__always)
-    mutating func append(_ field: some ProtobufField, _ write: (inout [UInt8]) -> Void) {
+    package mutating func append(_ field: some ProtobufField, _ write: (inout [UInt8]) -> Void) {
         appendTag(field, .bytes)
         // Most lengths take one byte. For a longer one the content is moved.
         let place = count

@@ -1,0 +1,254 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// One stream of ADS, in the variant "state of the world".
+///
+/// Listeners and named clusters are made up from their names, so an app that does not exist yet
+/// fails at once instead of hanging. They wait until the node has served one name: a client backs
+/// off only from a stream that is refused before its first response.
+final class AggregatedStream: StreamExchange {
+    private typealias Name = Subscription.Name
+
+    /// What the client wants under one name. `ResourceName.wildcard` has the list of clusters.
+    private struct Resource {
+        var (isListener, isCluster, isEndpoints) = (false, false, false)
+        /// The newest response, until it is sent. That of the wildcard is kept.
+        var response: Response?
+        /// Of the last response.
+        var digest: UInt64?
+        var isQueued = false
+
+        subscript(kind: XDS.Kind) -> Bool {
+            get { kind == .listener ? isListener : kind == .cluster ? isCluster : isEndpoints }
+            set {
+                switch kind {
+                case .listener: isListener = newValue
+                case .cluster: isCluster = newValue
+                case .endpoints: isEndpoints = newValue
+                }
+            }
+        }
+    }
+
+    private struct Interest {
+        /// Nil before the first request of the kind.
+        var namesDigest: UInt64?
+        var names: [Name] = []
+        var hasNamed = false
+        /// Whether the client waits for a response.
+        var isDue = false
+    }
+
+    private struct Client {
+        let zone: [UInt8]
+        let env: [UInt8]
+        let isGRPC: Bool
+    }
+
+    private let settings: Defaults
+    private var client: Client?
+    private var resources: [Name: Resource] = [:]
+    private var (listeners, clusters, endpoints) = (Interest(), Interest(), Interest())
+    /// The names whose endpoints are to be sent, oldest first.
+    private var queue: ArraySlice<Name> = []
+    private var isServed = false
+    /// The newest timestamp of the endpoints that the client has. It comes back on the next stream.
+    private var version: Int64 = 0
+    private var nonce = 0
+
+    /// What the streams of a loop share.
+    final class Defaults {
+        let zone: [UInt8]
+        let env: [UInt8]
+        let encoders = EncoderPool()
+
+        init(_ node: NodeSettings) { (zone, env) = (Array(node.zone.utf8), Array(node.env.utf8)) }
+    }
+
+    init(_ settings: Defaults) { self.settings = settings }
+
+    private subscript(kind: XDS.Kind) -> Interest {
+        get { kind == .listener ? listeners : kind == .cluster ? clusters : endpoints }
+        set {
+            switch kind {
+            case .listener: listeners = newValue
+            case .cluster: clusters = newValue
+            case .endpoints: endpoints = newValue
+            }
+        }
+    }
+
+    // MARK: Requests
+
+    /// The nonce is not looked at: names count in every request, and nothing is sent again.
+    func decode(_ message: Span<UInt8>) throws(Rejection) -> StreamRequest {
+        let request = try DiscoveryRequest(message)
+        var changes = StreamRequest()
+        let client =
+            if let client { client } else {
+                try introduce(XDSNode(request.node, of: message), &changes)
+            }
+        guard let kind = request.kind else { return changes }
+        changes.complaint = request.errorMessage.map { "\(kind.rawValue): \($0)" }
+        if self[kind].namesDigest == request.namesDigest { return changes }
+        let known = self[kind].namesDigest == nil ? request.version : 0
+        var names: Set<Name> = []
+        for range in request.names { names.insert(message.extracting(range).copied) }
+        self[kind].namesDigest = request.namesDigest
+        self[kind].hasNamed = self[kind].hasNamed || !names.isEmpty
+        // No names mean all, unless the client has had some before.
+        if kind == .cluster, !clusters.hasNamed { names.insert(ResourceName.wildcard) }
+        if kind != .cluster { names.remove(ResourceName.wildcard) }
+        if kind == .endpoints { version = max(version, known) }
+        remove(kind, except: names, &changes)
+        for name in names { add(kind, name, known: known, for: client, &changes) }
+        if kind != .endpoints { self[kind].isDue = true }
+        changes.isKnownShared = names.count > 1
+        changes.hasMessage = hasMessage
+        return changes
+    }
+
+    private func introduce(_ node: XDSNode, _ changes: inout StreamRequest) throws(Rejection)
+        -> Client
+    {
+        for (name, value) in [("node.locality.zone", node.zone), (XDSNode.envKey, node.env)]
+        where !value.isEmpty && (!KeyField.isSound(value.span) || value.count > 255) {
+            throw Rejection("\(name) must be a text of up to 255 bytes, without control characters")
+        }
+        let id = String(decoding: node.id.prefix(PackedKey.fieldBytesMax), as: UTF8.self)
+        (changes.token, changes.consumer) = (node.token, Array(Message.shown(id).utf8))
+        let introduced = Client(
+            zone: node.zone.isEmpty ? settings.zone : node.zone,
+            env: node.env.isEmpty ? settings.env : node.env, isGRPC: node.isGRPC)
+        client = introduced
+        return introduced
+    }
+
+    /// Costs no more than the last request of the kind had names, however many the others have.
+    private func remove(_ kind: XDS.Kind, except names: Set<Name>, _ changes: inout StreamRequest) {
+        for name in exchange(&self[kind].names, with: Array(names)) where !names.contains(name) {
+            guard var resource = resources[name] else { continue }
+            resource[kind] = false
+            if kind == .endpoints { resource.isQueued = false }
+            let isWanted = resource.isListener || resource.isCluster || resource.isEndpoints
+            resources[name] = isWanted ? resource : nil
+            if !isWanted { changes.ended.append(name) }
+        }
+        if kind == .endpoints { queue.removeAll { !names.contains($0) } }
+    }
+
+    private func add(
+        _ kind: XDS.Kind, _ name: Name, known: Int64, for client: Client,
+        _ changes: inout StreamRequest
+    ) {
+        let old = resources[name]
+        if old?[kind] == true { return }
+        var resource = old ?? Resource()
+        resource[kind] = true
+        defer { resources[name] = resource }
+        let isWildcard = name == ResourceName.wildcard
+        if kind == .endpoints, resource.response != nil, known == 0 {
+            return enqueue(name, &resource)
+        }
+        // Only the request for endpoints tells which list the client has, so the wait that a
+        // listener has begun does not know enough.
+        guard old == nil || kind == .endpoints else { return }
+        (resource.response, resource.digest) = (nil, nil)
+        let target = Result { () throws(Rejection) in try self.target(of: name, for: client) }
+        changes.begun.append(
+            Subscription(name, target, known: kind == .endpoints || isWildcard ? known : 0))
+    }
+
+    private func target(of name: Name, for client: Client) throws(Rejection) -> Subscription.Target
+    {
+        if name == ResourceName.wildcard {
+            return (
+                .catalog(env: client.env), settings.encoders.shared(ClusterCatalog(env: client.env))
+            )
+        }
+        let resource = try ResourceName(name, env: client.env)
+        let choice = EndpointChoice(
+            zone: client.zone,
+            scheme: resource.scheme.map { .only($0) } ?? (client.isGRPC ? .preferringGRPC : .any))
+        let encoder = StreamedAssignment(name: name, choice: choice, hasDetails: !client.isGRPC)
+        return (.app(resource.app), settings.encoders.shared(encoder))
+    }
+
+    // MARK: Responses
+
+    func take(_ response: Response, for name: Subscription.Name) -> Bool {
+        isServed = true
+        let digest = response.head.version?.digest
+        guard var resource = resources[name], resource.digest != digest else { return hasMessage }
+        (resource.response, resource.digest) = (response, digest)
+        if name == ResourceName.wildcard { clusters.isDue = true }
+        if resource.isEndpoints { enqueue(name, &resource) }
+        resources[name] = resource
+        return hasMessage
+    }
+
+    private func enqueue(_ name: Name, _ resource: inout Resource) {
+        if !exchange(&resource.isQueued, with: true) { queue.append(name) }
+    }
+
+    private var hasMessage: Bool { areListenersReady || areClustersReady || !queue.isEmpty }
+
+    /// Envoy may ask for all listeners, and does not start before it has heard that there are none.
+    private var areListenersReady: Bool { listeners.isDue && (isServed || !listeners.hasNamed) }
+
+    /// A cluster that a response leaves out is deleted, so none goes without the whole list.
+    private var areClustersReady: Bool {
+        clusters.isDue && (resources[ResourceName.wildcard].map { $0.response != nil } ?? isServed)
+    }
+
+    var unsentCount: Int {
+        resources.reduce(0) {
+            $1.key == ResourceName.wildcard ? $0 : $0 + ($1.value.response?.body.count ?? 0)
+        }
+    }
+
+    func nextMessage() -> GRPCMessage? {
+        if areClustersReady { return nextClusters() }
+        if areListenersReady {
+            listeners.isDue = false
+            var bytes = head(.listener, version: 1)
+            for name in validNames(of: .listener) { bytes.append(listener: name) }
+            return GRPCMessage(bytes)
+        }
+        // Envoy refuses a whole response for one bad resource, so each app has its own.
+        guard let name = queue.popFirst(), let response = resources[name]?.response.take() else {
+            return nil
+        }
+        if queue.isEmpty { queue = [] }
+        resources[name]?.isQueued = false
+        version = max(version, response.head.version?.latest ?? 0)
+        return GRPCMessage(head(.endpoints, version: version), response.body)
+    }
+
+    private func nextClusters() -> GRPCMessage {
+        clusters.isDue = false
+        guard let all = resources[ResourceName.wildcard]?.response else {
+            var bytes = head(.cluster, version: 1)
+            for name in validNames(of: .cluster) { bytes.append(cluster: name) }
+            return GRPCMessage(bytes)
+        }
+        return GRPCMessage(head(.cluster, version: all.head.version?.latest ?? 0), all.body)
+    }
+
+    /// A name that is no text would make the client refuse the response.
+    private func validNames(of kind: XDS.Kind) -> [Name] {
+        self[kind].names.filter { name in KeyField.isSound(name.span) && name.count <= 1_024 }
+    }
+
+    private func head(_ kind: XDS.Kind, version: Int64) -> [UInt8] {
+        nonce += 1
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(128)
+        bytes.append(XDS.Response.version, bytes: "\(version)".utf8)
+        bytes.append(XDS.Response.typeURL, bytes: kind.typeURL.utf8)
+        bytes.append(XDS.Response.nonce, bytes: "\(nonce)".utf8)
+        return bytes
+    }
+}

@@ -1,0 +1,76 @@
+internal import DiscoveryCore
+internal import DiscoveryProtocolKit
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// Writes the endpoints of a caller as a `ClusterLoadAssignment` in Protocol Buffers.
+struct StreamedAssignment: ResponseEncoder {
+    /// The resource's name, exactly as the client has asked for it.
+    let name: [UInt8]
+    let choice: EndpointChoice
+    /// Hostnames and metadata. gRPC has no use for them, and takes at most 4 MiB in a message.
+    let hasDetails: Bool
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        guard case .apps(let views, _) = outcome, let view = views.first else {
+            return StatusEncoder().encode(outcome, into: &body)
+        }
+        var bytes: [UInt8] = []
+        bytes.append(resource: .endpoints) { out in
+            out.append(XDS.Assignment.cluster, bytes: name)
+            for locality in choice.localities(of: view) {
+                out.append(XDS.Assignment.localities) { write(locality, to: &$0) }
+            }
+        }
+        body.bytes += bytes
+        return ResponseHead(resourcesOf: view.latest, digest: ByteHash.common.wide(bytes.span))
+    }
+
+    private func write(_ locality: Locality, to out: inout [UInt8]) {
+        out.append(XDS.Group.locality) {
+            $0.append(XDS.Locality.region, bytes: locality.region.utf8)
+            $0.append(XDS.Locality.zone, bytes: locality.zone.utf8)
+            $0.append(XDS.Locality.subZone, bytes: "\(locality.weight)".utf8)
+        }
+        for endpoint in locality.endpoints {
+            out.append(XDS.Group.members) { write(endpoint, weight: locality.weight, to: &$0) }
+        }
+        out.append(XDS.Group.weight) {
+            $0.append(XDS.Wrapper.value, varint: UInt64(locality.totalWeight))
+        }
+        out.append(XDS.Group.priority, varint: UInt64(locality.priority))
+    }
+
+    private func write(_ endpoint: Locality.Endpoint, weight: Int64, to out: inout [UInt8]) {
+        out.append(XDS.Member.endpoint) {
+            $0.append(XDS.Endpoint.address) {
+                $0.append(XDS.Address.socket) {
+                    $0.append(XDS.SocketAddress.host, bytes: endpoint.host.description.utf8)
+                    $0.append(XDS.SocketAddress.port, varint: UInt64(endpoint.port))
+                }
+            }
+            if hasDetails { $0.append(XDS.Endpoint.hostname, bytes: endpoint.facts.hostname.utf8) }
+        }
+        let healthy: UInt64 = 1
+        out.append(XDS.Member.health, varint: healthy)
+        out.append(XDS.Member.weight) { $0.append(XDS.Wrapper.value, varint: UInt64(weight)) }
+        guard hasDetails, !endpoint.facts.metadata.isEmpty else { return }
+        out.append(XDS.Member.metadata) {
+            Self.write(LoadAssignment.metadataNamespace, to: &$0) { entries in
+                for (key, value) in endpoint.facts.metadata {
+                    Self.write(key, to: &entries) { $0.append(XDS.Value.text) { $0 += value.utf8 } }
+                }
+            }
+        }
+    }
+
+    /// An entry of a map.
+    private static func write(
+        _ key: String, to out: inout [UInt8], value: (inout [UInt8]) -> Void
+    ) {
+        out.append(XDS.Map.entries) {
+            $0.append(XDS.MapEntry.key, bytes: key.utf8)
+            $0.append(XDS.MapEntry.value, value)
+        }
+    }
+}

@@ -1,0 +1,287 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// The gateway's entry and exit for gRPC streams. One for each loop, on its thread.
+///
+/// Each subscription is a wait that renews itself, and is authorized each time. A refused one is
+/// tried again, and its client keeps what it has. The stream ends when all are refused, or one has
+/// met a limit for a whole hold, so that the client shows the reason or asks another node.
+final class StreamGateway {
+    private typealias Entry = (route: StreamRoute, row: Int)
+
+    /// Queries that begin in one turn, and waits of ended streams that are given up in it.
+    private static let queriesPerTurn = 512
+    private static let endsPerTurn = 4_096
+    /// The work of a subscription that begins or ends; see `HTTPLimits.turnWorkMax`.
+    private static let subscriptionWork = 256
+    private static let pauseNanoseconds: UInt64 = 1_000_000_000
+
+    private unowned let loop: EventLoop
+    private let context: GatewayContext
+    private var authorizer: Authorizer
+    private var responder: Responder
+    private var hold: Int64
+    /// By the position of the listener.
+    private var routes: [[Entry]] = []
+    /// The waits whose next query is due, and those for which it is after a pause.
+    private var line = FairQueue<StreamWait>()
+    private var paused: [StreamWait] = []
+    /// By the number of their ticket.
+    private var active: [UInt32: StreamWait] = [:]
+    private var lastNumber: UInt32 = 0
+    /// What the node is still to forget.
+    private var abandoned: [Ticket] = []
+    private var leaving: [StreamClient] = []
+    /// The clients that may have a `refusal` since this turn.
+    private var doubtful: [StreamClient] = []
+    private var responses: [RequestCounts.Sample] = []
+
+    init(loop: EventLoop, context: GatewayContext) {
+        (self.loop, self.context, hold) = (loop, context, context.protocolContext.wire.pollHold)
+        authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
+        responder = Responder(memory: context.memory)
+        route(context.protocols)
+    }
+
+    /// Open streams go on, even if their protocol is turned off.
+    func reconfigure(_ configuration: Configuration) {
+        (authorizer.peers, hold) = (PeerGuard(configuration.admission), configuration.wire.pollHold)
+        route(configuration.protocols)
+    }
+
+    private func route(_ protocols: Protocols) {
+        routes = protocols.streamRoutes(for: context.audiences, in: context.protocolContext)
+            .map { $0.map { ($0, context.counts[loop.index].row($0.name)) } }
+    }
+
+    // MARK: Entry
+
+    func serves(_ listener: Int) -> Bool { !routes[listener].isEmpty }
+
+    func open(_ stream: GRPCStream, _ head: GRPCHead) {
+        guard
+            let (route, row) = routes[stream.listener].first(where: { $0.route.path == head.path })
+        else {
+            return stream.finish(
+                GRPCStatus(.unimplemented, "there is no method \(Message.shown(head.path))"))
+        }
+        stream.handler = StreamClient(stream, head, route.open(), row: row, in: self)
+    }
+
+    func receive(_ message: Span<UInt8>, from client: StreamClient) {
+        do throws(Rejection) {
+            let request = try client.exchange.decode(message)
+            client.introduce(by: request)
+            client.stream.charge(
+                work: (request.begun.count + request.ended.count) * Self.subscriptionWork)
+            if let complaint = request.complaint {
+                context.noteComplaint(
+                    complaint, of: client.stream.remoteAddress, from: client.stream.source)
+            }
+            for name in request.ended { end(name, of: client) }
+            if !request.ended.isEmpty { doubtful.append(client) }
+            if !request.begun.isEmpty { try begin(request, of: client) }
+            if request.hasMessage { client.stream.resume() }
+        } catch {
+            finish(client, with: error)
+        }
+    }
+
+    /// A message that subscribes counts as one request of its address. Acknowledgements and renewed
+    /// waits are the node's doing, and are free.
+    private func begin(_ request: StreamRequest, of client: StreamClient) throws(Rejection) {
+        if loop.memory.isReserveExhausted {
+            throw Rejection("this node has no memory left: ask another node", refusal: .overloaded)
+        }
+        let verdict = context.rates[loop.index].judge(
+            client.stream.source, at: Int64(clamping: loop.monotonicNanoseconds))
+        if verdict == .refuse { throw ClientRates.rejection }
+        for subscription in request.begun {
+            end(subscription.name, of: client)
+            let wait = client.add(subscription, isKnownShared: request.isKnownShared)
+            if verdict == .serve { enqueue(wait) } else { pause(wait) }
+        }
+    }
+
+    private func end(_ name: Subscription.Name, of client: StreamClient) {
+        guard let number = client.remove(name)?.number else { return }
+        active[number] = nil
+        abandoned.append(Ticket(loop: loop.index, wait: number))
+    }
+
+    /// Called when a stream has ended, perhaps after the delegate's part of the turn.
+    func forget(_ client: StreamClient) {
+        if client.waits.isEmpty { return }
+        if leaving.isEmpty { loop.handle.wake() }
+        leaving.append(client)
+    }
+
+    private func enqueue(_ wait: StreamWait) {
+        if let source = wait.client?.stream.source { line.add(wait, from: source, byteCount: 1) }
+    }
+
+    private func pause(_ wait: StreamWait) {
+        paused.append(wait)
+        if paused.count > 1 { return }
+        loop.at(loop.monotonicNanoseconds + Self.pauseNanoseconds) { [weak self] in
+            guard let self else { return }
+            for wait in exchange(&paused, with: []) where wait.client != nil {
+                wait.pausesLeft = max(0, wait.pausesLeft - 1)
+                if wait.pausesLeft > 0 { pause(wait) } else { enqueue(wait) }
+            }
+        }
+    }
+
+    // MARK: The node
+
+    /// Called in each turn, before the node runs.
+    func resume(into batch: inout Batch) {
+        var room = Self.endsPerTurn
+        while room > 0, let client = leaving.popLast() {
+            room -= client.waits.count
+            for name in Array(client.waits.keys) { end(name, of: client) }
+        }
+        if !abandoned.isEmpty {
+            batch.inputs += abandoned.map { .clientLeft(RequestID($0.rawValue)) }
+            abandoned = []
+        }
+        room = Self.queriesPerTurn
+        while room > 0, let wait = line.next() {
+            guard let client = wait.client, !client.isOver else { continue }
+            room -= 1
+            let mark = batch.mark
+            do throws(Rejection) {
+                try ask(wait, for: client, &batch)
+            } catch {
+                batch.rewind(to: mark)
+                refuse(wait, error)
+            }
+        }
+    }
+
+    private func ask(_ wait: StreamWait, for client: StreamClient, _ batch: inout Batch)
+        throws(Rejection)
+    {
+        var (watched, encoder) = try wait.target.get()
+        let operation = Operation.query(
+            wait.query(of: watched, hold: hold, consumer: client.consumer, in: &batch))
+        let right = Policy(of: operation).right
+        if authorizer.isChecked(right) {
+            let caller = client.caller(
+                authorizer.peers, context.rights.principals,
+                at: Int(loop.wallNanoseconds / 1_000_000_000))
+            try authorizer.authorize(operation, right, for: caller, in: &batch, encoder: &encoder)
+        }
+        repeat { lastNumber &+= 1 } while active[lastNumber] != nil
+        (wait.number, wait.encoder, active[lastNumber]) = (lastNumber, encoder, wait)
+        client.note(nil, of: wait)
+        let ticket = Ticket(loop: loop.index, wait: lastNumber)
+        batch.inputs.append(.requested(RequestID(ticket.rawValue), operation))
+    }
+
+    // MARK: Exit
+
+    func deliver(_ outcome: Outcome, toWait number: UInt32) {
+        guard let wait = take(number), let client = wait.client, let encoder = wait.encoder else {
+            return
+        }
+        if case .refused(let refusal, let message) = outcome {
+            return refuse(wait, Rejection(message, refusal: refusal))
+        }
+        guard wait.isNews(outcome) else {
+            wait.overloadCount = 0
+            return enqueue(wait)
+        }
+        switch responder.respond(to: outcome, with: encoder) {
+        case .shared(let response): deliver(response, to: wait)
+        case .inBuffer(let head):
+            var body: [UInt8] = []
+            responder.withBuffer { body = $0.copied }
+            deliver(Response(head, SharedBody(body, in: loop.memory)), to: wait)
+        case .outOfMemory: refuse(wait, Rejection(MemoryShortage.message, refusal: .overloaded))
+        case .tooLargeForTurn:
+            do throws(Rejection) {
+                try context.large.add(
+                    outcome, with: encoder, for: Ticket(loop: loop.index, wait: number),
+                    from: client.stream.source, percentMax: loop.sourcePercentMax)
+                (wait.number, active[number]) = (number, wait)
+            } catch {
+                refuse(wait, error)
+            }
+        }
+    }
+
+    /// Takes a response that `LargeResponses` has encoded.
+    func deliver(_ response: Response, toWait number: UInt32) {
+        if let wait = take(number) { deliver(response, to: wait) }
+    }
+
+    private func take(_ number: UInt32) -> StreamWait? {
+        let wait = active.removeValue(forKey: number)
+        wait?.number = nil
+        return wait?.client?.isOver == false ? wait : nil
+    }
+
+    private func deliver(_ response: Response, to wait: StreamWait) {
+        guard let client = wait.client else { return }
+        wait.overloadCount = 0
+        wait.noteDelivered(response.head.version)
+        if client.exchange.take(response, for: wait.name) { client.stream.resume() }
+        enqueue(wait)
+    }
+
+    private func refuse(_ wait: StreamWait, _ rejection: Rejection) {
+        guard let client = wait.client else { return }
+        client.note(rejection, of: wait)
+        doubtful.append(client)
+        let pausesPerHold = max(1, Int(hold / Int64(Self.pauseNanoseconds)))
+        if rejection.refusal == .forbidden { wait.pausesLeft = pausesPerHold }
+        if rejection.refusal == .overloaded { wait.overloadCount += 1 }
+        if wait.overloadCount > pausesPerHold { return finish(client, with: rejection) }
+        guard rejection.refusal == .invalid else { return pause(wait) }
+        context.audit.noteRefusal(
+            "a subscription refused: \(rejection.message) (from \(client.stream.remoteAddress))",
+            .refusedReads, from: client.stream.source)
+    }
+
+    private func finish(_ client: StreamClient, with rejection: Rejection) {
+        if client.isOver { return }
+        let code: GRPCStatus.Code =
+            switch rejection.refusal {
+            case .invalid: .invalidArgument
+            case .forbidden: .permissionDenied
+            case .overloaded: .resourceExhausted
+            case .notReady, .stopping: .unavailable
+            }
+        if code == .resourceExhausted {
+            LoopLog.limitReached(rejection.message, by: client.stream.source)
+        }
+        count(.outcome(-rejection.outcome.httpStatus), for: client)
+        client.ended()
+        client.stream.finish(GRPCStatus(code, rejection.message))
+    }
+
+    /// Responses leave after the delegate's part of a turn, so they are recorded in the next one.
+    func count(_ code: ResponseCode, for client: StreamClient) {
+        responses.append(.init(row: client.row, code: code, start: nil))
+    }
+
+    @inline(__always)
+    var isQuiet: Bool {
+        line.isEmpty && leaving.isEmpty && abandoned.isEmpty && doubtful.isEmpty
+            && responses.isEmpty
+    }
+
+    func turnEnded() {
+        for client in exchange(&doubtful, with: []) {
+            if let refusal = client.refusal { finish(client, with: refusal) }
+        }
+        responder.turnEnded()
+        context.counts[loop.index].record(responses, endingAt: loop.monotonicNanoseconds)
+        responses.removeAll(keepingCapacity: true)
+        if !line.isEmpty || !leaving.isEmpty { loop.handle.wake() }
+    }
+}
