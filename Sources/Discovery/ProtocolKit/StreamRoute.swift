@@ -52,7 +52,7 @@ package struct StreamRequest {
 /// One thing that a stream follows.
 package struct Subscription {
     package typealias Name = [UInt8]
-    /// Of an app, the encoder gets the instances that are up. Its heads must have a `version`.
+    /// The encoder gets an app's instances that are up. Its heads must have a `version`.
     package typealias Target = (watched: Watched, encoder: AnyEncoder)
 
     package let name: Name

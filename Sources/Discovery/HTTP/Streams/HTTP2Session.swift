@@ -48,10 +48,10 @@ protocol HTTP2Delegate: AnyObject {
     private let headBytesMax: Int
     private var fields: [HTTP2Field] = []
     private var headByteCount = 0
-    /// Of the present `read`.
+    /// The work that the present `read` has made so far.
     private var work = 0
     private var failure: Failure?
-    /// Of the present `output`.
+    /// The bytes that the present `output` has collected.
     private var written: [UInt8] = []
 
     init(_ role: Role, headBytesMax: Int) {

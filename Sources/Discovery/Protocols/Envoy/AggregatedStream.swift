@@ -16,7 +16,7 @@ final class AggregatedStream: StreamExchange {
         var (isListener, isCluster, isEndpoints) = (false, false, false)
         /// The newest response, until it is sent. That of the wildcard is kept.
         var response: Response?
-        /// Of the last response.
+        /// The hash of the last response, so that an equal one is not sent.
         var digest: UInt64?
         var isQueued = false
 

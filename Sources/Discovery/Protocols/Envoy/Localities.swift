@@ -17,7 +17,7 @@ struct Locality {
     let zone: String
     /// 0: what `balance` gives. 1: where calls go if all of those refuse.
     let priority: Int
-    /// Of each endpoint, and as a text the locality's `sub_zone`.
+    /// The weight of each endpoint, and as a text the locality's `sub_zone`.
     let weight: Int64
     fileprivate(set) var endpoints: [Endpoint] = []
 
