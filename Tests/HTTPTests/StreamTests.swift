@@ -89,6 +89,32 @@ final class EchoHandler: GRPCStreamHandler {
         #expect(server.statistics { $0.turns >= 4 }.turns >= 4)
     }
 
+    @Test func `thousands of tiny messages take many turns`() throws {
+        var limits = HTTPLimits()
+        limits.turnWorkMax = 128 * 1024
+        let server = try TestServer(limits)
+        let clients = (0..<8).map { _ in HTTP2Client(server.connect()) }
+        let messages = Array(repeatElement([0, 0, 0, 0, 1, 9] as [UInt8], count: 1_000).joined())
+        let streams = clients.map { $0.open(head) }
+        for (client, stream) in zip(clients, streams) { client.send(data: messages, on: stream) }
+        for (client, stream) in zip(clients, streams) {
+            #expect((0..<1_000).allSatisfy { _ in client.next(on: stream) == .message([9]) })
+        }
+        #expect(server.statistics { $0.turns >= 8 }.turns >= 8)
+    }
+
+    @Test func `a message that waits for its reader counts in the memory budget`() throws {
+        let memory = MemoryBudget(bytesMax: 1 << 30)
+        let server = try TestServer(memory: memory)
+        let client = HTTP2Client(server.connect(), window: 10)
+        let (stream, message) = (client.open(head), [UInt8](repeating: 1, count: 60_000))
+        client.send(message, on: stream)
+        #expect(eventually { memory.bytes > 60_000 })
+        client.allow(65_535, on: stream)
+        #expect(client.next(on: stream) == .message(message))
+        #expect(eventually { (1..<60_000).contains(memory.bytes) })
+    }
+
     enum Flood: CaseIterable { case resets, continuations, fields }
 
     @Test(arguments: Flood.allCases)

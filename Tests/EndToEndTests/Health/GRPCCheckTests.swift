@@ -3,7 +3,7 @@ import Testing
 
 extension CheckedService {
     /// Responds as a server of gRPC does. All these bytes are ASCII.
-    fileprivate func answer(serving: UInt8?, status: Int = 0) {
+    func answer(serving: UInt8?, status: Int = 0) {
         let head = [(":status", "200"), ("content-type", "application/grpc")]
         let trailers = [("grpc-status", "\(status)"), ("grpc-message", "secret")]
         let last = Frame.endsHeaders | Frame.endsStream

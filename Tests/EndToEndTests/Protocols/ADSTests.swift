@@ -190,10 +190,49 @@ extension SideBySideTests {
             let ads = try ADS(node, XDS.node(agent: "envoy"))
             ads.ask(XDS.cluster, [], version: version)
             ads.ask(XDS.endpoints, ["demo.app", "other"], version: version)
-            #expect(try node.holds(3))
+            #expect(try eventually { try node.metric("discovery_pollers") >= 2 })
             try node.add("b", "grpc://10.0.0.2:1")
             #expect(try ads.endpoints() == ["demo.app", "0 sh001/10 10.0.0.2:1/10"])
             #expect(ads.client.next(on: ads.stream, within: 200) == nil)
+        }
+
+        /// Defect: a new Envoy got the apps that had registered again so far, and no others.
+        @Test func `a node that has started empty gives a new stream no partial list of clusters`()
+            throws
+        {
+            let node = try NodeProcess(on)
+            let early = try ADS(node, XDS.node(agent: "envoy"))
+            early.ask(XDS.cluster, [])
+            #expect(try early.names(XDS.cluster) == [])
+            #expect(try node.post("/discovery/renew", Form.key("a")).code == -404)
+            try node.add("a", "grpc://10.0.0.1:1")
+            #expect(try early.names(XDS.cluster) == ["demo.app"])
+            let late = try ADS(node, XDS.node(agent: "envoy"))
+            late.ask(XDS.cluster, [])
+            guard case .status(14, _)? = late.event else { throw Failure("no refusal") }
+            try node.add("b", "grpc://10.0.0.2:1", [("appid", "other")])
+            #expect(try early.names(XDS.cluster) == ["demo.app", "other"])
+        }
+
+        @Test func `a name that was refused is served once it is granted`() throws {
+            let rights = "[others]\nwrite = [\"dev/open\"]\nread = [\"dev/open\"]\n"
+            let guarded = try GuardedNode(rights: rights, more: on + "polls.hold_seconds = 1")
+            let ads = try ADS(guarded.node)
+            ads.ask(XDS.endpoints, ["open", "demo.app"])
+            #expect(try ads.endpoints() == ["open"])
+            #expect(try eventually { try guarded.node.metric("discovery_auth_refusals_total") > 1 })
+            try guarded.folder.write("auth.toml", "[others]\nread = [\"dev/*\"]\n")
+            #expect(try ads.endpoints() == ["demo.app"])
+        }
+
+        @Test func `a name that meets a limit for a whole hold ends its stream`() throws {
+            let node = try NodeProcess(on + "polls.hold_seconds = 1\npolls.waiters_max = 1")
+            let ads = try ADS(node)
+            ads.ask(XDS.endpoints, ["one", "two", "three"])
+            var event = ads.event
+            while case .message? = event { event = ads.event }
+            guard case .status(8, let text)? = event else { throw Failure("no refusal") }
+            #expect(try text.contains("polls.waiters_max") && node.holds(0))
         }
 
         @Test func `a client with one app keeps its list at a node that has an older one`() throws {

@@ -203,6 +203,28 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(service.requests.allSatisfy { $0.hasPrefix("POST ") && $0.hasSuffix("hush") })
     }
 
+    @Test func `a check of gRPC goes to the node that can make it, and the release follows`() throws
+    {
+        if isFromFirstRelease { return }
+        let group = try startGroup(["sh001", "sh001", "sh001"], more: NodeProcess.allowsLoopback)
+        #expect(try group[0].stop() == .exited(0))
+        let (new, service) = (try group.start(0), try CheckedService())
+        try group.waitUntilMet()
+        service.answer(serving: 1)
+        let check = "grpc://127.0.0.1:\(service.port) interval=1s failures=1"
+        let hosts = (0..<6).map { "host\($0)" }
+        let fields = { (host: String) in
+            let metadata = #"{"discovery.lease":"permanent","discovery.check":"\#(check)"}"#
+            return [("addrs", "grpc://\(host):1"), ("metadata", metadata)]
+        }
+        for host in hosts { #expect(try new.register(host, fields(host)).code == 0) }
+        for (serving, up) in [(1, hosts), (2, []), (1, hosts)] as [(UInt8, [String])] {
+            service.answer(serving: serving)
+            try expect(group) { try $0.upHosts == up }
+        }
+        #expect(service.requests.allSatisfy { $0.hasPrefix("PRI * HTTP/2.0") })
+    }
+
     /// Without peers, only the store can bring anything back.
     @Test func `a single node goes there and back, and keeps what both releases took`() throws {
         let group = try startGroup(["sh001"])

@@ -22,8 +22,10 @@ internal import Glibc
     /// Whether a deadline may have begun that the timer does not cover.
     var needsReview = true
     private var streams: [Int32: GRPCStream] = [:]
-    /// For a connection without streams, or one whose socket takes no more.
-    private var deadline: UInt64?
+    /// Set while the connection has no stream.
+    private var idleDeadline: UInt64?
+    /// Set while its socket takes no more.
+    private var writeDeadline: UInt64?
     private var isInLine = false
     private var isFlushDue = false
 
@@ -86,7 +88,7 @@ internal import Glibc
         guard fields[":method"] == "POST",
             fields["content-type"]?.hasPrefix(GRPCMessage.contentType) == true
         else { return session.requireHTTP1(of: id) }
-        if streams.isEmpty { (deadline, connection.timeLimit) = (nil, .none) }
+        if streams.isEmpty { (idleDeadline, connection.timeLimit) = (nil, .none) }
         let head = GRPCHead(fields: fields)
         let stream = GRPCStream(id, of: self, head)
         streams[id] = stream
@@ -132,7 +134,7 @@ internal import Glibc
         case .failed: return connection.close(byClient: true)
         case .all where session.isOver: return connection.close()
         case .all:
-            if countBefore != nil { deadline = nil }
+            writeDeadline = nil
             if !isInLine {
                 connection.wake(when: session.hasOutput ? [.readable, .writable] : .readable)
             }
@@ -140,13 +142,12 @@ internal import Glibc
             // Reading stops too, so a client cannot pile up responses that it does not take.
             connection.wake(when: .writable)
             if connection.unsent?.count != countBefore {
-                deadline = deadline(after: \.writeSecondsMax)
+                writeDeadline = deadline(after: \.writeSecondsMax)
             }
         }
         connection.countOwn()
-        if connection.timeLimit == .none, needsReview || sendingCount > 0 || deadline != nil {
-            review()
-        }
+        let hasDeadline = sendingCount > 0 || idleDeadline != nil || writeDeadline != nil
+        if connection.timeLimit == .none, needsReview || hasDeadline { review() }
     }
 
     // MARK: Time
@@ -160,11 +161,10 @@ internal import Glibc
     func review() {
         let now = loop.monotonicNanoseconds
         needsReview = false
-        if streams.isEmpty, deadline == nil { deadline = deadline(after: \.idleSecondsMax) }
-        var next = deadline ?? .max
-        if next <= now, connection.unsent == nil {
-            return hangUp("the connection is idle", isFault: false)
-        }
+        if streams.isEmpty { idleDeadline = idleDeadline ?? deadline(after: \.idleSecondsMax) }
+        var next = idleDeadline ?? .max
+        if next <= now { return hangUp("the connection is idle", isFault: false) }
+        next = min(next, writeDeadline ?? .max)
         for stream in streams.values { next = min(next, stream.outputDeadline ?? .max) }
         if next <= now {
             loop.statistics.slowReadersClosed &+= 1

@@ -13,23 +13,12 @@ final class AggregatedStream: StreamExchange {
 
     /// What the client wants under one name. `ResourceName.wildcard` has the list of clusters.
     private struct Resource {
-        var (isListener, isCluster, isEndpoints) = (false, false, false)
+        var isWanted = ByKind(false)
         /// The newest response, until it is sent. That of the wildcard is kept.
         var response: Response?
         /// The hash of the last response, so that an equal one is not sent.
         var digest: UInt64?
         var isQueued = false
-
-        subscript(kind: XDS.Kind) -> Bool {
-            get { kind == .listener ? isListener : kind == .cluster ? isCluster : isEndpoints }
-            set {
-                switch kind {
-                case .listener: isListener = newValue
-                case .cluster: isCluster = newValue
-                case .endpoints: isEndpoints = newValue
-                }
-            }
-        }
     }
 
     private struct Interest {
@@ -50,7 +39,7 @@ final class AggregatedStream: StreamExchange {
     private let settings: Defaults
     private var client: Client?
     private var resources: [Name: Resource] = [:]
-    private var (listeners, clusters, endpoints) = (Interest(), Interest(), Interest())
+    private var interests = ByKind(Interest())
     /// The names whose endpoints are to be sent, oldest first.
     private var queue: ArraySlice<Name> = []
     private var isServed = false
@@ -69,17 +58,6 @@ final class AggregatedStream: StreamExchange {
 
     init(_ settings: Defaults) { self.settings = settings }
 
-    private subscript(kind: XDS.Kind) -> Interest {
-        get { kind == .listener ? listeners : kind == .cluster ? clusters : endpoints }
-        set {
-            switch kind {
-            case .listener: listeners = newValue
-            case .cluster: clusters = newValue
-            case .endpoints: endpoints = newValue
-            }
-        }
-    }
-
     // MARK: Requests
 
     /// The nonce is not looked at: names count in every request, and nothing is sent again.
@@ -92,19 +70,21 @@ final class AggregatedStream: StreamExchange {
             }
         guard let kind = request.kind else { return changes }
         changes.complaint = request.errorMessage.map { "\(kind.rawValue): \($0)" }
-        if self[kind].namesDigest == request.namesDigest { return changes }
-        let known = self[kind].namesDigest == nil ? request.version : 0
+        if interests[kind].namesDigest == request.namesDigest { return changes }
+        // Later requests repeat this stream's own versions.
+        let isResumed = interests[kind].namesDigest == nil && request.version > 0
+        let resumed = isResumed ? request.version : nil
         var names: Set<Name> = []
         for range in request.names { names.insert(message.extracting(range).copied) }
-        self[kind].namesDigest = request.namesDigest
-        self[kind].hasNamed = self[kind].hasNamed || !names.isEmpty
+        interests[kind].namesDigest = request.namesDigest
+        interests[kind].hasNamed = interests[kind].hasNamed || !names.isEmpty
         // No names mean all, unless the client has had some before.
-        if kind == .cluster, !clusters.hasNamed { names.insert(ResourceName.wildcard) }
+        if kind == .cluster, !interests[.cluster].hasNamed { names.insert(ResourceName.wildcard) }
         if kind != .cluster { names.remove(ResourceName.wildcard) }
-        if kind == .endpoints { version = max(version, known) }
+        if kind == .endpoints { version = max(version, resumed ?? 0) }
         remove(kind, except: names, &changes)
-        for name in names { add(kind, name, known: known, for: client, &changes) }
-        if kind != .endpoints { self[kind].isDue = true }
+        for name in names { add(kind, name, resuming: resumed, for: client, &changes) }
+        if kind != .endpoints { interests[kind].isDue = true }
         changes.isKnownShared = names.count > 1
         changes.hasMessage = hasMessage
         return changes
@@ -128,28 +108,29 @@ final class AggregatedStream: StreamExchange {
 
     /// Costs no more than the last request of the kind had names, however many the others have.
     private func remove(_ kind: XDS.Kind, except names: Set<Name>, _ changes: inout StreamRequest) {
-        for name in exchange(&self[kind].names, with: Array(names)) where !names.contains(name) {
+        for name in exchange(&interests[kind].names, with: Array(names)) where !names.contains(name)
+        {
             guard var resource = resources[name] else { continue }
-            resource[kind] = false
+            resource.isWanted[kind] = false
             if kind == .endpoints { resource.isQueued = false }
-            let isWanted = resource.isListener || resource.isCluster || resource.isEndpoints
+            let isWanted = XDS.Kind.allCases.contains { resource.isWanted[$0] }
             resources[name] = isWanted ? resource : nil
             if !isWanted { changes.ended.append(name) }
         }
         if kind == .endpoints { queue.removeAll { !names.contains($0) } }
     }
 
+    /// `resumed`: the version of this kind that the client has from an earlier stream.
     private func add(
-        _ kind: XDS.Kind, _ name: Name, known: Int64, for client: Client,
+        _ kind: XDS.Kind, _ name: Name, resuming resumed: Int64?, for client: Client,
         _ changes: inout StreamRequest
     ) {
         let old = resources[name]
-        if old?[kind] == true { return }
+        if old?.isWanted[kind] == true { return }
         var resource = old ?? Resource()
-        resource[kind] = true
+        resource.isWanted[kind] = true
         defer { resources[name] = resource }
-        let isWildcard = name == ResourceName.wildcard
-        if kind == .endpoints, resource.response != nil, known == 0 {
+        if kind == .endpoints, resource.response != nil, resumed == nil {
             return enqueue(name, &resource)
         }
         // Only the request for endpoints tells which list the client has, so the wait that a
@@ -157,8 +138,9 @@ final class AggregatedStream: StreamExchange {
         guard old == nil || kind == .endpoints else { return }
         (resource.response, resource.digest) = (nil, nil)
         let target = Result { () throws(Rejection) in try self.target(of: name, for: client) }
-        changes.begun.append(
-            Subscription(name, target, known: kind == .endpoints || isWildcard ? known : 0))
+        // Listeners and named clusters have a constant version, which names no list.
+        let namesList = kind == .endpoints || name == ResourceName.wildcard
+        changes.begun.append(Subscription(name, target, known: namesList ? resumed ?? 0 : 0))
     }
 
     private func target(of name: Name, for client: Client) throws(Rejection) -> Subscription.Target
@@ -183,8 +165,8 @@ final class AggregatedStream: StreamExchange {
         let digest = response.head.version?.digest
         guard var resource = resources[name], resource.digest != digest else { return hasMessage }
         (resource.response, resource.digest) = (response, digest)
-        if name == ResourceName.wildcard { clusters.isDue = true }
-        if resource.isEndpoints { enqueue(name, &resource) }
+        if name == ResourceName.wildcard { interests[.cluster].isDue = true }
+        if resource.isWanted[.endpoints] { enqueue(name, &resource) }
         resources[name] = resource
         return hasMessage
     }
@@ -196,11 +178,14 @@ final class AggregatedStream: StreamExchange {
     private var hasMessage: Bool { areListenersReady || areClustersReady || !queue.isEmpty }
 
     /// Envoy may ask for all listeners, and does not start before it has heard that there are none.
-    private var areListenersReady: Bool { listeners.isDue && (isServed || !listeners.hasNamed) }
+    private var areListenersReady: Bool {
+        interests[.listener].isDue && (isServed || !interests[.listener].hasNamed)
+    }
 
     /// A cluster that a response leaves out is deleted, so none goes without the whole list.
     private var areClustersReady: Bool {
-        clusters.isDue && (resources[ResourceName.wildcard].map { $0.response != nil } ?? isServed)
+        interests[.cluster].isDue
+            && (resources[ResourceName.wildcard].map { $0.response != nil } ?? isServed)
     }
 
     var unsentCount: Int {
@@ -212,7 +197,7 @@ final class AggregatedStream: StreamExchange {
     func nextMessage() -> GRPCMessage? {
         if areClustersReady { return nextClusters() }
         if areListenersReady {
-            listeners.isDue = false
+            interests[.listener].isDue = false
             var bytes = head(.listener, version: 1)
             for name in validNames(of: .listener) { bytes.append(listener: name) }
             return GRPCMessage(bytes)
@@ -228,7 +213,7 @@ final class AggregatedStream: StreamExchange {
     }
 
     private func nextClusters() -> GRPCMessage {
-        clusters.isDue = false
+        interests[.cluster].isDue = false
         guard let all = resources[ResourceName.wildcard]?.response else {
             var bytes = head(.cluster, version: 1)
             for name in validNames(of: .cluster) { bytes.append(cluster: name) }
@@ -239,7 +224,7 @@ final class AggregatedStream: StreamExchange {
 
     /// A name that is no text would make the client refuse the response.
     private func validNames(of kind: XDS.Kind) -> [Name] {
-        self[kind].names.filter { name in KeyField.isSound(name.span) && name.count <= 1_024 }
+        interests[kind].names.filter { name in KeyField.isSound(name.span) && name.count <= 1_024 }
     }
 
     private func head(_ kind: XDS.Kind, version: Int64) -> [UInt8] {
@@ -250,5 +235,29 @@ final class AggregatedStream: StreamExchange {
         bytes.append(XDS.Response.typeURL, bytes: kind.typeURL.utf8)
         bytes.append(XDS.Response.nonce, bytes: "\(nonce)".utf8)
         return bytes
+    }
+}
+
+/// One value for each kind of resource, without an allocation.
+private struct ByKind<Value> {
+    private var values: (listener: Value, cluster: Value, endpoints: Value)
+
+    init(_ value: Value) { values = (value, value, value) }
+
+    subscript(kind: XDS.Kind) -> Value {
+        get {
+            switch kind {
+            case .listener: values.listener
+            case .cluster: values.cluster
+            case .endpoints: values.endpoints
+            }
+        }
+        set {
+            switch kind {
+            case .listener: values.listener = newValue
+            case .cluster: values.cluster = newValue
+            case .endpoints: values.endpoints = newValue
+            }
+        }
     }
 }

@@ -25,6 +25,7 @@ final class StreamWait {
     /// Whether this is the first query, and `known` may be that of another app. With the app's own,
     /// the rules of a long poll keep an older list from the client.
     private var isResumed: Bool
+    private var hasDelivered = false
 
     init(_ subscription: Subscription, of client: StreamClient, isKnownShared: Bool) {
         (name, target, self.client) = (subscription.name, subscription.target, client)
@@ -43,7 +44,11 @@ final class StreamWait {
                 hold: isResumed ? 0 : hold, consumer: batch.store(consumer), options: .emptyIsChange
             )
             return Query(.apps(batch.store(apps: [(app, known)])), wait: wait)
-        case .catalog: return watched.query(latest: known, hold: hold, in: &batch)
+        case .catalog:
+            // A client takes its first catalog for complete, and may do better at another node.
+            var query = watched.query(latest: known, hold: hold, in: &batch)
+            query.isFilteredLater = !hasDelivered
+            return query
         }
     }
 
@@ -62,5 +67,7 @@ final class StreamWait {
         }
     }
 
-    func noteDelivered(_ version: ListVersion?) { known = version?.latest ?? known }
+    func noteDelivered(_ version: ListVersion?) {
+        (known, hasDelivered) = (version?.latest ?? known, true)
+    }
 }
