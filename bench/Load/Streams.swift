@@ -88,7 +88,7 @@ extension Bench {
     private static let settings = "[envoy]\nenabled = true"
 
     func streams() throws -> [Row] {
-        try streamMemory() + [try streamWake()] + (try streamFloods())
+        try streamMemory() + (try [false, true].map(streamWake)) + (try streamFloods())
     }
 
     private func streamMemory() throws -> [Row] {
@@ -129,8 +129,10 @@ extension Bench {
         }
     }
 
-    /// Streams and long polls take turns at one node. Each stream acknowledges at once.
-    private func streamWake() throws -> Row {
+    /// Streams and long polls take turns at one node. No poll asks again, so the goal is for
+    /// streams that do not answer either: one generator sends for all clients, and that takes its
+    /// time.
+    private func streamWake(isAcknowledged: Bool) throws -> Row {
         let fleet = Fleet(app: "xds", host: "host")
         let (node, count) = (try launcher.node(settings: Self.settings), options.waiters)
         let (admin, control) = (try node.admin, Control(port: node.port))
@@ -148,7 +150,8 @@ extension Bench {
             try Waiters.wait("all streams") { try Gauge.pollers(admin) == count }
             let start = now()
             try control.send(fleet.cancel, 20 + round)
-            try clients.receive(count, acknowledging: Wire.request([fleet.appName(0)], on: 1))
+            let answer = isAcknowledged ? Wire.request([fleet.appName(0)], on: 1) : []
+            try clients.receive(count, acknowledging: answer)
             if round > 0 { times.append((Double(now() - start), woken.last)) }
             _ = try control.receive()
             clients.connections.reset()
@@ -157,11 +160,12 @@ extension Bench {
         try node.stop()
         let ratio = Estimate(times.map { $0.streams / max(1, $0.polls) })
         return Row(
-            what: "a change reaches \(count) streams, app of 20",
-            reach: "within 1.5x of as many long polls",
+            what: "a change reaches \(count) streams, app of 20"
+                + (isAcknowledged ? ", each acknowledges" : ""),
+            reach: isAcknowledged ? "stated" : "within 1.5x of as many long polls",
             measured: "last \(duration(median(times.map(\.streams))));"
                 + " long polls \(duration(median(times.map(\.polls))))",
-            ratio: ratio.text, verdict: ratio.verdict(atMost: 1.5))
+            ratio: ratio.text, verdict: isAcknowledged ? .shown : ratio.verdict(atMost: 1.5))
     }
 
     private func streamFloods() throws -> [Row] {

@@ -50,7 +50,13 @@ package struct GRPCMessage {
     /// The bytes on a stream: a flag for compression, the length, the message.
     var framed: UnsentOutput {
         let count = own.count + (shared?.count ?? 0)
-        let head = [0] + [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: count >> $0) } + own
+        var head: [UInt8] = []
+        head.reserveCapacity(5 + own.count)
+        head.append(0)
+        for shift in stride(from: 24, through: 0, by: -8) {
+            head.append(UInt8(truncatingIfNeeded: count >> shift))
+        }
+        head += own
         let output = UnsentOutput()
         output.append(head.span, shared)
         return output

@@ -37,8 +37,10 @@ protocol HTTP2Delegate: AnyObject {
 
     /// The decoded fields of one `read`. HPACK can make kilobytes out of one byte.
     static let fieldBytesMax = 1 << 20
-    /// What RFC 9113, 6.5.2 counts for each field. A frame is about as much work.
+    /// What RFC 9113, 6.5.2 counts for each field.
     private static let overhead = 32
+    /// A ping and its response take as long as so many bytes of a request.
+    private static let frameWork = 128
     /// `output` stops after so many bytes.
     private static let outputBytesMax = 64 * 1024
 
@@ -178,7 +180,7 @@ protocol HTTP2Delegate: AnyObject {
 
     private static func setReadCallbacks(_ callbacks: OpaquePointer?) {
         unsafe nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks) { _, _, context in
-            unsafe HTTP2Session.of(context).work += HTTP2Session.overhead
+            unsafe HTTP2Session.of(context).work += HTTP2Session.frameWork
             return 0
         }
         unsafe nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks) { _, _, context in

@@ -52,8 +52,19 @@ final class AggregatedStream: StreamExchange {
         let zone: [UInt8]
         let env: [UInt8]
         let encoders = EncoderPool()
+        fileprivate var typeURLs = ByKind([UInt8]())
+        private var last = (version: Int64(-1), text: [UInt8]())
 
-        init(_ node: NodeSettings) { (zone, env) = (Array(node.zone.utf8), Array(node.env.utf8)) }
+        init(_ node: NodeSettings) {
+            (zone, env) = (Array(node.zone.utf8), Array(node.env.utf8))
+            for kind in XDS.Kind.allCases { typeURLs[kind] = Array(kind.typeURL.utf8) }
+        }
+
+        /// The streams of a wake-up all get the same version.
+        fileprivate func text(of version: Int64) -> [UInt8] {
+            if last.version != version { last = (version, Array(String(version).utf8)) }
+            return last.text
+        }
     }
 
     init(_ settings: Defaults) { self.settings = settings }
@@ -231,9 +242,9 @@ final class AggregatedStream: StreamExchange {
         nonce += 1
         var bytes: [UInt8] = []
         bytes.reserveCapacity(128)
-        bytes.append(XDS.Response.version, bytes: "\(version)".utf8)
-        bytes.append(XDS.Response.typeURL, bytes: kind.typeURL.utf8)
-        bytes.append(XDS.Response.nonce, bytes: "\(nonce)".utf8)
+        bytes.append(XDS.Response.version, bytes: settings.text(of: version))
+        bytes.append(XDS.Response.typeURL, bytes: settings.typeURLs[kind])
+        bytes.append(XDS.Response.nonce, bytes: String(nonce).utf8)
         return bytes
     }
 }

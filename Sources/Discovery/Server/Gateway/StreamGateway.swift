@@ -15,6 +15,8 @@ final class StreamGateway {
     /// Queries that begin in one turn, and waits of ended streams that are given up in it.
     private static let queriesPerTurn = 512
     private static let endsPerTurn = 4_096
+    /// So many outcomes in a turn are a wake-up of many, which goes before their next queries.
+    private static let wakeUpCountMin = 128
     /// The work of a subscription that begins or ends; see `HTTPLimits.turnWorkMax`.
     private static let subscriptionWork = 256
     private static let pauseNanoseconds: UInt64 = 1_000_000_000
@@ -32,6 +34,8 @@ final class StreamGateway {
     /// By the number of their ticket.
     private var active: [UInt32: StreamWait] = [:]
     private var lastNumber: UInt32 = 0
+    /// The waits that a change has ended since the last `resume`.
+    private var wokenCount = 0
     /// What the node is still to forget.
     private var abandoned: [Ticket] = []
     private var leaving: [StreamClient] = []
@@ -148,7 +152,8 @@ final class StreamGateway {
             batch.inputs += abandoned.map { .clientLeft(RequestID($0.rawValue)) }
             abandoned = []
         }
-        room = Self.queriesPerTurn
+        // Without new queries the wake-ups run out, so none waits for long.
+        room = exchange(&wokenCount, with: 0) < Self.wakeUpCountMin ? Self.queriesPerTurn : 0
         while room > 0, let wait = line.next() {
             guard let client = wait.client, !client.isOver else { continue }
             room -= 1
@@ -228,6 +233,7 @@ final class StreamGateway {
     private func deliver(_ response: Response, to wait: StreamWait) {
         guard let client = wait.client else { return }
         wait.overloadCount = 0
+        wokenCount += 1
         wait.noteDelivered(response.head.version)
         if client.exchange.take(response, for: wait.name) { client.stream.resume() }
         enqueue(wait)
