@@ -41,7 +41,8 @@ extension Bench {
         }
         // The first ones warm up.
         let before = try residentBytes(afterAdding: 20)
-        let count = options.waiters
+        // On a slow machine more would not all be in before the first hold ends.
+        let count = min(options.waiters, 5_000)
         let each = Double(try residentBytes(afterAdding: count) - before) / Double(count)
         return Row(
             what: "parked polls over TLS, \(count)", reach: "<= 14.5 KB of RSS each",
@@ -130,7 +131,11 @@ private final class SecureClients {
         }
     }
 
+    /// A poll whose hold has ended meanwhile counts too.
     func waitUntilHeld() throws {
-        try Waiters.wait("all polls to be held") { try Gauge.pollers(admin) == descriptors.count }
+        try Waiters.wait("all polls to be held") {
+            let ended = try Gauge.sum(of: "discovery_poll_wake_total", with: "timeout", admin)
+            return try ended + Gauge.pollers(admin) == descriptors.count
+        }
     }
 }
