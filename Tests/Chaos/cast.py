@@ -15,8 +15,10 @@ NODES = ("a1", "a2", "a3", "b1", "b2")
 LONE_MACHINE = "am6"
 # The machine of the one instance that inherits a silent check.
 HEIR_MACHINE = "am7"
+# The machine of the one instance that is evacuated.
+EVACUATED_MACHINE = "am8"
 SHARED_MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
-MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE)
+MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE, EVACUATED_MACHINE)
 HOSTS = NODES + MACHINES
 SUBNET = "10.78.0"
 
@@ -98,6 +100,7 @@ KINDS = {kind.name: kind for kind in (
 )}
 LONE_KIND = Kind("consul-machine", "consul", "http", starts_critical=True)
 HEIR_KIND = Kind("consul-heir", "consul", "http", starts_critical=True)
+EVACUATED_KIND = Kind("evacuated", "native", "http")
 
 
 @dataclass(frozen=True)
@@ -138,4 +141,7 @@ def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
         number = len(instances)
         instances.append(Instance(
             f"{kind.name}-{number}", kind, machine, 20000 + 10 * number, CONSUL_REMOVE_AFTER))
+    number = len(instances)
+    instances.append(Instance(
+        f"evacuated-{number}", EVACUATED_KIND, EVACUATED_MACHINE, 20000 + 10 * number))
     return tuple(instances)

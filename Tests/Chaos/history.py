@@ -28,6 +28,14 @@ class Effect(enum.Enum):
     # While it lasts, the service is deregistered, or in maintenance or out of service.
     DEREGISTER = enum.auto()
     HOLD = enum.auto()
+    # While it lasts, the machine of the instance is evacuated.
+    EVACUATE = enum.auto()
+    # An operator sets the next schedule.
+    SCHEDULE = enum.auto()
+
+
+# The orders that keep an instance out until they are ended.
+KEEPING_OUT = (Effect.DEREGISTER, Effect.HOLD, Effect.EVACUATE)
 
 
 @dataclass(frozen=True)
@@ -56,7 +64,7 @@ class Write:
 
 @dataclass(frozen=True)
 class Order:
-    """The beginning or the end of a DEREGISTER or a HOLD, which `node` has acknowledged."""
+    """The beginning or the end of one of `KEEPING_OUT`, which `node` has acknowledged."""
 
     instance: str
     node: str

@@ -46,11 +46,13 @@ class Plan:
         self.crowd = self.draw.choice([0, 80])
         ordered = [self.take(kind)
                    for kind in ("consul-http", "consul-ttl", "eureka", "consul-machine")]
-        heir = self.take("consul-heir")
+        heir, evacuated = self.take("consul-heir"), self.take("evacuated")
         self.episodes: list[tuple[float, float]] = []
         self.add_failures()
         self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
         self.add_orders([each for each in ordered if each])
+        if evacuated:
+            self.add_traffic_orders(evacuated)
         if heir:
             moment = self.draw.uniform(*self.episodes[0])
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
@@ -110,6 +112,18 @@ class Plan:
             else:
                 self.faults += [Fault(first, last, Effect.HOLD, name),
                                 Fault(second, second, Effect.MOVE, name)]
+
+    def add_traffic_orders(self, instance: Instance) -> None:
+        """The evacuation begins in the first episode, and the instance registers again in it."""
+        (begin, end), (last_begin, last_end) = self.episodes[0], max(self.episodes, key=max)
+        first, second = begin + (end - begin) / 3, begin + (end - begin) * 2 / 3
+        is_later = last_begin > end and self.draw.random() < 0.5
+        until = (last_begin + last_end) / 2 if is_later else self.seconds - 10
+        self.faults += [Fault(first, until, Effect.EVACUATE, instance.name),
+                        Fault(second, second, Effect.MOVE, instance.name)]
+        for begin, end in self.episodes:
+            for moment in (self.draw.uniform(begin, end) for _ in range(2)):
+                self.faults.append(Fault(moment, moment, Effect.SCHEDULE, "a rule"))
 
     def add_family(self, family: str, begin: float, end: float) -> None:
         draw = self.draw

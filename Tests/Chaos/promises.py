@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, State
-from history import EDGE, Effect, Reply
+from history import EDGE, KEEPING_OUT, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 from truth import Life, during
 
@@ -152,7 +152,7 @@ class Promises:
     def ordered_out(self) -> Spans:
         """From when an order has had time to spread, until its end is asked for."""
         cluster, history = self.cluster, self.cluster.history
-        faults = history.faults_of(self.life.instance.name, Effect.DEREGISTER, Effect.HOLD)
+        faults = history.faults_of(self.life.instance.name, *KEEPING_OUT)
         return union(
             between(order.acknowledged, fault.end - EDGE).since(
                 (cluster.whole & ~cluster.stalled & onward(order.acknowledged)).lasted(

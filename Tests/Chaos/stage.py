@@ -11,6 +11,7 @@ from cast import MACHINES, NODES, ZONES, State, ip_of, within
 from clock import Clock
 from history import EDGE, Effect, Fault, History, Link
 from network import Network, command
+from operators import Operators
 from plan import Plan
 from processes import Launcher, Node
 from providers import Clients, Provider
@@ -30,6 +31,7 @@ class Stage:
         self.launcher = Launcher(program, self.network, folder)
         self.history = History(plan.instances, plan.seconds)
         self.readers = [Reader(node, self.clock, self.history) for node in NODES]
+        self.operators = Operators(self.network, self.clock, self.history)
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.links: frozenset[Link] = frozenset()
@@ -104,6 +106,7 @@ class Stage:
             self.step(moment)
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
+        self.wait_for(self.operators.disobedient)
 
     def step(self, moment: float) -> None:
         self.require_running()
@@ -117,6 +120,8 @@ class Stage:
         for fault in ended:
             if fault.effect in (Effect.DEREGISTER, Effect.HOLD):
                 self.providers[fault.subject].order(fault.effect, begins=False)
+            elif fault.effect is Effect.EVACUATE:
+                self.evacuate(fault, begins=False)
         failures = {each.subject: each.state for each in self.active
                     if each.effect is Effect.FAILURE}
         for name, provider in self.providers.items():
@@ -150,10 +155,18 @@ class Stage:
             self.providers[fault.subject].move(closing=fault.effect is Effect.RESTART)
         elif fault.effect in (Effect.REGISTER, Effect.INHERIT, Effect.DEREGISTER, Effect.HOLD):
             self.providers[fault.subject].order(fault.effect)
+        elif fault.effect is Effect.EVACUATE:
+            self.evacuate(fault, begins=True)
+        elif fault.effect is Effect.SCHEDULE:
+            self.clock.spawn(self.operators.schedule)
         elif fault.effect is Effect.DRAIN:
             awake = [name for name in NODES
                      if not self.has(Effect.KILL, name) and not self.has(Effect.PAUSE, name)]
             self.clock.spawn(partial(self.drain, fault, awake[int(fault.begin) % len(awake)]))
+
+    def evacuate(self, fault: Fault, begins: bool) -> None:
+        instance = self.providers[fault.subject].instance
+        self.clock.spawn(partial(self.operators.evacuate, instance, begins))
 
     def drain(self, fault: Fault, node: str) -> None:
         """An operator on the node's own machine needs no token."""

@@ -3,7 +3,7 @@ import itertools
 from collections import defaultdict
 
 from cast import LEASE, MACHINES, NODES, TIMEOUT, TTL, Instance, State, within
-from history import EDGE, Effect, Fault, History, Link, Order, Reply, Write
+from history import EDGE, KEEPING_OUT, Effect, Fault, History, Link, Order, Reply, Write
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 
 # Seconds that a store may take to sync a write, and to try again after a full disk.
@@ -108,7 +108,7 @@ class Life:
         self.orders = [each for each in history.orders if each.instance == instance.name]
         self.drained = during(history.faults_of(instance.name, Effect.DRAIN)) | union(
             self.until_ended(each)
-            for each in history.faults_of(instance.name, Effect.DEREGISTER, Effect.HOLD))
+            for each in history.faults_of(instance.name, *KEEPING_OUT))
         self.removed = union(
             self.until_written(each.begin + instance.remove_after - 1, each.end)
             for each in self.failures

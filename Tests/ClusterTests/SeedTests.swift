@@ -26,6 +26,16 @@ import Testing
         }
     }
 
+    @Test func `traffic orders hold, and no evacuation empties an app`() {
+        for seed in 1...60 as ClosedRange<UInt64> {
+            var options = Options(seed: seed)
+            options.add(.traffic)
+            options.limit(providers: 10, watchers: 5, seconds: 40)
+            let result = Runner.run(options)
+            if result.failure != nil { Issue.record("\(Runner.report(result))") }
+        }
+    }
+
     @Test(arguments: [FaultKind.kills, .checks])
     func `crashed and failing providers are found, and no healthy one`(kind: FaultKind) {
         for seed in 1...40 as ClosedRange<UInt64> {

@@ -123,10 +123,10 @@ struct AckTrackerTests {
     @Test func `a drain is not reported as stored once the store has been emptied`() {
         var acks = AckTracker()
         let report = DrainReport(key: key("a"), end: 1, isStored: false)
-        let number = acks.wait(RequestID(1), for: 2, until: 10, drain: report)
+        let number = acks.wait(RequestID(1), for: 2, until: 10, report: report)
         acks.noteStored([number])
         acks.noteStoreEmptied()
         let expired = acks.expire(at: 10)
-        #expect(expired.map(\.drain?.isStored) == [false])
+        #expect(expired.map(\.report?.isStored) == [false])
     }
 }

@@ -363,7 +363,7 @@ extension Outcome {
         switch self {
         case .apps(let views, _): views.isEmpty ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged:
+            .inspection, .exchanged, .steered, .orders:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

@@ -49,8 +49,9 @@ def free_port():
         return probe.getsockname()[1]
 
 
-def get(url):
-    with HTTP.open(url, timeout=5) as response:
+def get(url, headers=None):
+    request = urllib.request.Request(url, headers=headers) if headers else url
+    with HTTP.open(request, timeout=5) as response:
         return response.read().decode()
 
 

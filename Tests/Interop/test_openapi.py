@@ -109,7 +109,9 @@ def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
 def test_the_required_parameters_are_needed_and_enough(api, media_type):
     values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy"}
     api.call("register", 0, {**INSTANCE, "hostname": "host-2"})
-    routes = [path.removeprefix("/discovery/") for path in api.file["paths"]]
+    # What an order needs depends on its kind.
+    routes = [route for path in api.file["paths"]
+              if (route := path.removeprefix("/discovery/")) not in ("schedule", "evacuate")]
     for route in sorted(routes, key=lambda route: (route != "register", route == "cancel")):
         required = {name: values[name] for name in api.required(route)}
         api.call(route, 0, required, media_type)
@@ -155,6 +157,27 @@ def test_what_is_missing_unchanged_drained_or_critical(api):
     assert api.call("why", 0, KEY)["instances"][0]["permanent"]
     checked = {**KEY, "appid": "checked"}
     eventually(lambda: "critical" in api.call("why", 0, checked)["instances"][0])
+
+
+@pytest.mark.parametrize("media_type", [FORM, "application/json"])
+def test_orders_of_every_kind(api, media_type):
+    for zone in ["sh001", "sh002"]:
+        api.call("register", 0, {**INSTANCE, "zone": zone})
+    terms = {"seconds": 60, "reason": "test"}
+    orders = [
+        ("schedule", {**APP, "callers": "sh001", "shares": ["sh001=1", "sh002=1"]}),
+        ("schedule", {**APP, "spill_over": 50}),
+        ("schedule", {"env": "dev", "all_apps": True, "spill_over": 50}),
+        ("evacuate", {"zone": "sh001", **terms}),
+        ("evacuate", {"zone": "sh002", "machine": "10.0.0.1", **terms})]
+    for route, order in orders:
+        assert api.call(route, 0, order, media_type)["stored"]
+    assert len(api.call("orders", 0, {})["orders"]) == 5
+    assert len(api.call("orders", 0, APP)["orders"]) == 4
+    assert "evacuation" in api.call("why", 0, KEY)["instances"][0]
+    for route, order in orders:
+        for code in [0, -404]:
+            api.call(route, code, {**order, "revoke": True}, media_type)
 
 
 def test_generated_requests(api, tmp_path):

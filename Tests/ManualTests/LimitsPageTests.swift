@@ -36,7 +36,7 @@ import Testing
     private func times(_ unit: Int64, in length: Int64) -> Int { Int(length / unit) }
 
     @Test func requests() throws {
-        let wire = settings.wire.limits
+        let (wire, zones) = (settings.wire.limits, TrafficOrder.zonesMax)
         try check(
             "Requests",
             [
@@ -47,6 +47,7 @@ import Testing
                 "instances in": [settings.node.answerInstancesMax],
                 "one `set`": [wire.hostsMax, Node.setCostMax >> 20],
                 "a drain": [times(Duration.day, in: Drain.lengthMax), Drain.reasonBytesMax],
+                "a schedule": [zones, zones, Int(TrafficOrder.weightMax), zones],
             ])
     }
 
@@ -71,6 +72,10 @@ import Testing
             "A node",
             [
                 "drains": [Drains.countMax], "events": [Event.countMax],
+                "traffic orders": [
+                    TrafficOrders.countMax, TrafficOrders.countMax / 2, TrafficOrders.perAppMax,
+                    TrafficOrders.countMax, Evacuations.countMax,
+                ],
                 "tombstones": [
                     settings.node.tombstonesMax,
                     times(Duration.hour, in: settings.node.tombstoneLifetime),

@@ -4,7 +4,8 @@ enum CoreRules {
 
     /// A folder may use only those before it.
     static let folders = [
-        "Support", "Model", "Balancing", "Views", "Messages", "Registry", "Compat", "Leases",
+        "Support", "Model", "Balancing", "Views", "Traffic", "Messages", "Registry", "Compat",
+        "Leases",
         "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Node",
     ]
 

@@ -127,6 +127,10 @@ import Testing
         case .why(let query):
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
+        case .steer(let request):
+            #expect(TrafficOrder.Subject(request.subject.key) == request.subject)
+            checkText(request.order.reason + request.order.shares.flatMap(\.zone))
+        case .orders(let app): if let app { checkKey(app.packed, 2) }
         case .nodes, .drains: break
         case .exchange(let exchange, _): check(exchange)
         case .inspect: Issue.record("no request means that")

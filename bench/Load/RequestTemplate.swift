@@ -89,6 +89,7 @@ struct Fleet {
     var perApp = Int.max
     /// What its clients show to a node that needs rights; empty: nothing.
     var token = ""
+    var zone = "sh001"
 
     private var appid: String { "bench.\(app).{N/\(perApp)}" }
     private var hostname: String { "\(host)-{N}" }
@@ -106,7 +107,7 @@ struct Fleet {
             form: "addrs=http%3A%2F%2F10.0.0.1%3A8000&addrs=grpc%3A%2F%2F10.0.0.1%3A9000"
                 + "&appid=\(appid)&env=dev&hostname=\(hostname)"
                 + "&metadata=%7B%22color%22%3A%22blue%22%2C%22weight%22%3A%2210%22%7D"
-                + "&region=sh&status=1&version=\(version)&zone=sh001", token: token)
+                + "&region=sh&status=1&version=\(version)&zone=\(zone)", token: token)
     }
 
     /// One address, on loopback: the only kind that a node probes here.
@@ -141,6 +142,6 @@ struct Fleet {
     }
 
     private var identity: String {
-        "appid=\(appid)&env=dev&hostname=\(hostname)&region=sh&zone=sh001"
+        "appid=\(appid)&env=dev&hostname=\(hostname)&region=sh&zone=\(zone)"
     }
 }

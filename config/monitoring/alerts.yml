@@ -248,3 +248,11 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: clients poll again and again without keeping the timestamp
+      - alert: DiscoveryZoneSpills
+        expr: max by (zone) (discovery_apps_spilling) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $value }} apps have too few instances in {{ $labels.zone }}, and send requests to
+            other zones

@@ -19,6 +19,7 @@ package enum ClientCommands {
                 RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
                 DrainCommand.self, UndrainCommand.self, ImportCommand.self,
             ]),
+        CommandGroup(name: "Traffic", subcommands: [ScheduleCommand.self, EvacuateCommand.self]),
         CommandGroup(
             name: "Store",
             subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),

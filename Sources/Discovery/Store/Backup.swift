@@ -20,8 +20,8 @@ package enum Backup {
     package static func exists(_ path: String) -> Bool { Files.status(path) != nil }
 
     /// Replaces an earlier backup only when the new one is complete. If the earlier one has a
-    /// running drain of which the new one knows nothing, the node has lost data: that backup then
-    /// stays under the path that is returned.
+    /// running drain or order of which the new one knows nothing, the node has lost data: that
+    /// backup then stays under the path that is returned.
     @discardableResult
     package static func write(_ stored: Transaction, to path: String) throws(StoreError) -> String?
     {
@@ -33,7 +33,7 @@ package enum Backup {
         }
         try Files.refuseSpecial(path)
         var kept: String?
-        if let earlier = backup(at: path), hasDrain(earlier.stored, unknownTo: stored) {
+        if let earlier = backup(at: path), hasOrder(earlier.stored, unknownTo: stored) {
             let name = "\(path).\(stored.time / Duration.second)"
             try StoreFile.create(name, earlier, in: .current)
             kept = name
@@ -47,12 +47,17 @@ package enum Backup {
         do { return try read(path).contents } catch { return nil }
     }
 
-    /// A node remembers an undrain for as long as the drain would have run, so that is known too.
-    private static func hasDrain(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
-        let known = Set(stored.rows.lazy.filter { $0.record?.drain != nil }.map(\.key))
+    /// A node remembers the end of a drain or an order for a while, so that is known too.
+    private static func hasOrder(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
+        func length(_ row: Transaction.Row) -> Int64? {
+            row.record?.drain?.length ?? row.record?.trafficOrder?.length
+        }
+        let known = Set(stored.rows.lazy.filter { length($0) != nil }.map(\.key))
         return (earlier?.rows ?? []).contains { row in
-            guard let drain = row.record?.drain, let begin = row.heard else { return false }
-            return begin.addingSaturated(drain.length) > stored.time && !known.contains(row.key)
+            guard let length = length(row), let begin = row.heard else { return false }
+            let wholeSchedule = TrafficOrder.Subject.schedule(row.key.app).key
+            return begin.addingSaturated(length) > stored.time && !known.contains(row.key)
+                && !(row.key.isTrafficOrder && known.contains(wholeSchedule))
         }
     }
 

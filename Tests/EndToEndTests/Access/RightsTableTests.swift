@@ -26,9 +26,10 @@ extension SideBySideTests {
             case .renew, .nodes: Caller.allCases
             case .register, .cancel, .set: [.token, .address, .node]
             // Every caller on loopback is an operator.
-            case .drain, .undrain:
+            case .drain, .undrain, .schedule:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
-            case .fetch, .fetchs, .poll, .polls, .balance, .why:
+            case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
+            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders:
                 [.token, .address, .certificate, .node]
             case .fetchAll, .drains: [.token, .node]
             case .exchange: [.node]
@@ -49,6 +50,8 @@ extension SideBySideTests {
                 // A comparison: version, kind and sum.
                 case .exchange: "\u{1}\u{2}12345678"
                 case .cancel: Form.key("token")
+                case .schedule: "env=dev&appid=demo.app&spill_over=0"
+                case .evacuate: "zone=sh001&seconds=60&reason=power&dry_run=true"
                 default:
                     Form.register(
                         route == .register ? "\(caller)" : "node",

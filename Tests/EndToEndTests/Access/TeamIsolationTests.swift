@@ -37,7 +37,7 @@ extension SideBySideTests {
             let app = "?env=dev&appid=pay.api&zone=sh001&status=3&latest_timestamp=0"
             switch route {
             case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
-                "nodes", "openapi":
+                "nodes", "openapi", "orders":
                 return [Attempt(query: app)]
             case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
             case "register":
@@ -45,6 +45,11 @@ extension SideBySideTests {
             case "renew", "cancel", "set", "drain", "undrain":
                 let body = key + "&status=2&seconds=60&reason=x&force=true"
                 return [Attempt(body: body), Attempt(body: body + "&replication=true")]
+            case "schedule":
+                return ["appid=pay.api", "all_apps=true"].map {
+                    Attempt(body: "env=dev&spill_over=50&\($0)")
+                }
+            case "evacuate": return [Attempt(body: "zone=sh001&seconds=60&reason=x")]
             case "exchange": return [Attempt(body: "\u{1}\u{2}12345678")]
             case "envoy/endpoints": return [Attempt(body: #"{"resource_names":["pay.api"]}"#)]
             case "eureka/register":
@@ -135,6 +140,7 @@ extension SideBySideTests {
         private func state() throws -> String {
             try send("GET", NodeProcess.fetch("pay.api"), as: Self.pay).text
                 .replacing(/"renew_timestamp":[0-9]+/, with: "")
+                + send("GET", "/discovery/orders?env=dev&appid=pay.api", as: Self.pay).text
         }
 
         /// The admin listener has only operators.

@@ -39,6 +39,31 @@ extension SideBySideTests {
             Registration(appID: Self.appID, addresses: ["http://127.0.0.1:\(port)"])
         }
 
+        @Test func `a picker follows a schedule and an evacuation`() async throws {
+            let node = try NodeProcess()
+            for (zone, port) in [("sh001", 1), ("sh002", 2)] {
+                let fields = [("zone", zone), ("addrs", "http://10.0.0.1:\(port)")]
+                #expect(try node.register(zone, fields).code == 0)
+            }
+            let consumer = try makeClient(["127.0.0.1:\(node.port)"])
+            try await running([consumer]) {
+                let picker = await consumer.picker(for: Self.appID)
+                for (route, form, near) in [
+                    ("schedule", "env=dev&appid=demo.app&callers=sh001&shares=sh001=3,sh002=1", 75),
+                    ("evacuate", "zone=sh001&seconds=60&reason=power", 0),
+                    ("evacuate", "zone=sh001&revoke=true", 75),
+                ] {
+                    let code = try node.post("/discovery/\(route)", form).code
+                    #expect(code == 0)
+                    let follows = try await eventuallyAsync {
+                        let ports = (0..<100).compactMap { _ in picker.pick()?.port }
+                        return ports.count == 100 && ports.count { $0 == 1 } == near
+                    }
+                    #expect(follows, "\(form)")
+                }
+            }
+        }
+
         @Test func `a provider is seen by a consumer, renewed, changed, and cancelled at the end`()
             async throws
         {

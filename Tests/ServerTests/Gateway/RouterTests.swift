@@ -47,7 +47,9 @@ import Testing
     }
 
     @Test func `writes and exchanges are POST, reads are GET`() {
-        let writes: [Route] = [.register, .renew, .cancel, .set, .exchange, .drain, .undrain]
+        let writes: [Route] = [
+            .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
+        ]
         #expect(Route.allCases.filter(\.isPost) == writes)
     }
 

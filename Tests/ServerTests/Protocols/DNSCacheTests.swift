@@ -116,7 +116,11 @@ import Testing
             let schedule = ZoneSchedule(rules: [.init(caller: bytes("sh001"), shares: shares)]) {
                 _ in []
             }
-            _ = fleet.registry.schedule(fleet.key, round % 2 == 0 ? nil : schedule)
+            let key = fleet.key
+            fleet.registry.traffic.files[key] = round % 2 == 0 ? nil : schedule
+            if let app = fleet.registry.findApp(key.packed.span), fleet.registry.steer(app) {
+                fleet.registry.change(app, version: nil)
+            }
             let view = fleet.view
             for selection in Self.selections where draw(3) > 0 {
                 let targets = try #require(cache.targets(in: view, selection))

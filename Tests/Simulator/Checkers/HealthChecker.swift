@@ -66,7 +66,11 @@ final class HealthChecker: Checker {
             }
             // Nobody tells Go nodes of an app in which no instance takes traffic.
             if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
-            if status != (fails || held.isDrained ? .waiting : held.ownStatus) {
+            // `TrafficChecker` judges who is evacuated.
+            let evacuation = (world.instance(provider.key, on: host) ?? held).evacuation
+            if host.isGo, world.dropsTrafficOrders { continue }
+            if status != (fails || held.isDrained || evacuation != nil ? .waiting : held.ownStatus)
+            {
                 return
                     "\(host.name) shows \(name) as \(status), which \(fails ? "fails" : "passes")"
             }

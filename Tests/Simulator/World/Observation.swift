@@ -25,6 +25,9 @@ enum Observation {
     case ordered(InstanceKey, length: Int64?)
     /// The node has carried out the order of an operator.
     indirect case drained(Host, DrainReport)
+    /// An operator is about to give a traffic order, and has got the response.
+    indirect case steering(TrafficRequest)
+    indirect case steered(TrafficReport)
     /// The node is about to carry out a request about a tenant. `held`: what it has of that.
     indirect case commanded(Host, Tenant, Tenant.Action, held: Instance?)
     /// The process of a provider is about to end.

@@ -20,7 +20,7 @@ enum Signature {
             changes.records.reduce(Names.fold(changes.bytes, from: 3)) {
                 Names.fold($1.key.packed, from: $0) ^ UInt64(bitPattern: $1.version)
             }
-        case .compare(let sum): sum
+        case .compare(let sum, _): sum
         case .entries(let entries):
             entries.instances.reduce(6) { Names.fold($1.key.packed, from: $0) ^ $1.digest }
         case .events(let query): Names.fold(query.app.packed, from: 7)
@@ -68,7 +68,7 @@ enum Signature {
         case .exchange(.inquiries(let inquiries)):
             let list = inquiries.map { Names.text($0.key) + ($0.ageMax == nil ? "" : "?") }
             return "\(name) \(list.joined(separator: " "))"
-        case .exchange(.compare(let sum)): return "\(name) \(String(sum, radix: 16))"
+        case .exchange(.compare(let sum, _)): return "\(name) \(String(sum, radix: 16))"
         case .exchange(.entries(let entries)):
             let list = entries.instances.map {
                 "\(Names.text($0.key)) \(Trace.version($0.version))"
@@ -86,6 +86,7 @@ enum Signature {
                 case .cancelled: "cancelled"
                 case .evicted: "evicted"
                 case .critical: "critical"
+                case .ordered(let order): order.isEnd ? "ended" : "ordered"
                 case .drained(let drain): drain.isEnded ? "undrained" : "drained"
                 }
             return " \(verb) \(Names.text(record.key)) \(Trace.version(record.version)) "

@@ -3,17 +3,18 @@ extension World {
     static func checkers(for options: Options) -> [any Checker] {
         let all =
             [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
-            + guarantees(options)
+            + guarantees(options) + (options.faults.contains(.traffic) ? [TrafficChecker()] : [])
         return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
     }
 
     /// Most of these take the write with the highest version for the last one, and the status of
-    /// its client for that of the instance. With wild clocks, drains or health, that is wrong.
+    /// its client for that of the instance. With wild clocks, orders or health, that is wrong.
     private static func mechanisms(_ faults: Set<FaultKind>) -> [any Checker] {
         if faults.contains(.drains) { return [DrainChecker()] }
         if faults.contains(.checks) {
             return [HealthChecker(), TimestampChecker(), WatcherChecker()]
         }
+        if faults.contains(.traffic) { return [TimestampChecker(), WatcherChecker()] }
         if faults.contains(.kills) {
             return [
                 CrashChecker(), LeaseChecker(), ResurrectionChecker(), TimestampChecker(),

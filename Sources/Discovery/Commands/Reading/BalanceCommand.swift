@@ -10,9 +10,10 @@ struct BalanceCommand: ClientCommand {
             Show which instances a caller in a zone uses, and for what share of its requests.
             """,
         discussion: """
-            Use this command to check weights and scheduler files. If the scheduler file of the \
-            app has a rule for the zone of the caller, that rule decides. Otherwise the caller \
-            uses the instances of its own zone, or all instances if its zone has none.
+            Use this command to check weights and schedules. If the schedule of the app has a \
+            rule for the zone of the caller, that rule decides. Otherwise the caller uses the \
+            instances of its own zone, or all instances if its zone has none. The traffic orders \
+            behind the result follow the table.
 
             EXAMPLE
               $ discovery balance demo.hello --env dev --zone sh001
@@ -47,6 +48,9 @@ struct BalanceCommand: ClientCommand {
                 row["addrs"].items.map(\.text).joined(separator: " "))
         }
         try table.show()
+        for line in try OrderText.sentences(of: app.appID, env: env, caller: zone, at: registry) {
+            try CommandOutput.write(line: Message.shown(line))
+        }
     }
 
     /// The percentage with one decimal place.

@@ -58,7 +58,14 @@ struct WhyCommand: ClientCommand {
                     try CommandOutput.write(line: Message.shown(story.line(event)))
                 }
             }
-            if !follow { return try end(story, hostname, env, hint: names?.hint ?? "") }
+            if !follow {
+                try end(story, hostname, env, hint: names?.hint ?? "")
+                let orders =
+                    format.json
+                    ? [] : try OrderText.sentences(of: app.appID, env: env, at: registry)
+                for line in orders { try CommandOutput.write(line: Message.shown(line)) }
+                return
+            }
             sleep(WhyCommand.pauseSeconds)
         }
     }
@@ -186,6 +193,9 @@ struct InstanceStory {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text
             return "\(hostname) is registered, but an operator keeps it out of traffic"
                 + (reason.map { ": \($0)." } ?? ".") + " discovery drains shows until when."
+        }
+        if let order = instance["evacuation"].textIfAny {
+            return "\(hostname) is registered, but the \(order) keeps it out of traffic."
         }
         if let reason = instance["maintenance"].textIfAny {
             return "\(hostname) is in maintenance, and takes no traffic: \(reason)."

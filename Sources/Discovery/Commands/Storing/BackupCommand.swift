@@ -10,9 +10,10 @@ struct BackupCommand: ClientCommand {
         commandName: "backup",
         abstract: "Copy all that a running node holds into a file.",
         discussion: """
-            The file has the instances, drains, cancels, evictions and events of one moment. The \
-            node goes on serving, and needs no store for this. An existing file is replaced when \
-            the new one is complete. discovery restore makes the file the store of a node.
+            The file has the instances, drains, orders, cancels, evictions and events of one \
+            moment. The node goes on serving, and needs no store for this. An existing file is \
+            replaced when the new one is complete. discovery restore makes the file the store of \
+            a node.
 
             A node may lack records if it started empty less than a lease ago, or cannot read its \
             store. Its copy is taken only if no other node answers, and never replaces an \
@@ -49,7 +50,9 @@ struct BackupCommand: ClientCommand {
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
         if let kept {
             StandardStream.error.write(
-                line: "warning: the node lacks drains of the earlier backup, which is now \(kept)")
+                line:
+                    "warning: the node lacks drains or orders of the earlier backup, now \(kept)"
+            )
         }
         try CommandOutput.write(line: "\(file): \(stored.summary)")
     }
@@ -88,7 +91,9 @@ extension Transaction {
         let instances = rows.count { $0.record?.state != nil }
         let drains = rows.count { $0.record?.drain?.isEnded == false }
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
-        return "\(instances) instances, \(drains) drains, \(tombstones) tombstones, "
+        let orders = rows.count { $0.record?.trafficOrder?.isEnd == false }
+        return "\(instances) instances, \(drains) drains, "
+            + (orders > 0 ? "\(orders) traffic orders, " : "") + "\(tombstones) tombstones, "
             + "\(events.count) events"
     }
 }

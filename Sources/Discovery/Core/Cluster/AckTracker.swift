@@ -1,13 +1,13 @@
 /// The clients whose writes wait for acknowledgements. A client gets its response once every
-/// reachable node of the zone has its write, or after `acknowledgementWait`. A drain also waits for
-/// other zones and for the store. Nothing waits for an unreachable node.
+/// reachable node of the zone has its write, or after `acknowledgementWait`. An operator also waits
+/// for other zones and for the store. Nothing waits for an unreachable node.
 struct AckTracker {
     struct Write {
         let request: RequestID
         /// How many acknowledgements are missing.
         fileprivate var missing: Int
-        /// What is known of the response to an operator's drain; nil for other writes.
-        var drain: DrainReport?
+        /// What is known of the response to an operator; nil for other writes.
+        var report: (any OperatorReport)?
     }
 
     private struct Deadline {
@@ -25,10 +25,11 @@ struct AckTracker {
 
     /// Returns a number for the client, by which `arrived` finds it.
     mutating func wait(
-        _ request: RequestID, for missing: Int, until time: Instant, drain: DrainReport? = nil
+        _ request: RequestID, for missing: Int, until time: Instant,
+        report: (any OperatorReport)? = nil
     ) -> UInt64 {
         lastNumber += 1
-        waiting[lastNumber] = Write(request: request, missing: missing, drain: drain)
+        waiting[lastNumber] = Write(request: request, missing: missing, report: report)
         deadlines.insert(Deadline(number: lastNumber, time: time)) { $0.time > time }
         return lastNumber
     }
@@ -48,16 +49,16 @@ struct AckTracker {
 
     /// The peer will not get these writes, so an operator must not hear that it has them.
     mutating func noteRejection(_ numbers: [UInt64], by address: String) {
-        for number in numbers { waiting[number]?.drain?.untold.append(address) }
+        for number in numbers { waiting[number]?.report?.untold.append(address) }
     }
 
     mutating func noteStored(_ numbers: [UInt64]) {
-        for number in numbers { waiting[number]?.drain?.isStored = true }
+        for number in numbers { waiting[number]?.report?.isStored = true }
     }
 
     mutating func noteStoreEmptied() {
-        for number in Array(waiting.keys) where waiting[number]?.drain?.isStored == true {
-            waiting[number]?.drain?.isStored = false
+        for number in Array(waiting.keys) where waiting[number]?.report?.isStored == true {
+            waiting[number]?.report?.isStored = false
         }
     }
 
@@ -70,4 +71,24 @@ struct AckTracker {
         }
         return expired
     }
+}
+
+/// The response to an operator, which says where the write has arrived.
+protocol OperatorReport: Sendable {
+    var told: [String] { get set }
+    var untold: [String] { get set }
+    var isStored: Bool? { get set }
+    /// A peer knows of the write once none of these waits for it.
+    var keys: [InstanceKey] { get }
+    var outcome: Outcome { get }
+}
+
+extension DrainReport: OperatorReport {
+    var keys: [InstanceKey] { [key.drain, key] }
+    var outcome: Outcome { .drained(self) }
+}
+
+extension TrafficReport: OperatorReport {
+    var keys: [InstanceKey] { [entry.subject.key] }
+    var outcome: Outcome { .steered(self) }
 }

@@ -1,7 +1,7 @@
 /// Writes whose clients wait for the peers.
 extension Cluster {
     /// How long an operator waits for the other nodes and for the store.
-    private static let drainWait = 2 * Duration.second
+    private static let operatorWait = 2 * Duration.second
 
     /// Replicates a client's writes, and responds once the nodes of the zone have them.
     mutating func replicate(_ keys: [InstanceKey], for id: RequestID, in step: inout Step) {
@@ -20,16 +20,36 @@ extension Cluster {
     mutating func replicate(_ report: DrainReport, for id: RequestID, in step: inout Step)
         -> [UInt64]
     {
-        let targets = peers.indices.filter { peers[$0].target != nil }
+        send(report, to: peers.indices.filter { peers[$0].target != nil }, for: id, in: &step)
+    }
+
+    /// The same for an order. It goes to every node, because a relay may be one that drops it.
+    mutating func replicate(_ report: TrafficReport, for id: RequestID, in step: inout Step)
+        -> [UInt64]
+    {
+        let able = others.filter { peers[$0].isMember && !peers[$0].lacksTrafficOrders }
+        return send(report, to: able, for: id, in: &step)
+    }
+
+    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
+    func addresses(unableToFollow subject: TrafficOrder.Subject) -> [String] {
+        let lacking = others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
+        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
+        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
+    }
+
+    private mutating func send(
+        _ report: some OperatorReport, to targets: [Int], for id: RequestID, in step: inout Step
+    ) -> [UInt64] {
         let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
-        let deadline = step.now.addingSaturated(Self.drainWait)
+        let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
-            missing > 0 ? [acks.wait(id, for: missing, until: deadline, drain: report)] : []
+            missing > 0 ? [acks.wait(id, for: missing, until: deadline, report: report)] : []
         for peer in targets {
             peers[peer].outbox.append(
-                report.key.drain, waiting: peers[peer].isReachable ? waiting : [], since: step.now)
+                report.keys[0], waiting: peers[peer].isReachable ? waiting : [], since: step.now)
         }
-        if missing == 0 { step.respond(to: id, .drained(completed(report))) }
+        if missing == 0 { step.respond(to: id, completed(report)) }
         return waiting
     }
 
@@ -63,17 +83,18 @@ extension Cluster {
     }
 
     private func respond(to write: AckTracker.Write, in step: inout Step) {
-        step.respond(to: write.request, write.drain.map { .drained(completed($0)) } ?? .done)
+        step.respond(to: write.request, write.report.map(completed) ?? .done)
     }
 
-    /// The report with the nodes that know of the drain by now, and those that do not.
-    private func completed(_ report: DrainReport) -> DrainReport {
+    /// The report with the nodes that know of the write by now, and those that do not.
+    private func completed(_ report: any OperatorReport) -> Outcome {
         var report = report
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
-        for peer in others.map({ peers[$0] }) where peer.isMember {
-            // The relay of another zone passes the drain on at once.
-            if peer.isReachable, !peer.isPending(report.key.drain), !peer.isPending(report.key),
+        for peer in others.map({ peers[$0] })
+        where peer.isMember && !(report is TrafficReport && peer.lacksTrafficOrders) {
+            // The relay of another zone passes a drain on at once.
+            if peer.isReachable, !report.keys.contains(where: peer.isPending),
                 !rejecting.contains(peer.address)
             {
                 report.told.append(peer.address)
@@ -81,6 +102,6 @@ extension Cluster {
                 report.untold.append(peer.address)
             }
         }
-        return report
+        return report.outcome
     }
 }

@@ -74,7 +74,8 @@ extension Cluster {
         if isCompared {
             peers[peer].statistics.comparisons += 1
             let digest = records.digest(in: peers[peer].version)
-            let call = call(peer, .compare(digest: digest), in: &step)
+            let orders = records.registry.traffic.orders.digest
+            let call = call(peer, .compare(digest: digest, orders: orders), in: &step)
             peers[peer].beganSync(SyncRequest(call: call, kind: .digests), next: next, at: now)
         } else {
             let request = ping(peer, in: &step)

@@ -102,8 +102,8 @@ struct Cluster {
         }
     }
 
-    /// Whether every other node has said that it knows all kinds of checks.
-    var knowsAllChecks: Bool { others.allSatisfy { peers[$0].capabilities.contains(.witness) } }
+    /// Whether a peer may be unable to read the newer kinds of checks, also one not heard yet.
+    var needsCheckStandIns: Bool { others.contains { !peers[$0].capabilities.contains(.witness) } }
 
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 

@@ -128,6 +128,11 @@ struct Peer {
     /// Whether the peer is reachable, and responds to inquiries.
     var isWitness: Bool { isReachable && capabilities.contains(.witness) }
 
+    /// False while it is unknown what the peer is.
+    var lacksTrafficOrders: Bool {
+        lastAnswered != nil && !isRefusing && !capabilities.contains(.traffic)
+    }
+
     func awaits(_ call: UInt64) -> Bool {
         batch?.call == call || sync?.call == call || inquiryCall == call
     }

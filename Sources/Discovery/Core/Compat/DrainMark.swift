@@ -12,6 +12,10 @@ package struct DrainMark: Equatable {
     let begin: Int64
     let length: Int64
 
+    /// The terms in the mark of an evacuated instance: a drain that ended long ago. So the mark
+    /// restores the status, and no drain.
+    static let evacuationTerms: (version: Int64, length: Int64) = (1, 1)
+
     var entry: InstanceContent.Entry {
         .init(key: Array(Self.key.utf8), value: Array("\(version) \(begin) \(length)".utf8))
     }

@@ -3,7 +3,7 @@
 /// These take only newer versions, so each change of a projection *reissues* the instance: its
 /// version grows by 1. Every node does that by itself, and all arrive at the same version. A drain
 /// always reissues, and health only while there are legacy peers. Released nodes compare digests,
-/// so both rules must stay.
+/// so both rules must stay. An evacuation reissues once a Go node has been heard of.
 ///
 /// A Go node is never shown an app without an instance that is up: its clients would ask for the
 /// empty list without a pause.
@@ -16,7 +16,7 @@ struct LegacyPeers {
     /// Apps with critical instances and none that is up, while there are Go nodes.
     private var emptyApps: Set<AppIndex> = []
     /// Whether drained instances get a `DrainMark`: from when a Go node is first heard of.
-    private var marksDrains = false
+    private(set) var marksDrains = false
     /// By drained instance: whether Go nodes were last sent it as waiting. Never walked.
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
@@ -33,11 +33,22 @@ struct LegacyPeers {
     @inline(__always)
     func annotate(_ draft: inout Instance.Draft, _ drains: borrowing Drains) {
         draft.projection.annotation = nil
-        guard draft.conditions.isDrained, marksDrains, draft.spec.status == .up,
-            draft.conditions.health?.state != .critical, let terms = drains.terms(of: draft.key)
+        guard marksDrains, Self.needsMark(draft.spec.status, draft.conditions),
+            let terms = draft.conditions.isDrained
+                ? drains.terms(of: draft.key) : DrainMark.evacuationTerms
         else { return }
         draft.projection.annotation =
             DrainMark(version: draft.version, begin: terms.version, length: terms.length).entry
+    }
+
+    private static func needsMark(_ status: InstanceStatus, _ conditions: Conditions) -> Bool {
+        (conditions.isDrained || conditions.evacuation != nil) && status == .up
+            && conditions.health?.state != .critical
+    }
+
+    /// Whether the instance was withdrawn before any Go node was heard of.
+    static func lacksMark(_ instance: Instance) -> Bool {
+        instance.projection.annotation == nil && needsMark(instance.ownStatus, instance.conditions)
     }
 
     /// Whether the instance has the mark that its present drain would give it.
@@ -113,9 +124,9 @@ struct LegacyPeers {
         return slots
     }
 
-    /// Whether a record from a Go node has to be overruled: that node knows of no drain.
+    /// Whether a record from a Go node has to be overruled: that node knows of no order.
     static func needsOverruling(_ instance: Instance) -> Bool {
-        instance.isDrained && instance.ownStatus == .up
+        instance.isWithdrawn && instance.ownStatus == .up
     }
 
     /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.

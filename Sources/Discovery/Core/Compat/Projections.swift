@@ -7,7 +7,7 @@ extension Record.State {
             content: isOut ? instance.shown : instance.content,
             status: isOut ? .waiting : instance.ownStatus, registered: instance.registered,
             upSince: instance.upSince)
-        guard instance.isDrained, hasOtherUp else { return }
+        guard instance.isWithdrawn, hasOtherUp else { return }
         drainedContent = instance.isCritical ? content : instance.shown.removing(Health.markKey)
     }
 

@@ -54,6 +54,9 @@ package enum Note: Sendable {
     case drained(InstanceKey, Drain)
     /// The time of the drain is over.
     case drainEnded(InstanceKey)
+    /// An operator has given a traffic order, or ended one.
+    case ordered(TrafficOrder.Subject, TrafficOrder)
+    case orderExpired(TrafficOrder.Subject)
     case protectionEntered(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case protectionLeft(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case startupProtectionEnded

@@ -100,7 +100,8 @@ extension Input {
     /// them. `clientLeft` is among these inputs, so that it stays behind the query that it ends.
     var comesAfterWrites: Bool {
         switch self {
-        case .requested(_, .query), .requested(_, .drains), .requested(_, .inspect), .clientLeft:
+        case .requested(_, .query), .requested(_, .drains), .requested(_, .inspect),
+            .requested(_, .orders), .clientLeft:
             true
         default: false
         }

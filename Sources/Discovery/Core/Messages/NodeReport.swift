@@ -7,6 +7,7 @@ package struct NodeReport: Sendable {
     package let tombstones: Int
     package let tombstonesDropped: Int
     package let drains: Int
+    package let traffic: TrafficFigures
     package let health: HealthReport
     package let expected: Int
     package let overdue: Int

@@ -9,6 +9,10 @@ package enum Operation: Sendable {
     indirect case set(SetRequest)
     /// A drain, or its early end.
     indirect case drain(DrainRequest)
+    /// A traffic order, or its end.
+    indirect case steer(TrafficRequest)
+    /// The traffic orders in force: all, or those that concern one app.
+    case orders(AppKey?)
     case query(Query)
     case nodes(ofAllZones: Bool = false)
     case drains
@@ -21,6 +25,7 @@ package enum Operation: Sendable {
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
+        case steer, orders
     }
 
     package var kind: Kind {
@@ -30,6 +35,8 @@ package enum Operation: Sendable {
         case .cancel: .cancel
         case .set: .set
         case .drain: .drain
+        case .steer: .steer
+        case .orders: .orders
         case .query: .query
         case .nodes: .nodes
         case .drains: .drains
@@ -58,8 +65,9 @@ package enum Operation: Sendable {
             var apps: [AppKey] = []
             for index in indices { apps.append(batch.appKey(batch.askedApps[index].app)) }
             return apps
+        case .steer(let request): return request.subject.app.map { [$0] } ?? []
         case .why(let query): return [query.app]
-        case .inspect(_, let app): return app.map { [$0] } ?? []
+        case .inspect(_, let app), .orders(let app): return app.map { [$0] } ?? []
         case .nodes, .drains, .exchange: return []
         }
     }
@@ -93,6 +101,9 @@ package enum Operation: Sendable {
         case .drain(var drain):
             drain.author = author
             self = .drain(drain)
+        case .steer(var request):
+            request.order.author = author
+            self = .steer(request)
         default: break
         }
     }

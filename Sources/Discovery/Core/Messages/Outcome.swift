@@ -18,6 +18,8 @@ package enum Outcome: Sendable {
     case nodes([NodeEntry])
     indirect case drained(DrainReport)
     case drains([DrainEntry])
+    indirect case steered(TrafficReport)
+    indirect case orders(TrafficListing)
     indirect case events(EventReport)
     indirect case inspection(Inspection, RegistryView)
     /// The response to another node, in the version of its request.

@@ -9,12 +9,16 @@ package struct Conditions: Equatable, Sendable {
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
     package var machine: MachineRecords?
+    /// The key of the order that has evacuated the instance's zone or machine.
+    package var evacuation: InstanceKey?
 
     package init() {}
 
     @inline(__always)
     var isEmpty: Bool {
-        guard case nil = crash, case nil = check, case nil = machine else { return false }
+        guard case nil = crash, case nil = check, case nil = machine, case nil = evacuation else {
+            return false
+        }
         return !isDrained && !isHidden
     }
 
@@ -35,6 +39,7 @@ package enum Cause: Equatable, Sendable {
     case drain
     /// The machine of the instance is in maintenance, or fails a check.
     case machine
+    case evacuation
 }
 
 /// Whether an instance takes traffic. Nothing else decides that.
@@ -52,6 +57,7 @@ package struct Availability: Equatable, Sendable {
         if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
         if conditions.isDrained { causes.append(.drain) }
         if conditions.machine?.obstacle != nil { causes.append(.machine) }
+        if conditions.evacuation != nil { causes.append(.evacuation) }
         if conditions.health?.state == .warning { warning = conditions.health }
     }
 

@@ -1,12 +1,12 @@
 /// Names one registered instance: (env, appid, zone, hostname). Or names a record beside that
-/// instance: its drain or its health.
+/// instance: its drain or its health. Or names the subject of a `TrafficOrder`.
 ///
 /// Packed as four fields in that order, each behind one length byte. So a key is one allocation,
 /// and is compared and hashed in one pass. The key of its application is a prefix of it. And no
 /// separator can be forged: env `a`, appid `b-c` differs from env `a-b`, appid `c`.
 ///
 /// The key of a record beside an instance has one byte behind the four fields: 0 for the drain, 1
-/// for the health. So it has a place of its own wherever records are kept by key.
+/// for the health, 2 for an order. So it has a place of its own wherever records are kept by key.
 package struct InstanceKey: Hashable, Sendable {
     package let packed: [UInt8]
 
@@ -15,13 +15,17 @@ package struct InstanceKey: Hashable, Sendable {
         self.packed = packed
         let end = PackedKey.end(of: 4, in: packed.span)
         precondition(
-            end == packed.count || (end == packed.count - 1 && packed[end] <= 1),
+            end == packed.count || (end == packed.count - 1 && packed[end] <= 2),
             "an instance key has four fields")
     }
 
     private var isBeside: Bool { PackedKey.end(of: 4, in: packed.span) < packed.count }
     package var isDrain: Bool { isBeside && packed.last == 0 }
     package var isHealth: Bool { isBeside && packed.last == 1 }
+    package var isTrafficOrder: Bool { isBeside && packed.last == 2 }
+    /// Whether an operator has written the record, and waits for the store.
+    var isOfOperator: Bool { isBeside && packed.last != 1 }
+    package var trafficOrder: InstanceKey { InstanceKey(packed: instance.packed + [2]) }
     /// The key of the drain of this instance.
     package var drain: InstanceKey { InstanceKey(packed: instance.packed + [0]) }
     package var health: InstanceKey { InstanceKey(packed: instance.packed + [1]) }

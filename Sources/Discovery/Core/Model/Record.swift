@@ -1,5 +1,5 @@
 /// What a node knows of one key: the instance itself, or that it was cancelled, or that it was
-/// evicted; or the drain of an instance, or a verdict on it.
+/// evicted; or the drain of an instance, or a verdict on it; or a traffic order.
 ///
 /// Records may arrive late, twice and in any order: `Node+Merge.swift` says why nodes converge.
 package struct Record: Equatable, Sendable {
@@ -13,6 +13,8 @@ package struct Record: Equatable, Sendable {
         /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
         /// node that has the evidence.
         case critical(reason: Reason)
+        /// The key is that of its `TrafficOrder.Subject`.
+        indirect case ordered(TrafficOrder)
     }
 
     /// What a client said about its instance, with the times that readers are shown.
@@ -125,13 +127,18 @@ package struct Record: Equatable, Sendable {
         return drain
     }
 
+    package var trafficOrder: TrafficOrder? {
+        guard case .ordered(let order) = kind else { return nil }
+        return order
+    }
+
     /// Roughly the bytes that the record takes in a message.
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
             + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
             + (state?.checkHeaders.byteCount ?? 0)
             + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
-            + (lapsed?.state.content.packed.count ?? 0)
+            + (lapsed?.state.content.packed.count ?? 0) + (trafficOrder?.sizeEstimate ?? 0)
     }
 }
 
@@ -143,6 +150,8 @@ extension Record {
         case .instance(let state): content = Instance.hash(key, state.content, state.status)
         case .drained(let drain):
             content = ByteHash.join(ByteHash.common.wide(key.packed.span), drain.digest)
+        case .ordered(let order):
+            content = ByteHash.join(ByteHash.common.wide(key.packed.span), order.digest)
         case .cancelled, .evicted, .critical: return 0
         }
         return ByteHash.join(content, UInt64(bitPattern: version))

@@ -9,6 +9,8 @@ extension Node {
         case crash(Health?)
         case check(Health?, isHidden: Bool)
         case machine(MachineRecords?)
+        /// The key of the order.
+        case evacuation(InstanceKey?)
         /// The same write in another version.
         case version(Int64)
         /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
@@ -26,6 +28,10 @@ extension Node {
             draft.origin = registry.internOrigin(record.origin)
             draft.conditions.isDrained = registry.drains.isOn(record.key)
             draft.conditions.machine = registry.machine(of: record.key, spec.content)
+            if !registry.traffic.orders.evacuations.isEmpty, spec.content != old.content {
+                draft.conditions.evacuation = registry.evacuation(
+                    of: old.key, spec.content, in: app)
+            }
             draft.projection.isOut =
                 old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
             renewed = max(
@@ -38,12 +44,19 @@ extension Node {
             (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
             draft.projection.isOut = false
         case .machine(let machine): draft.conditions.machine = machine
+        case .evacuation(let order):
+            draft.conditions.evacuation = order
+            if legacy.marksDrains {
+                legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
+            }
         case .version(let version): draft.version = version
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
         legacy.annotate(&draft, registry.drains)
         let new = Instance(draft)
-        registry.replace(slot, with: new, renewed: renewed)
+        var isStored = true
+        if case .evacuation = change { isStored = new.version != old.version }
+        registry.replace(slot, with: new, renewed: renewed, isStored: isStored)
         step.journal.retiredBytes += old.byteCount
         watches.dropCatalog(of: app)
 
@@ -55,7 +68,7 @@ extension Node {
             step.record(
                 old.content.hasSameAddresses(as: spec.content) ? .changed : .moved, record.key,
                 version: record.version, origin: record.origin, text: old.changes(to: new))
-        case .drain:
+        case .drain, .evacuation:
             cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
             publish(app, version: step.version, in: &step)
         case .crash, .check:
@@ -64,6 +77,10 @@ extension Node {
             } else {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }
+                // Reviews pass hidden instances by.
+                if old.isHidden, !registry.traffic.orders.isEmpty || new.evacuation != nil {
+                    reviews.addUrgent(app)
+                }
             }
             if old.projection.isOut
                 || LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
@@ -92,6 +109,7 @@ extension Node {
             registered: state.registered, upSince: state.upSince, version: record.version)
         draft.conditions.isDrained = registry.drains.isOn(record.key)
         draft.conditions.machine = registry.machine(of: record.key, spec.content)
+        draft.conditions.evacuation = registry.evacuation(of: record.key, spec.content, in: app)
         legacy.annotate(&draft, registry.drains)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
@@ -139,6 +157,7 @@ extension Node {
             }
         }
         if hasHealthWork { reissueCritical(in: app, in: &step) }
+        if !registry.traffic.orders.evacuations.isEmpty { noteEvacuatedChange(of: app) }
         noteChange(of: app)
     }
 
@@ -168,6 +187,7 @@ extension Node {
         removals.restamp(after: limit, corrected)
         cluster.replicate(
             registry.drains.restamp(after: limit, corrected, at: step.now), at: step.now)
+        cluster.replicate(registry.traffic.orders.restamp(after: limit, corrected), at: step.now)
         for slot in registry.allSlots where registry[slot].version > limit {
             restamp(slot, to: corrected(registry[slot].version), in: &step)
         }

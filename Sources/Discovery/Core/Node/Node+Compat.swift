@@ -17,11 +17,14 @@ extension Node {
         legacy.noteOverruled(key, at: step.now)
     }
 
-    /// Called when a Go node has renewed another version. With a drain, this node's own reissues
-    /// cause that. The client is alive all the same, and only for a living one is the drain sent.
+    /// Called when a Go node has renewed another version. With a drain or an evacuation, this
+    /// node's own reissues cause that. The client is alive all the same, and only a living one is
+    /// sent.
     mutating func noteConflictingRenewal(of slot: Slot, from sender: Sender, in step: inout Step) {
         let key = registry[slot].key
-        guard registry.drains.holds(key.drain) else { return }
+        guard registry.drains.holds(key.drain) || registry.traffic.orders.knowsEvacuations else {
+            return
+        }
         noteHeartbeat(of: slot, age: 0, from: sender, in: &step)
         cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
     }
@@ -35,6 +38,7 @@ extension Node {
     mutating func beginMarkingDrains(in step: inout Step) {
         guard legacy.beginMarkingDrains() else { return }
         for key in registry.drains.keys { applyDrain(of: key.instance, in: &step) }
+        if !registry.traffic.orders.evacuations.isEmpty { reviews.addAll() }
     }
 
     /// Called once a second while there is health work.

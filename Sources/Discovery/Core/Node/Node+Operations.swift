@@ -15,6 +15,9 @@ extension Node {
             step.acting(for: cancellation.author) { cancel(id, key, cancellation, in: &$0) }
         case .set(let request): backlogs.sets.add(request, for: id, of: batch)
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
+        case .steer(let request): queue(request, for: id, of: batch)
+        case .orders(let app):
+            step.respond(to: id, .orders(trafficOrders(of: app, at: step.moment)))
         case .query(let query):
             guard let outcome = watches.run(query, id, batch, &registry, in: &step) else { return }
             step.respond(to: id, outcome)
@@ -41,11 +44,12 @@ extension Node {
     ) -> ExchangeReply? {
         switch exchange {
         case .changes(let changes): return .changes(take(changes, in: &step))
-        case .compare(let digest):
+        case .compare(let digest, let orders):
             let isComplete =
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)
                 && !pauses.isJustOver(at: step.now)
-            return records.compare(with: digest, in: version, isComplete: isComplete)
+            return records.compare(
+                with: digest, orders: orders, in: version, isComplete: isComplete)
         case .inquiries(let inquiries): return .testimonies(testify(inquiries, in: &step))
         case .entries(let entries): backlogs.entries.add((entries, version), for: id, of: batch)
         case .events(let query): backlogs.events.add((query, version), for: id, of: batch)

@@ -94,7 +94,8 @@ extension Node {
         NodeReport(
             statistics: statistics, instances: census, applications: applicationCount,
             waiters: waiterCount, tombstones: tombstoneCount, tombstonesDropped: tombstonesDropped,
-            drains: drainCount, health: healthReport, expected: expectedCount,
+            drains: drainCount, traffic: registry.trafficFigures, health: healthReport,
+            expected: expectedCount,
             overdue: overdueCount,
             isSelfPreserving: isSelfPreserving, isProtectedAtStart: isProtectedAtStart,
             withholdsEmpty: watches.readiness.withholdsEmpty(at: now.instant),
@@ -116,7 +117,7 @@ extension Node {
         return Inspection(
             at: step.moment, report: report(step.journal.statistics, at: step.moment),
             catalogLatest: watches.catalogLatest(of: env), drains: drains,
-            events: step.journal.events,
+            orders: trafficOrders(of: key, at: step.moment), events: step.journal.events,
             app: app.map { watches.inspect($0, &registry, at: now) }, health: health)
     }
 
@@ -146,7 +147,8 @@ extension Node {
                 isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
                 isPermanent: leases.isPermanent(slot), isHidden: instance.isHidden,
                 checker: checks.owner(of: slot), orders: instance.orders,
-                machineRecord: instance.conditions.machine?.obstacle?.key)
+                machineRecord: instance.conditions.machine?.obstacle?.key,
+                evacuation: instance.evacuation.flatMap(TrafficOrder.Subject.init))
         }
     }
 

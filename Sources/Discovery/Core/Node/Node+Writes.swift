@@ -99,7 +99,7 @@ extension Node {
 
     /// The content of a client's write as all nodes of the cluster can read it.
     func withStandIns(_ content: InstanceContent) -> InstanceContent {
-        guard content.hasReservedKey, !cluster.knowsAllChecks else { return content }
+        guard content.hasReservedKey, cluster.needsCheckStandIns else { return content }
         let parts = content.unpacked
         let standIns = Check.standIns(for: parts.metadata, addresses: parts.addrs)
         if standIns.isEmpty { return content }

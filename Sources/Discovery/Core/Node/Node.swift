@@ -23,6 +23,9 @@ package struct Node {
     var store: StoreQueue
     var eventQueries = EventQueries()
     var backlogs = Backlogs()
+    var reviews = TrafficReviews()
+    /// The traffic orders that wait to be carried out.
+    var previews: [TrafficPreview] = []
     /// Both are lent to the `Step` while there is one.
     private(set) var journal = Journal()
     private var random: SplitMix64
@@ -37,13 +40,14 @@ package struct Node {
     /// `makeAttachment` is called for each new view.
     package init(
         settings: NodeSettings, id: NodeID, seed: UInt64, now moment: Moment,
-        makeAttachment: AttachmentMaker? = nil
+        makeAttachment: AttachmentMaker? = nil, scheduleFormat: ScheduleFormat = ScheduleFormat()
     ) {
         let now = moment.instant
         self.settings = settings
         registry = Registry(
             hashSeed: seed, buckets: settings.cluster.buckets, nodeID: id.rawValue,
             makeAttachment: makeAttachment)
+        registry.traffic.format = scheduleFormat
         if settings.hasStore { registry.trackChanges() }
         removals = Removals(settings: settings, hashSeed: seed)
         leases = Leases(settings: settings, now: now)
@@ -80,6 +84,8 @@ package struct Node {
         }
         step.input.age = 0
         if !backlogs.isEmpty { workOffBacklogs(in: &step) }
+        if !previews.isEmpty { advancePreviews(in: &step) }
+        if !reviews.isEmpty { reviewTraffic(work: TrafficReviews.workPerStep, in: &step) }
         for index in firstQuery..<batch.inputs.count {
             let input = batch.inputs[index]
             if input.comesAfterWrites { apply(input, batch, in: &step) }
@@ -99,6 +105,7 @@ package struct Node {
             pauses.isLate(for: nextDue(eventCount: step.journal.events.total) ?? .max, at: now)
         {
             resumeAfterPause(at: now)
+            refusePreviews(in: &step)
         }
         pauses.noteStep(at: now)
         if let error = cluster.takeClockError(at: step.wall) {
@@ -111,6 +118,7 @@ package struct Node {
         if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
+        if !reviews.isEmpty { reviewTraffic(work: 0, in: &step) }
         watches.flush(&registry, leases.heartbeats, in: &step)
         if store.isOn { save(in: &step) }
     }
@@ -126,6 +134,7 @@ package struct Node {
         case .clientLeft(let id):
             watches.clientLeft(id, in: &step)
             backlogs.clientLeft(id)
+            if !previews.isEmpty { previews.removeAll { $0.id == id } }
         case .ticked: break
         case .peerReplied(let call, let reply): receive(reply, to: call, in: &step)
         case .peerHungUp(let address): cluster.noteHangUp(by: address, at: step.now)
@@ -171,13 +180,14 @@ package struct Node {
     }
 
     private mutating func nextDue(eventCount: Int) -> Instant? {
-        if !backlogs.isEmpty { return .min }
+        if !backlogs.isEmpty || !isTrafficSettled { return .min }
         // Compared one by one: an array of them would be allocated twice per turn.
         var due = earlier(watches.nextDue, leases.nextDue)
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
         due = earlier(earlier(due, legacy.nextDue), earlier(registry.drains.nextEnd, own.nextDue))
+        due = earlier(due, registry.traffic.orders.nextEnd)
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 
@@ -189,6 +199,7 @@ package struct Node {
         advanceChecks(in: &step)
         removals.expire(at: step.now)
         endDrains(in: &step)
+        endOrders(in: &step)
         repeatOverrulings(at: step.now)
         renewSelf(in: &step)
         watches.advance(&registry, in: &step)

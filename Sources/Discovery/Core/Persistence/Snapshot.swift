@@ -7,6 +7,7 @@ package struct Snapshot: Sendable {
     private let slots: [Registry.Entry]
     private let origins: Origins
     private let drains: Drains
+    private let orders: TrafficOrders
     private let amendments: [Slot: Amendment]
     private let orderVersions: [Slot: OrderVersions]
     private let heartbeats: Heartbeats
@@ -23,7 +24,7 @@ package struct Snapshot: Sendable {
         let registry = records.registry
         (slots, origins, drains) = (registry.slots, registry.origins, registry.drains)
         (amendments, checks, removals) = (registry.amendments, records.checks, records.removals)
-        orderVersions = registry.orderVersions
+        (orderVersions, orders) = (registry.orderVersions, registry.traffic.orders)
         (heartbeats, overdueAfter) = (
             records.leases.heartbeats, records.leases.settings.overdueAfter
         )
@@ -46,6 +47,7 @@ package struct Snapshot: Sendable {
         for key in removals.evictedKeys { try add(removals.storedEviction(of: key, at: now)) }
         for key in removals.cancelledKeys { try add(removals.cancel(of: key, at: now)) }
         for key in drains.keys { try add(drains.record(of: key, at: now)) }
+        for held in orders.all { try add(held.record(at: now)) }
         for (index, entry) in slots.enumerated() {
             guard let instance = entry.instance else { continue }
             let slot = Slot(UInt32(index))

@@ -19,7 +19,7 @@ struct StoreQueue {
     private let tombstonesMax: Int
     private let removesMarks: Bool
     private var outbox = Outbox()
-    /// Drains go before all other keys, because an operator waits for them.
+    /// Drains and orders go before all other keys, because an operator waits for them.
     private var drains = Outbox()
     /// Until when the store would like to rest.
     private var pausedUntil = Instant.min
@@ -47,7 +47,7 @@ struct StoreQueue {
     // MARK: Queueing
 
     mutating func append(_ key: InstanceKey, waiting: [UInt64] = [], since: Instant) {
-        if key.isDrain {
+        if key.isOfOperator {
             drains.append(key, waiting: waiting, since: since)
         } else {
             outbox.append(key, waiting: waiting, since: since)
@@ -103,7 +103,7 @@ struct StoreQueue {
         if exchange(&startsOver, with: false) {
             nextSlot = 0
             let removed = records.removals.cancelledKeys + records.removals.evictedKeys
-            append(contentsOf: records.registry.drains.keys + removed, since: now)
+            append(contentsOf: records.registry.operatorKeys + removed, since: now)
         }
         var (size, writes) = (0, [Write]())
         while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,
@@ -161,7 +161,7 @@ struct StoreQueue {
         var (rest, keys) = (self, Set(underWay?.map(\.key) ?? []))
         while let write = rest.popWrite() { keys.insert(write.key) }
         if startsOver {
-            keys.formUnion(records.registry.drains.keys + records.removals.cancelledKeys)
+            keys.formUnion(records.registry.operatorKeys + records.removals.cancelledKeys)
         }
         if let next = startsOver ? 0 : nextSlot {
             keys.formUnion(records.registry.slots[next...].compactMap { $0.instance?.key })

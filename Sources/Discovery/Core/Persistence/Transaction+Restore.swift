@@ -4,12 +4,12 @@ extension Transaction {
     /// evicted. Permanent instances have no such limit.
     package static let awayMax = 10 * Duration.minute
 
-    /// Drains come first, so that a drained instance is never shown without its drain. Removed
+    /// Drains and orders come first, so that no instance is ever shown without them. Removed
     /// instances come last: if there are too many to keep, the node takes no old instance.
     var mergeOrder: [Int] {
         var (drains, instances, removed): ([Int], [Int], [Int]) = ([], [], [])
         for index in rows.indices {
-            if rows[index].key.isDrain {
+            if rows[index].key.isOfOperator {
                 drains.append(index)
             } else if case .instance = rows[index].record?.kind {
                 instances.append(index)
@@ -37,7 +37,10 @@ extension Transaction {
             }
             record.kind = .instance(state)
         }
-        if away < 0 {
+        if away < 0, row.key.isTrafficOrder {
+            // Orders are kept long after their end, so none may begin again.
+            record.silence = max(0, time.subtractingSaturated(row.heard ?? time))
+        } else if away < 0 {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
             record.silence = row.key.isDrain ? 0 : Self.awayMax
         } else if let heard = row.heard {

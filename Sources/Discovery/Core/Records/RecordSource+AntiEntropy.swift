@@ -5,12 +5,17 @@ extension RecordSource {
         registry.total ^ (version == .v1 ? 0 : checks.digest)
     }
 
-    /// The response to a peer's digest. `isComplete`: whether this node knows all instances.
-    func compare(with other: UInt64, in version: ExchangeVersion, isComplete: Bool) -> ExchangeReply
+    /// The response to a peer's digests. `isComplete`: whether this node knows all instances.
+    func compare(with other: UInt64, orders: UInt64?, in version: ExchangeVersion, isComplete: Bool)
+        -> ExchangeReply
     {
-        if other == digest(in: version) { return .same(isComplete: isComplete) }
+        let (own, orders) = (registry.traffic.orders, version == .v1 ? nil : orders)
+        if other == digest(in: version), orders ?? own.digest == own.digest {
+            return .same(isComplete: isComplete)
+        }
         let health = version == .v1 ? [] : [checks.digest]
-        return .digests(registry.bucketDigests + health, isComplete: isComplete)
+        let further = orders == nil ? [] : own.digests
+        return .digests(registry.bucketDigests + health + further, isComplete: isComplete)
     }
 
     /// The keys and versions in the last of these buckets, as many as fit into `bytesMax`.
@@ -20,9 +25,9 @@ extension RecordSource {
         for bucket in buckets.reversed() where size < bytesMax {
             entries.buckets.append(bucket)
             size += 2 + registry.keyBytes(in: bucket)
-            for drain in registry.drains(in: bucket, at: now) {
+            for held in registry.operatorRecords(in: bucket, at: now) {
                 entries.instances.append(
-                    Entries.Entry(key: drain.key, version: drain.version, digest: drain.digest))
+                    Entries.Entry(key: held.key, version: held.version, digest: held.digest))
             }
             for slot in registry.digests.slots(in: bucket) {
                 let instance = registry[slot]
@@ -57,8 +62,9 @@ extension RecordSource {
                 differences.records += unwellRecords(bytesMax: bytesMax - size, at: now)
                 size = bytesMax
             }
-            for drain in registry.drains(in: bucket, at: now) {
-                compare(drain.key, version: drain.version, digest: drain.digest) { drain }
+            for held in registry.operatorRecords(in: bucket, at: now) {
+                if size >= bytesMax, held.key.isTrafficOrder { break buckets }
+                compare(held.key, version: held.version, digest: held.digest) { held }
             }
             for slot in registry.digests.slots(in: bucket) {
                 if size >= bytesMax { break buckets }

@@ -12,6 +12,7 @@ struct RecordSource {
     /// Nil if the node knows nothing of the key, or only of an eviction.
     func record(of key: InstanceKey, at now: Instant) -> Record? {
         if key.isDrain { return registry.drains.record(of: key, at: now) }
+        if key.isTrafficOrder { return registry.traffic.orders[key]?.record(at: now) }
         if key.isHealth {
             return registry.find(key.instance).flatMap {
                 verdicts.record(on: registry[$0], at: $0, now: now)
@@ -26,9 +27,11 @@ struct RecordSource {
             instance, checks.entry(of: slot),
             registry.amendments.isEmpty ? nil : registry.amendments[slot],
             registry.orderVersions.isEmpty ? nil : registry.orderVersions[slot],
-            hasOtherUp: instance.isDrained && registry.upCount(beside: slot) > 0, at: now)
+            hasOtherUp: instance.isWithdrawn && registry.upCount(beside: slot) > 0, at: now)
         state.heartbeatAges = leases.heartbeats.checkAges(of: slot, at: now)
-        if registry.drains.nextEnd != nil, registry.drains.holds(instance.key.drain) {
+        if instance.evacuation != nil
+            || registry.drains.nextEnd != nil && registry.drains.holds(instance.key.drain)
+        {
             state.listeningFor = now - leases.heartbeats.listeningSince
         }
         return Record(
@@ -58,7 +61,7 @@ struct RecordSource {
 }
 
 extension Record.State {
-    /// `hasOtherUp`: whether another instance of the app takes traffic; matters only in a drain.
+    /// `hasOtherUp`: whether another instance of the app takes traffic; matters only if withdrawn.
     init(
         _ instance: Instance, _ checked: CheckedInstance?, _ amendment: Amendment?,
         _ versions: OrderVersions?, hasOtherUp: Bool = false, at now: Instant

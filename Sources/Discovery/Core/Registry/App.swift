@@ -17,7 +17,15 @@ struct App {
     var hiddenCount = 0
     /// The exclusive or of the `contentHash` of every instance.
     private(set) var content: UInt64 = 0
-    private(set) var schedule: ZoneSchedule?
+    /// What consumers see beside the instances. `Traffic` sets this, and the next two.
+    var schedule: ZoneSchedule?
+    var steered: SteeredApp?
+    /// The keys of the evacuations that the app is spared from.
+    var spared: [InstanceKey] = []
+    /// Whether the zones add up their weights, which only a spill-over needs.
+    var weighsZones = false {
+        didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }
+    }
     /// The views that readers asked for since the last write, one per kind of query.
     var views: [AppView] = []
     /// The same for deltas, one for each kind of query and cursor.
@@ -59,6 +67,13 @@ struct App {
         var sum = 0
         for index in zones.indices { sum += zones[index].count(of: statuses) }
         return sum
+    }
+
+    /// The zones that take traffic. Unless `weighsZones`, each weighs 1.
+    var zoneWeights: [ZoneWeight] {
+        zones.filter { $0.count(of: InstanceStatus.up.mask) > 0 }.map {
+            ZoneWeight(name: $0.name, weight: $0.upWeight ?? 1)
+        }
     }
 
     /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.
@@ -120,12 +135,6 @@ struct App {
         dropViews()
     }
 
-    /// Changes the schedule that consumers see beside the instances.
-    mutating func show(_ schedule: ZoneSchedule?) {
-        self.schedule = schedule
-        change(version: nil)
-    }
-
     /// See `LatestTimestamp.clamp`.
     mutating func clamp(to wall: Int64) {
         timestamp.clamp(to: wall)
@@ -150,6 +159,7 @@ struct App {
         let bytes = name.copied
         let index = zones.firstIndex { bytes.precedes($0.name) } ?? zones.count
         zones.insert(ZoneGroup(name: bytes), at: index)
+        zones[index].weigh(weighsZones)
         return index
     }
 }

@@ -10,44 +10,63 @@ extension Registry {
     var bucketCount: Int { drainBucket + 1 }
     /// The bucket of the states of checks, in which the registry holds nothing.
     var healthBucket: UInt16 { UInt16(bucketCount) }
+    /// Behind that one come the buckets of traffic orders.
+    private var firstOrderBucket: Int { bucketCount + 1 }
     private var drainBucket: Int { digests.buckets.count }
 
     func canCompare(_ other: [UInt64]) -> Bool {
         other.count >= drainBucket
     }
 
-    /// The buckets that differ. The next one to settle is at the end: first the drains, so that a
-    /// drained instance is never shown without its drain.
+    /// The buckets that differ. The next one to settle is at the end: first orders and drains, so
+    /// that no instance is shown without them.
     func buckets(differingFrom other: [UInt64]) -> [UInt16] {
         let own = bucketDigests
         var buckets = other.indices.prefix(own.count).reversed().filter { other[$0] != own[$0] }
         if buckets.first == drainBucket { buckets.append(buckets.removeFirst()) }
+        let (orders, theirs) = (traffic.orders.digests, other.dropFirst(firstOrderBucket))
+        if theirs.count >= orders.count {
+            buckets += zip(theirs.indices, orders).filter { theirs[$0] != $1 }.map(\.0)
+        }
         return buckets.map { UInt16($0) }
     }
 
     func digest(of bucket: UInt16) -> UInt64 {
-        Int(bucket) < drainBucket ? digests.buckets[Int(bucket)] : drains.digest
+        if let index = orderBucket(bucket) { return traffic.orders.digests[index] }
+        return Int(bucket) < drainBucket ? digests.buckets[Int(bucket)] : drains.digest
+    }
+
+    /// The position among the buckets of `TrafficOrders`; nil for any other.
+    private func orderBucket(_ bucket: UInt16) -> Int? {
+        let index = Int(bucket) - firstOrderBucket
+        return (0..<TrafficOrders.bucketCount).contains(index) ? index : nil
     }
 
     func bucket(of key: InstanceKey) -> UInt16 {
-        key.isDrain
+        if key.isTrafficOrder { return UInt16(firstOrderBucket + TrafficOrders.bucket(of: key)) }
+        return key.isDrain
             ? UInt16(drainBucket) : DigestTree.bucket(of: key.packed.span, among: drainBucket)
     }
 
     /// The bytes that the keys of a bucket take in a message.
     func keyBytes(in bucket: UInt16) -> Int {
         if Int(bucket) < drainBucket { return digests.keyBytes(in: bucket) }
-        if bucket == healthBucket { return 0 }
+        if let index = orderBucket(bucket) { return traffic.orders.keyBytes[index] }
+        if Int(bucket) != drainBucket { return 0 }
         return drains.keys.reduce(0) { $0 + $1.packed.count + 16 }
     }
 
-    /// The drains, if the bucket is theirs.
-    func drains(in bucket: UInt16, at now: Instant) -> [Record] {
+    /// The drains or the orders in a bucket.
+    func operatorRecords(in bucket: UInt16, at now: Instant) -> [Record] {
+        if let index = orderBucket(bucket) {
+            return traffic.orders.held(inBucket: index).map { $0.record(at: now) }
+        }
         if Int(bucket) != drainBucket { return [] }
         return drains.keys.compactMap { drains.record(of: $0, at: now) }
     }
 
     func holds(_ key: InstanceKey) -> Bool {
-        key.isDrain ? drains.holds(key) : find(key.packed.span) != nil
+        if key.isTrafficOrder { return traffic.orders[key] != nil }
+        return key.isDrain ? drains.holds(key) : find(key.packed.span) != nil
     }
 }

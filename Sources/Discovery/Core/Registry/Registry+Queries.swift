@@ -1,4 +1,16 @@
 extension Registry {
+    subscript(slot: Slot) -> Instance {
+        guard let instance = slots[Int(slot)].instance else {
+            preconditionFailure("the slot is vacant")
+        }
+        return instance
+    }
+
+    func isVacant(_ app: AppIndex) -> Bool {
+        let key = apps[Int(app)].key.packed
+        return findApp(key.span) != app
+    }
+
     func find(_ key: InstanceKey) -> Slot? { find(key.packed.span) }
 
     func instance(_ key: InstanceKey) -> Instance? { find(key).map { self[$0] } }
@@ -20,9 +32,20 @@ extension Registry {
         return zone.map { apps[Int(app)].zones[$0].count > 0 } ?? false
     }
 
+    /// The keys of all drains and traffic orders.
+    var operatorKeys: [InstanceKey] { drains.keys + traffic.orders.keys }
+
     /// The occupied slots, in ascending order.
     var allSlots: [Slot] {
         slots.indices.filter { slots[$0].instance != nil }.map { Slot(UInt32($0)) }
+    }
+
+    /// What is shown of an application that has no instances, and may not exist.
+    func emptyView(of key: AppKey, at now: Instant) -> AppView {
+        AppView(
+            app: key, latest: emptyLatest, zones: [], env: nil, schedule: nil,
+            filter: nil, statuses: InstanceStatus.up.mask, made: now,
+            attachment: makeAttachment?(0))
     }
 
     func makeView(

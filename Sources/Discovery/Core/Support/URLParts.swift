@@ -9,33 +9,49 @@ package struct URLParts {
     /// With the query, without the fragment.
     package let path: ArraySlice<UInt8>
 
+    /// Where the parts lie.
+    struct Layout {
+        fileprivate private(set) var schemeEnd = 0
+        fileprivate private(set) var hasUser = false
+        let host: Range<Int>
+        /// With its colon.
+        fileprivate let port: Range<Int>
+        fileprivate let path: Range<Int>
+
+        @inline(__always)
+        init(_ text: Span<UInt8>) {
+            let end = text.first("#", in: 0..<text.count)
+            var start = 0
+            let colon = text.first(":", in: 0..<end)
+            if colon + 2 < end, text[colon + 1] == UInt8(ascii: "/"),
+                text[colon + 2] == text[colon + 1]
+            {
+                (schemeEnd, start) = (colon, colon + 3)
+            }
+            let pathStart = text.first("?", in: start..<text.first("/", in: start..<end))
+            while case let at = text.first("@", in: start..<pathStart), at < pathStart {
+                (hasUser, start) = (true, at + 1)
+            }
+            let isBracketed = start < pathStart && text[start] == UInt8(ascii: "[")
+            let bracket = isBracketed ? text.first("]", in: start..<pathStart) : pathStart
+            host =
+                bracket < pathStart
+                ? start + 1..<bracket : start..<text.first(":", in: start..<pathStart)
+            port = (bracket < pathStart ? bracket + 1 : host.upperBound)..<pathStart
+            path = pathStart..<end
+        }
+    }
+
     /// Nil unless there is a port, or a scheme that implies one.
     package init?(_ address: [UInt8]) {
-        let text = address.span
-        let end = text.first("#", in: 0..<text.count)
-        var (start, schemeEnd) = (0, 0)
-        let colon = text.first(":", in: 0..<end)
-        if colon + 2 < end, text[colon + 1] == UInt8(ascii: "/"), text[colon + 2] == text[colon + 1]
-        {
-            (schemeEnd, start) = (colon, colon + 3)
-        }
-        let pathStart = text.first("?", in: start..<text.first("/", in: start..<end))
-        var hasUser = false
-        while case let at = text.first("@", in: start..<pathStart), at < pathStart {
-            (hasUser, start) = (true, at + 1)
-        }
-        let isBracketed = start < pathStart && text[start] == UInt8(ascii: "[")
-        let bracket = isBracketed ? text.first("]", in: start..<pathStart) : pathStart
-        let host =
-            bracket < pathStart
-            ? start + 1..<bracket : start..<text.first(":", in: start..<pathStart)
-        let rest = text.extracting(
-            (bracket < pathStart ? bracket + 1 : host.upperBound)..<pathStart)
+        let layout = Layout(address.span)
+        let (name, rest) = (address[..<layout.schemeEnd], layout.port)
         guard
-            let port = rest.isEmpty ? Self.defaultPort(of: address[..<schemeEnd]) : Self.port(rest)
+            let port = rest.isEmpty
+                ? Self.defaultPort(of: name) : Self.port(address.span.extracting(rest))
         else { return nil }
-        (scheme, self.hasUser, self.host) = (address[..<schemeEnd], hasUser, address[host])
-        (self.port, path) = (port, address[pathStart..<end])
+        (scheme, hasUser, host) = (name, layout.hasUser, address[layout.host])
+        (self.port, path) = (port, address[layout.path])
     }
 
     private static func defaultPort(of scheme: ArraySlice<UInt8>) -> UInt16? {

@@ -60,4 +60,7 @@ extension Instance {
         guard let value = shown.value(for: "weight") else { return Balancing.weightUsual }
         return Balancing.weight(value.span)
     }
+
+    /// Small enough to be added up.
+    var boundedWeight: Int64 { min(weight, Balancing.weightMax) }
 }

@@ -23,6 +23,8 @@ struct ZoneGroup: Sendable {
     var isListed = true
     private var upCount = 0
     private var waitingCount = 0
+    /// The sum of the weights of the members that are up; nil unless `weigh` has asked for it.
+    private(set) var upWeight: Int64?
 
     init(name: [UInt8]) { self.name = name }
 
@@ -32,6 +34,12 @@ struct ZoneGroup: Sendable {
     func count(of statuses: UInt8) -> Int {
         (statuses & InstanceStatus.up.mask != 0 ? upCount : 0)
             + (statuses & InstanceStatus.waiting.mask != 0 ? waitingCount : 0)
+    }
+
+    mutating func weigh(_ isOn: Bool) {
+        if isOn == (upWeight != nil) { return }
+        let up = members.lazy.map(\.instance).filter { $0.status == .up }
+        upWeight = isOn ? up.reduce(0) { $0 + $1.boundedWeight } : nil
     }
 
     /// No member may have the hostname yet.
@@ -70,7 +78,9 @@ struct ZoneGroup: Sendable {
         content ^= instance.contentHash
         byteCount += difference * instance.byteCount
         switch instance.status {
-        case .up: upCount += difference
+        case .up:
+            upCount += difference
+            upWeight? += Int64(difference) * instance.boundedWeight
         case .waiting: waitingCount += difference
         }
     }

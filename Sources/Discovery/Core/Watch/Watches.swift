@@ -108,8 +108,12 @@ struct Watches {
     }
 
     mutating func schedule(_ scheduled: Scheduled, _ registry: inout Registry, at now: Instant) {
-        let app = registry.schedule(scheduled.app, scheduled.schedule)
-        if let app { polls.changed(app, at: now) }
+        registry.traffic.files[scheduled.app] = scheduled.schedule
+        guard let app = registry.findApp(scheduled.app.packed.span), registry.steer(app) else {
+            return
+        }
+        registry.change(app, version: nil)
+        polls.changed(app, at: now)
     }
 
     /// Removes empty zones, and the app if it has neither instances nor waiters.

@@ -91,6 +91,8 @@ extension Route {
         case .drain, .undrain: .drain
         case .drains: .drains
         case .why: .why
+        case .schedule, .evacuate: .steer
+        case .orders: .orders
         }
     }
 }

@@ -133,14 +133,14 @@ struct ConsulList: ResponseEncoder, ListForm {
 
     func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }
 
-    /// Drained instances never are, and waiting ones only where Consul's own state makes them wait:
-    /// some clients call critical instances.
+    /// Drained and evacuated instances never are, and waiting ones only where Consul's own state
+    /// makes them wait: some clients call critical instances.
     func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
         let isShown = instance.availability.causes.allSatisfy { cause in
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
             case .maintenance, .crash, .check, .machine: true
-            case .drain, .override: false
+            case .drain, .evacuation, .override: false
             }
         }
         guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }

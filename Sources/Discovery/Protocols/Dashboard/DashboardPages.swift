@@ -56,6 +56,10 @@ struct DashboardPages {
     /// Without the nodes of the registry, which have a page of their own.
     private var programs: [InstanceRow] { rows.filter { !$0.isNode } }
 
+    private var steering: JSONTree {
+        TrafficWriter.tree(of: inspection.orders, countMax: Self.rowsMax)
+    }
+
     // MARK: Overview
 
     /// Columns for the time since the last renewal. 45 of them share one lease, so each stands for
@@ -84,7 +88,7 @@ struct DashboardPages {
                 zones.sorted { $0.key < $1.key }.map { name, ages in
                     .record(["name": .text(name), "ages": .list(ages.map { .count($0) })])
                 }),
-            "events": .list(events(of: nil, countMax: 12)),
+            "events": .list(events(of: nil, countMax: 12)), "steering": steering,
         ]
     }
 
@@ -165,7 +169,7 @@ struct DashboardPages {
                     instance(row, drains[row.instance.key])
                 }),
             "callers": callers(), "traffic": traffic(from: zones.keys.sorted()),
-            "events": .list(events(of: key, countMax: 20)),
+            "events": .list(events(of: key, countMax: 20)), "steering": steering,
         ]
     }
 
@@ -186,6 +190,9 @@ struct DashboardPages {
                     "state": .text(health.state.name), "reason": text(health.reason.text),
                     "node": text(health.observer), "since": .milliseconds(health.since),
                 ])
+            } ?? .null,
+            "evacuation": row.instance.evacuation.flatMap(TrafficOrder.Subject.init).map {
+                .text($0.name)
             } ?? .null,
             "drain": drain.map { entry in
                 .record([

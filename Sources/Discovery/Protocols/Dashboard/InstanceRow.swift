@@ -28,7 +28,7 @@ struct InstanceRow {
             switch cause {
             case .client, .maintenance, .override, .machine: .waiting
             case .crash, .check: .critical
-            case .drain: .drained
+            case .drain, .evacuation: .drained
             }
         }
         if availability.warning != nil { states.append(.warning) }

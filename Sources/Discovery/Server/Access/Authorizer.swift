@@ -43,7 +43,7 @@ struct Authorizer {
         case .writeApps:
             for app in operation.apps(in: batch) { try authorizeWrite(to: app, caller) }
             if caller.restricted != nil { try authorizeAliases(of: operation, caller) }
-        case .drain: try authorizeDrain(of: operation.apps(in: batch).first, caller)
+        case .drain: try authorizeDrain(operation.kind, of: operation.apps(in: batch).first, caller)
         case .readApps: try authorizeRead(operation, caller, &batch)
         case .readCatalog:
             guard rights.isEnforced, let readable = caller.restricted?.readable else { return }
@@ -140,17 +140,22 @@ struct Authorizer {
         encoder = AnyEncoder(RenewalFilter(encoder: encoder))
     }
 
-    /// The right to write an app includes the right to drain its instances. No right covers nodes.
-    private func authorizeDrain(of named: AppKey?, _ caller: Caller) throws(Rejection) {
+    /// The right to write an app includes the right to drain its instances and to schedule it. No
+    /// right covers nodes, or an order about many apps.
+    private func authorizeDrain(_ kind: Operation.Kind, of named: AppKey?, _ caller: Caller)
+        throws(Rejection)
+    {
         if caller.isOperator { return }
         let app = named.flatMap {
             $0.packed[$0.appid.range].elementsEqual(Node.nodesAppID) ? nil : $0
         }
         if rights.isEnforced, let app, caller.principal?.mayWrite(app.packed) == true { return }
-        audit.noteRefusal(
-            "a drain refused: \(caller.name) may not drain or undrain \(app?.fullName ?? "nodes") "
-                + "(from \(caller.address))", .refusedWrites, from: caller.source)
-        throw PeerGuard.operatorRejection
+        let text =
+            kind == .drain
+            ? "a drain refused: \(caller.name) may not drain or undrain \(app?.fullName ?? "nodes")"
+            : "an order refused: \(caller.name) may not steer \(app?.fullName ?? "many apps")"
+        audit.noteRefusal("\(text) (from \(caller.address))", .refusedWrites, from: caller.source)
+        throw PeerGuard.operatorRejection(to: kind == .drain ? "drain instances" : "steer traffic")
     }
 
     /// A wait goes on as long as the caller may read one of its apps. Otherwise one name would cost

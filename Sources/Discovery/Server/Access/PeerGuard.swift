@@ -55,9 +55,11 @@ struct PeerGuard: Sendable {
 
     private static let bearer = Array("Bearer ".utf8)
 
-    static let operatorRejection = Rejection(
-        "only operators may drain instances: ask a node at 127.0.0.1 on its own machine, ask from "
-            + "an address in its cluster.allow, or send its cluster.token in the header "
-            + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN",
-        refusal: .forbidden)
+    static func operatorRejection(to action: String) -> Rejection {
+        Rejection(
+            "only operators may \(action): ask a node at 127.0.0.1 on its own machine, ask from "
+                + "an address in its cluster.allow, or send its cluster.token in the header "
+                + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN",
+            refusal: .forbidden)
+    }
 }

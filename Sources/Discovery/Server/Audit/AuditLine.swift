@@ -18,6 +18,7 @@ struct AuditLine {
         case .set(let setting):
             setting.sender.isClient || !caller.isNode ? lines(setting, caller) : []
         case .drain(let drain): [line(drain, caller)]
+        case .steer(let request): request.isDryRun ? [] : [line(request, caller)]
         default: []
         }
     }
@@ -59,7 +60,25 @@ struct AuditLine {
         return AuditLine(drain.length == nil ? "undrain" : "drain", fields, .drains, caller)
     }
 
+    private static func line(_ request: TrafficRequest, _ caller: Caller) -> AuditLine {
+        let fields = request.order.fields(about: request.subject)
+        return AuditLine(request.order.isEnd ? "end of an order" : "order", fields, .orders, caller)
+    }
+
     private static func text(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+extension TrafficOrder {
+    /// For a line of either log.
+    func fields(about subject: Subject) -> [String: String] {
+        var fields = ["order": subject.name, "reason": String(decoding: reason, as: UTF8.self)]
+        if isEnd { return fields }
+        if length != Self.endless { fields["seconds"] = "\(length / Duration.second)" }
+        if [.spillOver, .envSpillOver].contains(subject.kind) { fields["percent"] = "\(percent)" }
+        let all = shares.map { "\(String(decoding: $0.zone, as: UTF8.self))=\($0.weight)" }
+        if !all.isEmpty { fields["shares"] = String(all.joined(separator: ",").prefix(1_000)) }
+        return fields
     }
 }

@@ -17,6 +17,7 @@ final class AuditLog: Sendable {
         case sets
         case moreHosts = "lines with further hosts of sets"
         case drains
+        case orders = "traffic orders"
     }
 
     private let complaints = Atomic<UInt64>(0)

@@ -9,7 +9,7 @@ struct Policy: Equatable {
         /// To be a node of the cluster; see `PeerGuard`.
         case node
         case writeApps
-        /// To be an operator, or else to have the right to write the app.
+        /// To be an operator, or else to have the right to write the app, if one is named.
         case drain
         case readApps
         /// Nothing, but the caller sees only the apps that it may read.
@@ -21,7 +21,7 @@ struct Policy: Equatable {
     enum RateClass { case free, limited }
 
     /// The queue in which the node lets the operation wait; see `BacklogRooms`.
-    enum Backlog { case sets, comparisons, questions, inspections }
+    enum Backlog { case sets, comparisons, questions, inspections, orders }
 
     enum Access {
         case read
@@ -50,6 +50,8 @@ struct Policy: Equatable {
             case .cancel: Policy(.writeApps, .free, .write)
             case .set: Policy(.writeApps, .limited, .write, backlog: .sets, isAudited: true)
             case .drain: Policy(.drain, .limited, .write, isAudited: true)
+            case .steer: Policy(.drain, .limited, .write, backlog: .orders, isAudited: true)
+            case .orders: Policy(.readAll, .limited, .read)
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
@@ -68,7 +70,8 @@ struct Policy: Equatable {
         case .set(let setting): if !setting.sender.isClient { right = .node }
         case .query(let query): right = Right(query.scope)
         case .exchange(let exchange, _): backlog = Backlog(exchange)
-        case .drain, .nodes, .drains, .why, .inspect: break
+        case .orders(let app): if app != nil { right = .readApps }
+        case .drain, .steer, .nodes, .drains, .why, .inspect: break
         }
     }
 

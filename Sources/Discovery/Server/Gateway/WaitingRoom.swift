@@ -72,6 +72,7 @@ struct BacklogRooms: Sendable {
     private let questions = WaitingRoom(for: "questions")
     /// Each keeps the node's drains and events, and takes a pass over all instances.
     private let inspections = WaitingRoom(for: "inspections", size: 64)
+    private let orders = WaitingRoom(for: "traffic orders")
 
     subscript(backlog: Policy.Backlog) -> WaitingRoom {
         switch backlog {
@@ -79,6 +80,7 @@ struct BacklogRooms: Sendable {
         case .comparisons: comparisons
         case .questions: questions
         case .inspections: inspections
+        case .orders: orders
         }
     }
 }

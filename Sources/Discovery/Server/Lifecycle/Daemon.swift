@@ -96,7 +96,8 @@ struct Daemon {
         let node = Node(
             settings: settings, id: id,
             seed: UInt64.random(in: UInt64.min...UInt64.max), now: Clocks.now,
-            makeAttachment: { BodyCache(rowCount: $0, in: memory, lists: lists) })
+            makeAttachment: { BodyCache(rowCount: $0, in: memory, lists: lists) },
+            scheduleFormat: ScheduleFormat(configuration.scheduler.shape))
         let queue = NodeQueue(
             node: node, log: NodeLog(logger: logger), memory: memory, onJoined: onJoined,
             onSave: services.store.write)

@@ -82,6 +82,15 @@ struct NodeLog: Sendable {
             logger.notice(
                 "a drain has expired: the instance takes traffic again",
                 metadata: fields(of: key))
+        case .ordered(let subject, let order):
+            var fields = order.fields(about: subject).mapValues(Logger.MetadataValue.string)
+            fields["by"] = "\(String(decoding: order.author, as: UTF8.self))"
+            logger.notice(
+                order.isEnd
+                    ? "an operator has ended a traffic order"
+                    : "an operator has given a traffic order", metadata: fields)
+        case .orderExpired(let subject):
+            logger.notice("a traffic order has expired", metadata: ["order": "\(subject.name)"])
         case .restored(let instances, let away):
             logger.notice(
                 "restored this node's records from the store",

@@ -18,6 +18,7 @@ struct MetricsPage: Sendable {
         writeRequests(&text)
         let report = queue.report(at: Clocks.now)
         writeNode(report, &text)
+        writeTraffic(report.traffic, zone: identity.zone, &text)
         writePeers(report.peers, refused: report.membersRefused, &text)
         writeScheduler(services.scheduler?.status ?? SchedulerFolder.Status(), &text)
         writeStore(report, &text)

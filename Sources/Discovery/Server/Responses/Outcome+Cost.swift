@@ -23,6 +23,10 @@ extension Outcome {
         case .apps(let views, _): views.reduce(0) { $0 + $1.byteCount }
         case .catalog(let view): view.byteCount
         case .drains(let drains): drains.count * Self.drainBytes
+        case .orders(let listing): listing.count * Self.drainBytes
+        case .steered(let report):
+            (report.effect.spared.count + report.effect.apps.reduce(0) { $0 + $1.callers.count })
+                * Self.drainBytes
         case .renewed(let instance, _), .senderIsOlder(let instance, _),
             .senderIsNewer(let instance, _):
             instance.shown.packed.count

@@ -8,7 +8,7 @@ internal import Logging
 internal import Synchronization
 
 /// Writes the transactions of a node to its store, one after the other, on a queue of its own. No
-/// request but a drain waits for the disk. Does nothing without a folder.
+/// request but an operator's waits for the disk. Does nothing without a folder.
 final class StoreWriter: Sendable {
     private struct State {
         /// Nil without a folder, and after `close`.

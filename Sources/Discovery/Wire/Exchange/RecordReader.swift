@@ -32,6 +32,7 @@ enum RecordReader {
             case .evicted:
                 (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
             case .drain: kind = .drained(try drain(value.reader(), bytes))
+            case .order: kind = .ordered(try TrafficOrderCoding.order(value.reader(), bytes))
             case .critical: kind = try critical(value.reader(), bytes)
             }
         }
@@ -45,6 +46,10 @@ enum RecordReader {
         if kind == .evicted { record.lapsed = lapsed }
         if record.drain != nil { record.key = record.key.drain }
         if case .critical = kind { record.key = record.key.health }
+        if case .ordered = kind {
+            record.key = record.key.trafficOrder
+            if TrafficOrder.Subject(record.key) == nil { return .unknownKind }
+        }
         return .record(record)
     }
 

@@ -24,6 +24,8 @@ enum RecordWriter {
                 out.append(Schema.Evicted.instance) { append(state, to: &$0) }
             }
         case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
+        case .ordered(let order):
+            out.append(Field.order) { TrafficOrderCoding.append(order, to: &$0) }
         case .critical(let reason):
             out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason.text) }
         }

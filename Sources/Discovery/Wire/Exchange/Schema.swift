@@ -35,6 +35,7 @@ enum Schema {
 
     enum Compare: UInt8, ProtobufField {
         case digest = 1
+        case orders = 2
     }
 
     enum Entries: UInt8, ProtobufField {
@@ -116,6 +117,7 @@ enum Schema {
         case evicted = 7
         case drain = 8
         case critical = 9
+        case order = 10
     }
 
     enum Critical: UInt8, ProtobufField {

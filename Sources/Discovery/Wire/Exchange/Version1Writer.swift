@@ -32,7 +32,7 @@ enum Version1Writer {
         case .changes(let changes):
             begin(.changes, &out)
             append(changes, &out)
-        case .compare(let sum):
+        case .compare(let sum, _):
             begin(.compare, &out)
             out.append(bigEndian: sum)
         case .entries(let entries):
@@ -108,8 +108,9 @@ enum Version1Writer {
 
     private static func append(_ entries: Entries, _ out: inout [UInt8]) {
         append(entries.buckets, &out)
-        out.append(count: entries.instances.count)
-        for entry in entries.instances {
+        let known = entries.instances.filter { !$0.key.isTrafficOrder }
+        out.append(count: known.count)
+        for entry in known {
             append(entry.key, &out)
             out.append(bigEndian: entry.version)
             out.append(bigEndian: entry.digest)
@@ -117,6 +118,7 @@ enum Version1Writer {
     }
 
     private static func append(_ keys: [InstanceKey], _ out: inout [UInt8]) {
+        let keys = keys.filter { !$0.isTrafficOrder }
         out.append(count: keys.count)
         for key in keys { append(key, &out) }
     }
@@ -127,7 +129,7 @@ enum Version1Writer {
     }
 
     private static func append(_ records: [Record], _ out: inout [UInt8]) {
-        let records = records.filter { !$0.key.isHealth }
+        let records = records.filter { !$0.key.isHealth && !$0.key.isTrafficOrder }
         out.append(count: records.count)
         for record in records { append(record, &out) }
     }
@@ -140,7 +142,7 @@ enum Version1Writer {
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)
         case .evicted: out.append(RecordKind.evicted)
-        case .critical: preconditionFailure("verdicts are left out of messages, and never stored")
+        case .critical, .ordered: preconditionFailure("version 1 and format 1 leave these out")
         case .drained(let drain):
             out.append(RecordKind.drained)
             out.append(bigEndian: drain.length)

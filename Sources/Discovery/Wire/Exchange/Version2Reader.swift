@@ -91,13 +91,14 @@ struct Version2Reader {
     private func compare(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Exchange {
-        var (message, digest) = (message, 0 as UInt64)
+        var (message, digest, orders) = (message, 0 as UInt64, UInt64?.none)
         while let (field, value) = try message.next(Schema.Compare.self, bytes) {
             switch field {
             case .digest: digest = try value.fixed64(UInt64.self)
+            case .orders: orders = try value.fixed64(UInt64.self)
             }
         }
-        return .compare(digest: digest)
+        return .compare(digest: digest, orders: orders)
     }
 
     private func entries(

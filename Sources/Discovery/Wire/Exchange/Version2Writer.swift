@@ -6,8 +6,11 @@ enum Version2Writer {
         typealias Field = Schema.Request
         switch exchange {
         case .changes(let changes): out.append(Field.changes) { append(changes, to: &$0) }
-        case .compare(let digest):
-            out.append(Field.compare) { $0.append(Schema.Compare.digest, fixed64: digest) }
+        case .compare(let digest, let orders):
+            out.append(Field.compare) { out in
+                out.append(Schema.Compare.digest, fixed64: digest)
+                if let orders { out.append(Schema.Compare.orders, fixed64: orders) }
+            }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
         case .inquiries(let inquiries):
             out.append(Field.inquiries) { InquiryCoding.append(inquiries, to: &$0) }

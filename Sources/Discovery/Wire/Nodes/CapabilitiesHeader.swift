@@ -5,7 +5,9 @@ package enum CapabilitiesHeader {
     package static let name = "Discovery-Capabilities"
     package static let value = names.map(\.name).joined(separator: ", ")
 
-    private static let names: [(name: String, capability: Capabilities)] = [("witness", .witness)]
+    private static let names: [(name: String, capability: Capabilities)] = [
+        ("witness", .witness), ("traffic", .traffic),
+    ]
 
     /// Releases before 1.2 send no such header. Names of later ones are skipped.
     package static func read(_ value: String?) -> Capabilities {

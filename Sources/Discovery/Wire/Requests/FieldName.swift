@@ -3,6 +3,7 @@ enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
     case latest, dirty, setTimestamp, replication, fromZone, format
     case seconds, reason, force, since, allZones, cursor
+    case callers, shares, spillOver, allApps, machine, revoke, dryRun
 
     static let count = FieldName.allCases.count
 
@@ -32,6 +33,13 @@ enum FieldName: UInt8, CaseIterable {
         case .since: "since"
         case .allZones: "all_zones"
         case .cursor: "cursor"
+        case .callers: "callers"
+        case .shares: "shares"
+        case .spillOver: "spill_over"
+        case .allApps: "all_apps"
+        case .machine: "machine"
+        case .revoke: "revoke"
+        case .dryRun: "dry_run"
         }
     }
 
@@ -42,7 +50,8 @@ enum FieldName: UInt8, CaseIterable {
         case .zone: "zone is required; most clients take it from the variable ZONE"
         case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
             .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
-            .since, .allZones, .cursor:
+            .since, .allZones, .cursor, .callers, .shares, .spillOver, .allApps, .machine, .revoke,
+            .dryRun:
             "\(text) is required"
         }
     }
@@ -82,7 +91,7 @@ struct ShortName: Equatable {
     }
 }
 
-/// Finds a `FieldName` by its bytes: open addressing over 64 places, a quarter of them used.
+/// Finds a `FieldName` by its bytes: open addressing over 64 places, under half of them used.
 struct FieldTable {
     private struct Place {
         var name = ShortName()

@@ -7,18 +7,23 @@ extension RequestReader {
         var request = try undrainRequest()
         let range = fields.first(.seconds)
         if range.isEmpty { throw Rejection("seconds is required: say how long the drain lasts") }
+        request.length = try length()
+        let reason = fields.first(.reason)
+        if reason.isEmpty { throw Rejection("reason is required: say why you drain it") }
+        try fields.check(.reason, reason, bytesMax: Drain.reasonBytesMax)
+        request.reason = array(reason)
+        request.isForced = fields.flag(.force)
+        return request
+    }
+
+    /// `seconds`, in nanoseconds.
+    func length() throws(Rejection) -> Int64 {
         let seconds = try fields.number(.seconds)
         let secondsMax = Drain.lengthMax / Duration.second
         guard (1...secondsMax).contains(seconds) else {
             throw Rejection("seconds must be from 1 to \(secondsMax) (7 days), got \(seconds)")
         }
-        let reason = fields.first(.reason)
-        if reason.isEmpty { throw Rejection("reason is required: say why you drain it") }
-        try fields.check(.reason, reason, bytesMax: Drain.reasonBytesMax)
-        request.length = seconds * Duration.second
-        request.reason = array(reason)
-        request.isForced = fields.flag(.force)
-        return request
+        return seconds * Duration.second
     }
 
     func undrainRequest() throws(Rejection) -> DrainRequest {

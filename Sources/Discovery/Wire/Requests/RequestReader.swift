@@ -87,6 +87,9 @@ package struct RequestReader: ~Copyable {
         case .undrain: return (.drain(try undrainRequest()), .plain)
         case .drains: return (.drains, .plain)
         case .why: return (.why(try eventQuery()), .plain)
+        case .schedule: return (.steer(try scheduleRequest()), .plain)
+        case .evacuate: return (.steer(try evacuateRequest()), .plain)
+        case .orders: return (.orders(try orderedApp()), .plain)
         case .exchange:
             let version = try ExchangeReader.version(of: body)
             return (.exchange(try ExchangeReader.exchange(body, limits), version), .plain)

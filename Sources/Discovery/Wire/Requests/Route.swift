@@ -1,13 +1,14 @@
 /// The routes of the bilibili API.
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
-        exchange, drain, undrain, drains, why
+        exchange, drain, undrain, drains, why, schedule, evacuate, orders
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
     package var isPost: Bool {
         switch self {
-        case .register, .renew, .cancel, .set, .exchange, .drain, .undrain: true
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why:
+        case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate:
+            true
+        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders:
             false
         }
     }
@@ -31,6 +32,9 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .undrain: "undrain"
         case .drains: "drains"
         case .why: "why"
+        case .schedule: "schedule"
+        case .evacuate: "evacuate"
+        case .orders: "orders"
         }
     }
 

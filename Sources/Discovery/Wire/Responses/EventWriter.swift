@@ -31,6 +31,10 @@ package enum EventWriter {
                 out.append(#","machine":"#)
                 out.append(quoted: record.hostname, of: record.packed)
             }
+            if let name = row.evacuation.map({ Array($0.name.utf8) }) {
+                out.append(#","evacuation":"#)
+                out.append(quoted: name.span)
+            }
             if let checker = row.checker.map({ Array($0.utf8) }) {
                 out.append(#","checked_by":"#)
                 out.append(quoted: checker.span)

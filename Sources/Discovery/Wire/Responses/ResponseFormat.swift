@@ -19,7 +19,7 @@ package enum ResponseFormat: Hashable, Sendable {
         switch outcome {
         case .apps(let views, _): views.isEmpty && isAboutOneApp ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged:
+            .inspection, .exchanged, .steered, .orders:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

@@ -43,6 +43,8 @@ package enum ResponseWriter {
         case .nodes(let nodes): append(nodes, to: &out)
         case .drained(let report): DrainWriter.append(report, to: &out)
         case .drains(let drains): DrainWriter.append(drains, to: &out)
+        case .steered(let report): TrafficWriter.append(TrafficWriter.tree(of: report), to: &out)
+        case .orders(let listing): TrafficWriter.append(TrafficWriter.tree(of: listing), to: &out)
         case .events(let report): EventWriter.append(report, to: &out)
         case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)

@@ -10,16 +10,29 @@ package enum SchedulerShape: String, Sendable, CaseIterable {
     case array
 }
 
+extension ScheduleFormat {
+    /// In the shape of Go nodes a file is shown as they show it.
+    package init(_ shape: SchedulerShape) {
+        self.init(name: shape.rawValue, showsFilesWhole: shape == .object) {
+            ZoneSchedule.encoded($0, $1, shape)
+        }
+    }
+}
+
 extension ZoneSchedule {
     package init(rules: [Rule], remark: [UInt8], shape: SchedulerShape) {
-        self.init(rules: rules, remark: remark) { sorted in
-            var out: [UInt8] = []
-            switch shape {
-            case .object: ZoneSchedule.appendObject(sorted, remark, to: &out)
-            case .array: ZoneSchedule.appendArray(sorted, to: &out)
-            }
-            return out
+        self.init(rules: rules, remark: remark) { Self.encoded($0, remark, shape) }
+    }
+
+    fileprivate static func encoded(_ rules: [Rule], _ remark: [UInt8], _ shape: SchedulerShape)
+        -> [UInt8]
+    {
+        var out: [UInt8] = []
+        switch shape {
+        case .object: appendObject(rules, remark, to: &out)
+        case .array: appendArray(rules, to: &out)
         }
+        return out
     }
 
     private static func appendObject(

@@ -12,6 +12,9 @@ static const unsigned char app_js[] = {
 static const unsigned char parts_js[] = {
 #embed "site/parts.js"
 };
+static const unsigned char orders_js[] = {
+#embed "site/orders.js"
+};
 static const unsigned char style_css[] = {
 #embed "site/style.css"
 };
@@ -23,6 +26,7 @@ static const dashboard_file files[] = {
     {"/", "text/html; charset=utf-8", index_html, sizeof index_html},
     {"/app.js", "text/javascript; charset=utf-8", app_js, sizeof app_js},
     {"/parts.js", "text/javascript; charset=utf-8", parts_js, sizeof parts_js},
+    {"/orders.js", "text/javascript; charset=utf-8", orders_js, sizeof orders_js},
     {"/style.css", "text/css; charset=utf-8", style_css, sizeof style_css},
     {"/icon.svg", "image/svg+xml", icon_svg, sizeof icon_svg},
 };

@@ -1,3 +1,4 @@
+import { orders, traffic } from "./orders.js";
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
 /// The states that a person may want to look at, the worst first.
@@ -77,6 +78,7 @@ function overview(answer) {
             troubles.map((state) =>
                 fact(to("/apps", { only: state }), number(counts[state]), [mark(state), state])),
             fact(to("/nodes"), number(answer.polls), "polls held at this node")),
+        orders(answer.steering),
         h("section", null, h("h2", null, "Time since the last renewal"),
             h("p", { class: "lead" },
                 "A program that has stopped moves to the right, ",
@@ -184,7 +186,8 @@ function app(answer) {
         h("p", { class: "lead" }, `${many(answer.counts.up, "instance")} of ${number(all)} up. `,
             exceptions(answer.counts)),
         h("div", { class: "columns" },
-            h("section", null, h("h2", null, "Where requests go"), answer.traffic.map(traffic)),
+            h("section", null, h("h2", null, "Where requests go"),
+                answer.traffic.map((row) => traffic(row, answer.steering))),
             h("section", null,
                 h("h2", null, "Consumers ", h("small", null, "polls at this node")),
                 answer.callers.length
@@ -194,6 +197,7 @@ function app(answer) {
                             : h("span", { class: "quiet" }, "other hosts"),
                             number(count))))
                     : h("p", { class: "quiet" }, "Nobody at the moment."))),
+        orders(answer.steering),
         h("section", null, h("h2", null, "Instances"), stateFilter(),
             filter("Zone", "zone",
                 [["", "All zones"], ...answer.zones.map(([zone]) => [zone, zone])]),
@@ -267,6 +271,7 @@ function instance({ id, hasActions }, one) {
         line("Registered", clock(one.registered)),
         one.health && line(one.health.state === "critical" ? "Critical" : "Warning",
             [`${one.health.reason}, seen by ${one.health.node} at `, clock(one.health.since)]),
+        one.evacuation && line("Evacuated", `by the ${one.evacuation}`),
         one.drain && line("Drained", [`${one.drain.reason}, by ${one.drain.author}, until `,
             clock(one.drain.end)]),
         one.drain ? line("Put it back", hasActions ? drainForm(one)
@@ -274,25 +279,6 @@ function instance({ id, hasActions }, one) {
         : line("Take it out", hasActions ? drainForm(one)
             : h("code", null, `discovery drain ${exactly} --for 1h --reason "…"`)),
         line("Its story", h("code", null, `discovery why ${name}`)))))];
-}
-
-/// One band for each zone that gets requests of callers in a zone, as wide as its share.
-function traffic({ from, to, bySchedule }) {
-    let start = 0;
-    const bands = to.map(([zone, share]) => {
-        const [x, width] = [start / 10, share / 10];
-        start += share;
-        return [h("path",
-            { class: zone === from ? null : "away", d: `M${x} 0h${width}v22h${-width}z` },
-            h("title", null, `${zone}: ${width} %`))];
-    });
-    const words = to.map(([zone, share]) => `${share / 10} % to ${zone}`);
-    return h("div", { class: "zone" },
-        h("p", null, "From ", h("b", null, from), ": ", and(words) || "nowhere",
-            bySchedule && h("small", null, " by a scheduler file")),
-        h("svg", { class: "traffic", role: "img", viewBox: "0 0 100 22", height: 22,
-            preserveAspectRatio: "none",
-            "aria-label": `Callers in ${from}: ${and(words)}` }, bands));
 }
 
 // ---- Nodes: does this one reach the others, and are they in sync?

@@ -1,5 +1,5 @@
-/// To which zones the callers of each zone send their requests, for one application. The operator
-/// writes it into a file of this node, and clients see it beside the instances.
+/// To which zones the callers of each zone send their requests, for one application. It comes
+/// from a file of this node or from `Steering`, and clients see it beside the instances.
 package struct ZoneSchedule: Equatable, Sendable {
     /// A zone with instances, and its part of a caller's requests. 0: no requests.
     package struct Share: Equatable, Sendable {

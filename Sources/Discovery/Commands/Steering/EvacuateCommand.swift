@@ -1,0 +1,68 @@
+internal import ArgumentParser
+internal import DiscoveryWire
+
+/// `discovery evacuate`: keeps all instances of a zone or a machine out of traffic.
+struct EvacuateCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "evacuate",
+        abstract: "Keep all instances of a zone or a machine out of traffic for a while.",
+        discussion: """
+            An evacuation concerns all apps of all envs, and also instances that register later. \
+            It spares an app for as long as that has no other instance that takes traffic. \
+            discovery schedule list shows the evacuations in force.
+
+            Only operators may evacuate. \(OrderOptions.whoMay)
+
+            EXAMPLES
+              $ discovery evacuate --zone sh001 --for 1h --reason "power" --dry-run
+              $ discovery evacuate --machine 10.0.0.7 --end
+
+            \(CommandFailure.exitCodes)
+            """)
+
+    @Option(
+        help: ArgumentHelp(
+            "The zone. With --machine: needed only if several zones have it.", valueName: "name"))
+    var zone: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The host in the addresses of instances, or their hostname.", valueName: "host"))
+    var machine: String?
+
+    @Option(
+        name: .customLong("for"),
+        help: ArgumentHelp(
+            "How long, like 30m or 2h. At most 168h, which is a week.", valueName: "time"))
+    var length: TimeArgument?
+
+    @Flag(help: "End the evacuation now.")
+    var end = false
+
+    @Flag(help: "Evacuate even if the node knows no such zone or machine.")
+    var force = false
+
+    @OptionGroup var order: OrderOptions
+
+    func validate() throws {
+        // An unset shell variable must not turn the evacuation of a machine into that of a zone.
+        if zone == "" || machine == "" || (zone ?? machine) == nil {
+            throw ValidationError("Give --zone or --machine, with a name.")
+        }
+        try NameArgument.check([("--zone", zone), ("--machine", machine)])
+        try length?.check("--for", in: 1_000...604_800_000)
+        if end ? length != nil : length == nil || order.reason == nil {
+            throw ValidationError("Give either --for and --reason, or --end.")
+        }
+    }
+
+    func carryOut() throws(CommandFailure) {
+        let fields: [(String, String?)] = [
+            ("zone", zone), ("machine", machine), ("seconds", length?.seconds),
+            ("revoke", "\(end)"), ("force", "\(force)"),
+        ]
+        try order.send(
+            .evacuate, fields, to: try order.nodes.connect(),
+            nothing: "no such evacuation is in force; see discovery schedule list")
+    }
+}

@@ -1,0 +1,44 @@
+internal import ArgumentParser
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// What all commands have that give or end a traffic order.
+struct OrderOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("The reason, shown with the order.", valueName: "text"))
+    var reason: String?
+
+    @Flag(help: "Change nothing, and print the shares before and after.")
+    var dryRun = false
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    static let whoMay = """
+        Run the command on a node's machine or at an address in cluster.allow, or set \
+        DISCOVERY_TOKEN to the cluster.token of the nodes.
+        """
+
+    /// Sends the order, and prints its effect. `nothing`: the message if there is none to end.
+    func send(
+        _ route: Route, _ fields: [(String, String?)], to registry: RegistryConnection,
+        nothing: String = ""
+    ) throws(CommandFailure) {
+        let all = fields + [("reason", reason), ("dry_run", "\(dryRun)")]
+        let answer = try OrderReport.explainingOldNodes { () throws(CommandFailure) in
+            try registry.post(route, all.compactMap { name, value in value.map { (name, $0) } })
+        }
+        if answer.code == -400 {
+            throw .refused(
+                code: -400, message: answer.message.replacing("force=true", with: "--force"))
+        }
+        let data = try answer.checked(nothing).data
+        if format.json { return try format.show(data) }
+        for line in OrderReport(data).lines { try CommandOutput.write(line: Message.shown(line)) }
+        if !dryRun { try DrainCommand.show(data) }
+    }
+}
+
+extension TimeArgument {
+    var seconds: String { "\(milliseconds / 1_000)" }
+}

@@ -1,0 +1,149 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// A traffic order as a node describes it, in words.
+struct OrderText {
+    let order: JSONTree
+
+    var name: String { order["name"].text }
+
+    /// What the order says, or for an evacuation what it does.
+    var content: String {
+        if let percent = order["spill_over"].integerIfAny {
+            return percent == 0 ? "off" : "below \(percent) %"
+        }
+        if let count = order["evacuated"].integerIfAny {
+            let spared = order["spared_apps"].integer
+            return "\(Self.many(count, "instance")) out"
+                + (spared > 0 ? ", \(Self.many(spared, "app")) spared" : "")
+        }
+        return order["shares"].members.map { "\($0.name)=\($0.value.integer)" }.joined(
+            separator: ",")
+    }
+
+    var end: String {
+        order["end_timestamp"].integerIfAny.map { LocalTime.text(Int($0 / 1_000_000_000)) }
+            ?? "cleared"
+    }
+
+    /// For the reader of one app.
+    var sentence: String {
+        let isSpared = order["spared_apps"].integer > 0
+        let reason = order["reason"].text
+        return "\(name): " + (isSpared ? "spares this app, which has no other instance" : content)
+            + "; by \(order["author"].text), until \(end)" + (reason.isEmpty ? "" : ": \(reason)")
+    }
+
+    static func many(_ count: Int64, _ word: String) -> String {
+        "\(count) \(word)\(count == 1 ? "" : "s")"
+    }
+
+    /// The orders that concern an app, and for a rule a caller. None at a node that knows no
+    /// orders.
+    static func sentences(
+        of appID: String, env: String, caller: String? = nil, at registry: RegistryConnection
+    ) throws(CommandFailure) -> [String] {
+        let data: JSONTree
+        do throws(CommandFailure) {
+            data = try registry.get(.orders, [("env", env), ("appid", appID)]).data
+        } catch .refused {
+            return []
+        }
+        let orders = data["orders"].items.filter {
+            caller == nil || [nil, caller].contains($0["callers"].textIfAny)
+        }
+        return orders.map { OrderText(order: $0).sentence }
+            + data["spilling"].items.map { "\($0.text) is below the mark, and spills over" }
+    }
+}
+
+/// The response to a traffic order, in words.
+struct OrderReport {
+    private let data: JSONTree
+
+    private static let sparedShownMax = 20
+
+    init(_ data: JSONTree) { self.data = data }
+
+    var lines: [String] {
+        let unable = data["unable"].items.map(\.text).joined(separator: ", ")
+        let warning = "consumers of these nodes do not follow, as they are of another release: "
+        return [headline] + shares + spared + (unable.isEmpty ? [] : [warning + unable])
+            + shapeAdvice
+    }
+
+    private var headline: String {
+        let (text, order) = (OrderText(order: data["order"]), data["order"])
+        let isEnd = order["end_timestamp"].integerIfAny == order["begin_timestamp"].integer
+        let difference = data["evacuated_difference"].integer
+        var parts = isEnd ? ["ended"] : []
+        if order["zone"].textIfAny != nil {
+            let isBack = difference < 0 || isEnd && difference == 0
+            let count = OrderText.many(Int64(clamping: difference.magnitude), "instance")
+            parts.append("\(count) \(isBack ? "back" : "out")")
+        } else if !isEnd {
+            parts.append(text.content)
+        }
+        if !isEnd { parts.append("until \(text.end)") }
+        let prefix = data["dry_run"] == .boolean(true) ? "dry run, nothing is changed: " : ""
+        return "\(prefix)\(text.name): \(parts.joined(separator: ", "))"
+    }
+
+    private var shares: [String] {
+        let apps = data["apps"].items
+        if apps.isEmpty { return ["no shares change at present"] }
+        var table = TextTable("APP", "FROM", "BEFORE", "AFTER")
+        for app in apps {
+            for caller in app["callers"].items {
+                table.add(
+                    Self.name(of: app), caller["zone"].text, Self.text(caller["before"]),
+                    caller["after"] == caller["before"] ? "the same" : Self.text(caller["after"]))
+            }
+        }
+        let more = data["changed_apps"].integer - Int64(apps.count)
+        return table.lines + (more > 0 ? ["and \(OrderText.many(more, "more app"))"] : [])
+    }
+
+    private var spared: [String] {
+        let shown = data["spared"].items.prefix(Self.sparedShownMax)
+        let more = data["spared_apps"].integer - Int64(shown.count)
+        return shown.map {
+            "\(Self.name(of: $0)) is spared: "
+                + ($0["partly_evacuated"] == .boolean(true)
+                    ? "an earlier evacuation has taken its other instances"
+                    : "it has no other instance that takes traffic")
+        } + (more > 0 ? ["and \(OrderText.many(more, "more app")); --json lists them"] : [])
+    }
+
+    /// A client that reads the other shape would stop taking any change of the app.
+    private var shapeAdvice: [String] {
+        guard let shape = data["shape"].textIfAny, shape == "object" else { return [] }
+        return [
+            "note: scheduler.shape is \"object\", which the Go SDK and kratos before 0.3 cannot "
+                + "read; set it to \"array\" if they call a scheduled app"
+        ]
+    }
+
+    private static func name(of app: JSONTree) -> String {
+        "\(app["env"].text)/\(app["appid"].text)"
+    }
+
+    private static func text(_ shares: JSONTree) -> String {
+        let parts = shares.members.map {
+            "\($0.name) \(BalanceCommand.percent($0.value.integer, of: 1_000))"
+        }
+        return parts.isEmpty ? "nowhere" : parts.joined(separator: ", ")
+    }
+
+    /// Go nodes and releases before 1.2 lack the routes.
+    static func explainingOldNodes<Value>(_ ask: () throws(CommandFailure) -> Value)
+        throws(CommandFailure) -> Value
+    {
+        do throws(CommandFailure) {
+            return try ask()
+        } catch .refused(404, let message) {
+            throw .refused(
+                code: 404, message: "traffic orders need a node of release 1.2 (\(message))")
+        }
+    }
+}

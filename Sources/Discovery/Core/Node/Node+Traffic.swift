@@ -1,0 +1,83 @@
+/// Keeps the schedules of apps, and the evacuations of their instances, in step with the orders.
+extension Node {
+    mutating func applyOrder(about subject: TrafficOrder.Subject, in step: inout Step) {
+        guard let key = subject.app else { return reviews.addAll() }
+        if let app = registry.findApp(key.packed.span), registry.steer(app) {
+            publish(app, version: step.version, in: &step)
+        }
+    }
+
+    /// Called when an app has changed while an evacuation is in force. As long as it is not spared
+    /// and has an instance that is up, each new instance has come with the right condition.
+    mutating func noteEvacuatedChange(of app: AppIndex) {
+        let index = Int(app)
+        if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0 {
+            reviews.addUrgent(app)
+        } else if !registry.apps[index].spared.isEmpty {
+            reviews.add(app)
+        }
+    }
+
+    /// Called before readers are served, so that an evacuation never shows them an empty app.
+    /// `work`: what is left of the step's.
+    mutating func reviewTraffic(work: Int, in step: inout Step) {
+        var work = work
+        for app in reviews.takeUrgent() {
+            review(app, commitsMin: TrafficReviews.urgentCommitsMin, &work, in: &step)
+        }
+        // Those reviews may have queued their own apps again.
+        _ = reviews.takeUrgent()
+        while work > 0, case let apps = reviews.next(appCount: registry.apps.count), !apps.isEmpty {
+            for app in apps { review(app, commitsMin: 1, &work, in: &step) }
+        }
+    }
+
+    private mutating func review(
+        _ app: AppIndex, commitsMin: Int, _ work: inout Int, in step: inout Step
+    ) {
+        work -= TrafficReviews.appWork
+        if registry.isVacant(app) { return }
+        let count = max(commitsMin, work / TrafficReviews.commitWork)
+        if registry.steer(app) { publish(app, version: step.version, in: &step) }
+        let spared = registry.traffic.orders.evacuations.spared(
+            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones)
+        registry.spare(app, from: spared)
+        let changes = outdated(in: app)
+        work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
+        for (slot, order) in changes.prefix(count) {
+            commit(.evacuation(order), to: slot, in: &step)
+            work -= TrafficReviews.commitWork
+        }
+        if changes.count > count { reviews.add(app) }
+    }
+
+    /// Instances that will take traffic are first, so the app is not empty in between.
+    private mutating func outdated(in app: AppIndex) -> [(slot: Slot, order: InstanceKey?)] {
+        let evacuations = registry.traffic.orders.evacuations
+        if evacuations.isEmpty, registry.traffic.evacuatedCounts.isEmpty { return [] }
+        let (held, marksDrains) = (registry.apps[Int(app)], legacy.marksDrains)
+        var (returning, others): ([(Slot, InstanceKey?)], [(Slot, InstanceKey?)]) = ([], [])
+        evacuations.forEachMember(of: held.key, in: held.zones, spared: held.spared) {
+            member, order in
+            let instance = member.instance
+            if instance.evacuation == order {
+                guard order != nil, marksDrains, LegacyPeers.lacksMark(instance) else { return }
+            }
+            if order == nil, returning.count < TrafficReviews.urgentCommitsMin,
+                instance.isUpUnlessEvacuated
+            {
+                returning.append((member.slot, nil))
+            } else {
+                others.append((member.slot, order))
+            }
+        }
+        return returning + others
+    }
+
+    /// Whether all orders have taken effect.
+    package var isTrafficSettled: Bool { reviews.isEmpty && previews.isEmpty }
+
+    package func trafficOrders(of app: AppKey? = nil, at now: Moment) -> TrafficListing {
+        registry.trafficListing(of: app, at: now)
+    }
+}

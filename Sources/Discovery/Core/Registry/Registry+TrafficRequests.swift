@@ -1,0 +1,90 @@
+/// Judges what operators ask of traffic. A rejection changes nothing.
+extension Registry {
+    /// `nodeZones`: the zones that have nodes. The zone of a machine must be settled.
+    func rejection(of request: TrafficRequest, nodeZones: [String]) -> Outcome? {
+        let (subject, orders) = (request.subject, traffic.orders)
+        if let app = subject.app, Evacuations.isExempt(app.packed.span) {
+            return .refused(.invalid, "this app belongs to the registry, and has no schedule")
+        }
+        guard orders.hasRoom(for: subject, by: request.order.author) else {
+            return .refused(
+                .overloaded,
+                "there may be \(TrafficOrders.countMax) such orders, half of them from one "
+                    + "address, and \(TrafficOrders.perAppMax) for one app. An order counts until "
+                    + "a week after its end")
+        }
+        if request.order.isEnd { return nil }
+        if case .rule(let app, _) = subject, orders[subject.key]?.isOn != true,
+            orders.held(of: app).count(where: { $0.isOn && $0.subject.kind == .rule })
+                >= TrafficOrder.zonesMax
+        {
+            return .refused(.invalid, "an app may have rules for \(TrafficOrder.zonesMax) zones")
+        }
+        let evacuations = [.zone, .machine].reduce(0) { $0 + orders.countsInForce[$1, default: 0] }
+        if subject.evacuatedZone != nil, evacuations >= Evacuations.countMax,
+            orders[subject.key]?.isOn != true
+        {
+            return .refused(
+                .overloaded, "at most \(Evacuations.countMax) evacuations may be in force")
+        }
+        return request.isForced ? nil : unknownName(in: request, nodeZones)
+    }
+
+    private func unknownName(in request: TrafficRequest, _ nodeZones: [String]) -> Outcome? {
+        var named = request.order.shares.map(\.zone)
+        switch request.subject {
+        case .rule(_, let zone), .zone(let zone): named.append(zone)
+        case .envSpillOver(let env) where !census.counts.keys.contains(where: { $0.env == env }):
+            return .unknown("no instance is in env \(Self.text(env))")
+        default: break
+        }
+        let app = request.subject.app.map { findApp($0.packed.span).map { apps[Int($0)] } }
+        if let app, app?.instanceCount ?? 0 == 0 {
+            return .unknown("the app has no instance in this env")
+        }
+        let known = Set(census.counts.keys.map(\.zone) + nodeZones.map { Array($0.utf8) })
+            .union(app??.zones.map(\.name) ?? [])
+        guard let zone = named.first(where: { !known.contains($0) }) else { return nil }
+        let some = known.map(Self.text).sorted().prefix(8).joined(separator: ", ")
+        return .unknown("no instance and no node is in zone \(Self.text(zone)) (there are \(some))")
+    }
+
+    /// Whether the end of the subject would end anything.
+    func hasOrder(about subject: TrafficOrder.Subject) -> Bool {
+        guard case .schedule(let app) = subject else {
+            return traffic.orders[subject.key]?.isOn == true
+        }
+        return traffic.orders.held(of: app).contains(where: \.isOn)
+    }
+
+    /// The zone that a request about a machine means. `found`: where the machine has instances, or
+    /// is evacuated.
+    static func zone(of host: [UInt8], given: [UInt8], found: Set<[UInt8]>, isForced: Bool)
+        -> Result<[UInt8], TrafficRejection>
+    {
+        if !given.isEmpty, isForced || found.contains(given) { return .success(given) }
+        if given.isEmpty, found.count == 1, let only = found.first { return .success(only) }
+        if given.isEmpty, found.count > 1 {
+            let zones = found.map(text).sorted().prefix(8).joined(separator: ", ")
+            let message = "machine \(text(host)) is in several zones, so give one of them: \(zones)"
+            return .failure(TrafficRejection(outcome: .refused(.invalid, message)))
+        }
+        let place = given.isEmpty ? "" : " in zone \(text(given))"
+        let cause = "no instance\(place) has \(text(host)) as its address or hostname"
+        return .failure(
+            TrafficRejection(
+                outcome: .unknown(cause, besides: given.isEmpty ? "its zone and " : "")))
+    }
+
+    private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
+}
+
+struct TrafficRejection: Error {
+    let outcome: Outcome
+}
+
+extension Outcome {
+    fileprivate static func unknown(_ cause: String, besides: String = "") -> Outcome {
+        .refused(.invalid, "\(cause): to give the order anyway, give \(besides)force=true")
+    }
+}

@@ -1,0 +1,139 @@
+/// The evacuations in force, and which instances they take out of traffic.
+///
+/// Each node works that out from its own instances, so an evacuation is one record however many it
+/// concerns. An app is *spared* from an evacuation that would leave it no instance that takes
+/// traffic. Where two would do so together, the earlier one holds.
+struct Evacuations {
+    struct Evacuation: Hashable, Comparable {
+        /// The key of its order.
+        let key: InstanceKey
+        let since: Int64
+
+        static func < (one: Evacuation, other: Evacuation) -> Bool {
+            one.since != other.since
+                ? one.since < other.since : one.key.packed.precedes(other.key.packed)
+        }
+    }
+
+    private struct Zone {
+        var whole: Evacuation?
+        /// By the hash of the name.
+        var machines: [UInt64: Evacuation] = [:]
+
+        /// The earliest first.
+        func covering(_ key: InstanceKey, _ content: InstanceContent) -> [Evacuation] {
+            var all = whole.map { [$0] } ?? []
+            if machines.isEmpty { return all }
+            Evacuations.forEachMachine(of: key, content) { name in
+                if let found = machines[name], !all.contains(found) { all.append(found) }
+            }
+            return all.sorted()
+        }
+    }
+
+    /// Sparing an app may compare each with every other.
+    static let countMax = 1_000
+
+    private var zones: [[UInt8]: Zone] = [:]
+
+    @inline(__always)
+    var isEmpty: Bool { zones.isEmpty }
+
+    /// Does nothing for a subject that is no evacuation.
+    mutating func set(_ evacuation: Evacuation?, of subject: TrafficOrder.Subject) {
+        guard let name = subject.evacuatedZone else { return }
+        var zone = zones.removeValue(forKey: name) ?? Zone()
+        if case .machine(let host, _) = subject {
+            zone.machines[Self.hash(of: host)] = evacuation
+        } else {
+            zone.whole = evacuation
+        }
+        if zone.whole != nil || !zone.machines.isEmpty { zones[name] = zone }
+    }
+
+    /// The zones in which the machine is evacuated.
+    func zones(ofMachine host: [UInt8]) -> Set<[UInt8]> {
+        Set(zones.filter { $0.value.machines[Self.hash(of: host)] != nil }.keys)
+    }
+
+    static func hash(of machine: [UInt8]) -> UInt64 { ByteHash.common.wide(machine.span) }
+
+    /// Visits the hash of each name by which an operator can mean the machine of an instance. A
+    /// step may come here for all instances of an app, so a plain one allocates nothing.
+    static func forEachMachine(
+        of key: InstanceKey, _ content: InstanceContent, _ visit: (UInt64) -> Void
+    ) {
+        visit(ByteHash.common.wide(key.packed.span.extracting(key.hostname.range)))
+        let packed = content.packed.span
+        var reader = content.reader
+        for _ in 0..<2 { _ = reader.field(of: packed) }
+        for _ in 0..<reader.count(in: packed) {
+            let address = packed.extracting(reader.field(of: packed).range)
+            visit(ByteHash.common.wide(address.extracting(URLParts.Layout(address).host)))
+        }
+        guard content.hasReservedKey else { return }
+        for host in ExternalIDs(content)?.hosts ?? [] { visit(ByteHash.common.wide(host.span)) }
+    }
+
+    /// Clients find the nodes by their instances, and a machine record takes no traffic.
+    static func isExempt(_ key: Span<UInt8>) -> Bool {
+        AppKey.namesNodes(key) || MachineRecords.isRecord(key)
+    }
+
+    /// The order that keeps an instance out. `spared`: that of its app.
+    func order(for key: InstanceKey, _ content: InstanceContent, spared: [InstanceKey])
+        -> InstanceKey?
+    {
+        guard !isEmpty, let zone = zones[key.packed.copy(key.zone)], !Self.isExempt(key.packed.span)
+        else { return nil }
+        return zone.covering(key, content).first { !spared.contains($0.key) }?.key
+    }
+
+    /// Visits each instance of the app with the order that keeps it out.
+    func forEachMember(
+        of app: AppKey, in groups: [ZoneGroup], spared: [InstanceKey],
+        _ visit: (ZoneGroup.Member, InstanceKey?) -> Void
+    ) {
+        let isExempt = Self.isExempt(app.packed.span)
+        for group in groups {
+            let zone = isExempt ? nil : zones[group.name]
+            let whole = zone?.whole.flatMap { spared.contains($0.key) ? nil : $0.key }
+            for member in group.members {
+                guard let zone, !zone.machines.isEmpty else {
+                    visit(member, whole)
+                    continue
+                }
+                let covering = zone.covering(member.instance.key, member.instance.content)
+                visit(member, covering.first { !spared.contains($0.key) }?.key)
+            }
+        }
+    }
+
+    /// The orders that the app is spared from.
+    func spared(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
+        if isEmpty || Self.isExempt(app.packed.span) { return [] }
+        // For the instances that could take traffic: which evacuations cover them.
+        var left: Set<[Evacuation]> = []
+        for group in groups {
+            let zone = zones[group.name] ?? Zone()
+            for member in group.members where member.instance.isUpUnlessEvacuated {
+                let covering = zone.covering(member.instance.key, member.instance.content)
+                if covering.isEmpty { return [] }
+                left.insert(covering)
+                if zone.machines.isEmpty { break }
+            }
+        }
+        var spared: [InstanceKey] = []
+        for evacuation in Set(left.joined()).sorted() {
+            let rest = left.filter { !$0.contains(evacuation) }
+            if rest.isEmpty { spared.append(evacuation.key) } else { left = rest }
+        }
+        return spared
+    }
+}
+
+extension Instance {
+    var isUpUnlessEvacuated: Bool {
+        status == .up || (evacuation != nil && availability.causes == [.evacuation])
+    }
+}

@@ -1,0 +1,65 @@
+import { and, clock, h, many } from "./parts.js";
+
+/** @typedef {{kind: string, name: string, callers?: string, shares?: Object<string, number>,
+ *     spill_over?: number, zone?: string, evacuated?: number, spared_apps?: number,
+ *     reason: string, author: string, end_timestamp?: number}} Order */
+/** @typedef {{orders: Order[], spilling: string[]}} Steering */
+
+/** @type {(order: Order) => string} */
+function effect(order) {
+    if (order.shares) return Object.entries(order.shares).map((pair) => pair.join("=")).join(", ");
+    if ("spill_over" in order) return order.spill_over ? `below ${order.spill_over} %` : "off";
+    return `${many(order.evacuated, "instance")} out`
+        + (order.spared_apps ? `, ${many(order.spared_apps, "app")} spared` : "");
+}
+
+/**
+ * The traffic orders in force; nothing if there are none.
+ * @type {(steering: Steering) => Element | false}
+ */
+export const orders = ({ orders: all, spilling }) =>
+    all.length > 0 && h("section", null, h("h2", null, "Traffic orders"),
+        spilling.length > 0
+            && h("p", { class: "lead" }, `Requests spill over from ${and(spilling)}.`),
+        h("table", { "aria-label": "Traffic orders" },
+            h("thead", null, h("tr", null, ["Order", "Effect", "Reason", "By", "Until"].map(
+                (text) => h("th", { scope: "col" }, text)))),
+            h("tbody", null, all.map((order) => h("tr", { "data-key": order.name },
+                h("th", { scope: "row" }, order.name), h("td", null, effect(order)),
+                h("td", null, order.reason), h("td", null, order.author),
+                h("td", null,
+                    order.end_timestamp ? clock(order.end_timestamp / 1e6) : "it is cleared"))))));
+
+/** @type {(from: string, to: [string, number][], isRuled: boolean, all: Steering) => string[]} */
+function causes(from, to, isRuled, { orders: all, spilling }) {
+    const evacuations = all.filter((order) => order.evacuated).map((order) => `the ${order.name}`);
+    if (!isRuled) return evacuations;
+    const isOrdered = all.some((order) => order.callers === from);
+    const spills = to.some(([zone]) => spilling.includes(zone));
+    const rule = isOrdered ? ["an operator's schedule"] : spills ? [] : ["a scheduler file"];
+    return [...rule, ...(spills ? ["a spill-over"] : []), ...evacuations];
+}
+
+/**
+ * One band for each zone that gets requests of callers in a zone, as wide as its share.
+ * @type {(row: {from: string, to: [string, number][], bySchedule: boolean}, steering: Steering)
+ *     => Element}
+ */
+export function traffic({ from, to, bySchedule }, steering) {
+    let start = 0;
+    const bands = to.map(([zone, share]) => {
+        const [x, width] = [start / 10, share / 10];
+        start += share;
+        return [h("path",
+            { class: zone === from ? null : "away", d: `M${x} 0h${width}v22h${-width}z` },
+            h("title", null, `${zone}: ${width} %`))];
+    });
+    const words = to.map(([zone, share]) => `${share / 10} % to ${zone}`);
+    const why = causes(from, to, bySchedule, steering);
+    return h("div", { class: "zone" },
+        h("p", null, "From ", h("b", null, from), ": ", and(words) || "nowhere",
+            why.length > 0 && h("small", null, ` by ${and(why)}`)),
+        h("svg", { class: "traffic", role: "img", viewBox: "0 0 100 22", height: 22,
+            preserveAspectRatio: "none",
+            "aria-label": `Callers in ${from}: ${and(words)}` }, bands));
+}

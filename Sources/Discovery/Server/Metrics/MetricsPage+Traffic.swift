@@ -1,0 +1,29 @@
+internal import DiscoveryCore
+
+extension MetricsPage {
+    /// Clients choose the names of zones.
+    private static let spillingZonesMax = 100
+
+    /// `zone`: that of the node, which is listed even if nothing spills.
+    func writeTraffic(_ figures: TrafficFigures, zone: String, _ text: inout PrometheusText) {
+        for kind in TrafficOrder.Subject.Kind.allCases where kind != .schedule {
+            text.gauge(
+                "discovery_traffic_orders", help: "Traffic orders in force, by kind.",
+                labels: ["kind": kind.rawValue], figures.orders[kind] ?? 0)
+        }
+        text.gauge(
+            "discovery_instances_evacuated", help: "Instances that an evacuation keeps out.",
+            figures.evacuated)
+        text.gauge(
+            "discovery_apps_spared",
+            help: "Apps that an evacuation spares, because they would have no instance left.",
+            figures.spared)
+        let counts = figures.spilling.merging([Array(zone.utf8): 0], uniquingKeysWith: +)
+        let zones = counts.map { (String(decoding: $0, as: UTF8.self), $1) }
+        for (zone, count) in zones.sorted(by: <).prefix(Self.spillingZonesMax) {
+            text.gauge(
+                "discovery_apps_spilling", help: "Apps whose requests spill over from a zone.",
+                labels: ["zone": zone], count)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+package import DiscoveryCore
+
+/// Writes the responses to schedule, evacuate and orders, which Go nodes do not have.
+package enum TrafficWriter {
+    static func append(_ data: JSONTree, to out: inout [UInt8]) {
+        out.append(ResponseWriter.dataHead + data.json + "}")
+    }
+
+    package static func tree(of listing: TrafficListing, countMax: Int = .max) -> JSONTree {
+        object([
+            "orders": .list(listing.entries.prefix(countMax).map(tree)),
+            "spilling": .list(listing.spilling.map(text)),
+        ])
+    }
+
+    static func tree(of report: TrafficReport) -> JSONTree {
+        let effect = report.effect
+        let apps = effect.apps.map { app in
+            let callers = app.callers.map {
+                object(["zone": text($0.zone), "before": tree($0.before), "after": tree($0.after)])
+            }
+            return object(["callers": .list(callers)], of: app.key)
+        }
+        let spared = effect.spared.map {
+            object(["partly_evacuated": .boolean($0.isPartlyEvacuated)], of: $0.app)
+        }
+        return object([
+            "order": tree(of: report.entry), "dry_run": .boolean(report.isDryRun),
+            "apps": .list(apps), "changed_apps": .integer(Int64(effect.changedCount)),
+            "evacuated_difference": .integer(Int64(effect.evacuatedDifference)),
+            "spared": .list(spared), "spared_apps": .integer(Int64(effect.sparedCount)),
+            "told": .list(report.told.map { .text($0) }),
+            "untold": .list(report.untold.map { .text($0) }),
+            "unable": .list(report.unable.map { .text($0) }),
+            "stored": report.isStored.map { .boolean($0) }, "shape": report.shape.map { .text($0) },
+        ])
+    }
+
+    private static func tree(of entry: TrafficEntry) -> JSONTree {
+        let (subject, order) = (entry.subject, entry.order)
+        var (env, callers, machine): ([UInt8]?, [UInt8]?, [UInt8]?)
+        switch subject {
+        case .rule(_, let zone): callers = zone
+        case .envSpillOver(let name): env = name
+        case .machine(let host, _): machine = host
+        case .spillOver, .schedule, .zone: break
+        }
+        let isSpillOver = [.spillOver, .envSpillOver].contains(subject.kind)
+        let isEvacuation = subject.evacuatedZone != nil
+        return object(
+            [
+                "env": env.map(text), "kind": .text(subject.kind.rawValue),
+                "name": .text(subject.name), "callers": callers.map(text),
+                "shares": callers.map { _ in tree(order.shares) },
+                "spill_over": isSpillOver ? .integer(order.percent) : nil,
+                "zone": subject.evacuatedZone.map(text), "machine": machine.map(text),
+                "evacuated": isEvacuation ? .integer(Int64(entry.evacuatedCount)) : nil,
+                "spared_apps": isEvacuation ? .integer(Int64(entry.sparedCount)) : nil,
+                "reason": text(order.reason), "author": text(order.author),
+                "begin_timestamp": .integer(entry.begin),
+                "end_timestamp": entry.end.map { .integer($0) },
+            ], of: subject.app)
+    }
+
+    private static func tree(_ shares: [ZoneSchedule.Share]) -> JSONTree {
+        .object(
+            shares.map {
+                .init(name: String(decoding: $0.zone, as: UTF8.self), value: .integer($0.weight))
+            })
+    }
+
+    private static func text(_ bytes: [UInt8]) -> JSONTree {
+        .text(String(decoding: bytes, as: UTF8.self))
+    }
+
+    /// Leaves out the members that are nil.
+    private static func object(_ members: KeyValuePairs<String, JSONTree?>, of app: AppKey? = nil)
+        -> JSONTree
+    {
+        let names = app.map { app in
+            [("env", app.env), ("appid", app.appid)].map {
+                JSONTree.Member(name: $0, value: text(Array(app.packed[$1.range])))
+            }
+        }
+        let rest = members.compactMap { name, value in
+            value.map { JSONTree.Member(name: name, value: $0) }
+        }
+        return .object((names ?? []) + rest)
+    }
+}

@@ -1,0 +1,79 @@
+"""Operators who give traffic orders, each at the next node that takes it."""
+import json
+import threading
+import urllib.parse
+from typing import Any
+
+from cast import ENV, NODES, Instance, ip_of
+from clock import Clock
+from history import History, Order
+from network import Network
+from web import Connection, Refused
+
+# No reader follows this app, so its schedule changes no list that is judged.
+SCHEDULED_APP = "scheduled"
+
+
+class Operators:
+    def __init__(self, network: Network, clock: Clock, history: History) -> None:
+        self.network, self.clock, self.history = network, clock, history
+        # One order at a time, so that "the last" means something.
+        self.lock = threading.Lock()
+        self.turn = 0
+        self.last_weight = 0
+
+    def evacuate(self, instance: Instance, begins: bool) -> None:
+        terms = {"seconds": 3600, "reason": "chaos"} if begins else {"revoke": "true"}
+        ordered = self.clock.now()
+        with self.lock:
+            node = self.give(
+                "evacuate", machine=ip_of(instance.machine), zone=instance.zone, **terms)
+        if node:
+            self.history.orders.append(
+                Order(instance.name, node, begins, ordered, self.clock.now()))
+
+    def schedule(self) -> None:
+        with self.lock:
+            self.last_weight += 1
+            self.give("schedule", env=ENV, appid=SCHEDULED_APP, callers="a",
+                      shares=f"a={self.last_weight}")
+
+    def give(self, route: str, **form: object) -> str | None:
+        """The node that has stored the order. On its own machine nobody needs a token."""
+        path = f"/discovery/{route}?{urllib.parse.urlencode({**form, 'force': 'true'})}"
+        while not self.clock.ended.is_set():
+            self.turn += 2
+            node = NODES[self.turn % len(NODES)]
+            try:
+                with self.network.on(node):
+                    reply = Connection(node, 3, over_loopback=True).json("POST", path)
+            except (OSError, Refused):
+                reply = {"code": None}
+            if reply["code"] == -400:
+                raise RuntimeError(f"an order is refused: {json.dumps(reply)}")
+            if reply["code"] == 0 and reply["data"]["stored"]:
+                return node
+            # An earlier try has ended the evacuation, although its node could not store that.
+            if reply["code"] == -404 and self.is_none_evacuated():
+                return node
+            self.clock.sleep(0.1)
+        return None
+
+    def is_none_evacuated(self) -> bool:
+        lists = [self.orders(node) for node in NODES]
+        return all(each is not None and not any("machine" in order for order in each)
+                   for each in lists)
+
+    def orders(self, node: str) -> list[dict[str, Any]] | None:
+        """None if the node does not answer."""
+        try:
+            reply = Connection(node, 1).json("GET", "/discovery/orders")
+        except (OSError, Refused):
+            return None
+        return list(reply["data"]["orders"])
+
+    def disobedient(self) -> list[str]:
+        """The nodes that lack the last schedule."""
+        wanted = [{"a": self.last_weight}] if self.last_weight else []
+        return [f"{node} has not the last schedule" for node in NODES if wanted != [
+            order["shares"] for order in self.orders(node) or [] if "shares" in order]]

@@ -1,0 +1,156 @@
+import DiscoveryCore
+import Testing
+
+struct EvacuationTests {
+    private let node = TestNode()
+
+    @Test func `a zone is out with all that registers later, until the order ends`() {
+        node.fill(["x": 2, "y": 1])
+        let poll = node.poll([("a.b", node.latest())])
+        let report = node.steer(.zone("x"), TrafficOrder(length: Duration.minute))?.trafficReport
+        #expect(report?.effect.evacuatedDifference == 2)
+        #expect(node.take(poll)?.view?.hosts == ["y0"])
+        _ = node.register("late", zone: "x")
+        _ = node.register("x0", zone: "x", release: "2")
+        #expect(node.hostsInTraffic() == ["y0"] && node.hosts().count == 4)
+        node.wait(Duration.minute)
+        #expect(node.hostsInTraffic().count == 4 && node.orderNames == [])
+    }
+
+    @Test func `an app is spared for just as long as it has no other instance`() {
+        node.fill(["x": 2])
+        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.spared
+        #expect(spared?.map(\.app) == [appKey("a.b")] && node.hostsInTraffic() == ["x0", "x1"])
+        node.fill(["y": 1])
+        #expect(node.hostsInTraffic() == ["y0"])
+        let poll = node.poll([("a.b", node.latest())])
+        node.wait(Duration.second)
+        _ = node.cancel("y0", zone: "y")
+        #expect(node.take(poll)?.view?.hosts == ["x0", "x1"])
+        node.fill(["x": 1], app: "new")
+        #expect(node.hostsInTraffic("new") == ["x0"])
+        #expect(node.node.report(at: node.now).traffic.spared == 2)
+    }
+
+    @Test func `of two evacuations that would empty an app the earlier holds, also if extended`() {
+        node.fill(["x": 1, "y": 1])
+        node.steer(.zone("y"), .forAnHour)
+        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.spared
+        #expect(spared?.map(\.isPartlyEvacuated) == [true] && node.hostsInTraffic() == ["x0"])
+        node.steer(.zone("y"), .forAnHour)
+        #expect(node.hostsInTraffic() == ["x0"])
+        node.steer(.zone("y"), .end)
+        #expect(node.hostsInTraffic() == ["y0"])
+    }
+
+    /// Defect: the first instances to come back all had status 2, and the app was empty.
+    @Test func `an eviction of the last other instance shows no reader an empty app`() {
+        _ = node.register("y", zone: "y")
+        node.wait(50 * Duration.second)
+        for number in 10..<50 {
+            _ = node.register("x\(number)", zone: "x", status: number < 49 ? .waiting : .up)
+        }
+        node.steer(.zone("x"), .forAnHour)
+        let latest = node.latest()
+        node.wait(30 * Duration.second)
+        let poll = node.poll([("a.b", latest)])
+        node.wait(15 * Duration.second)
+        #expect(node.take(poll)?.view?.hosts == ["x49"])
+    }
+
+    /// Defect: it began again.
+    @Test func `an evacuation that is over stays so at a start with an earlier clock`() throws {
+        let node = TestNode { $0.hasStore = true }
+        node.send { _, _ in .started }
+        node.steer(.zone("x"), TrafficOrder(length: Duration.minute), isForced: true)
+        node.send { _, _ in .saved(isEmpty: false) }
+        var stored = try #require(node.saves.first { !$0.rows.isEmpty })
+        for (later, count) in [(Duration.second * 30, 1), (Duration.day, 0)] {
+            stored.time = node.now.wall + later
+            let next = TestNode(
+                id: 2, at: Moment(wall: stored.time - Duration.second, monotonic: 1))
+            next.send { [stored] _, _ in .restored(stored) }
+            #expect(next.orderNames.count == count)
+        }
+    }
+
+    @Test func `a machine is found by an address or a hostname, in one zone`() {
+        node.fill(["x": 3, "y": 1])
+        _ = node.register("twin", zone: "y", addrs: ["grpc://x-0:2"])
+        #expect(
+            node.steer(.machine("x-0"), .forAnHour)?.refusalText.hasSuffix("of them: x, y") == true)
+        #expect(
+            node.steer(.machine("z"), .forAnHour)?.refusalText.hasPrefix("no instance has z")
+                == true)
+        node.steer(.machine("x-0", in: "x"), .forAnHour)
+        node.steer(.machine("x1"), .forAnHour)
+        #expect(node.hostsInTraffic() == ["x2", "twin", "y0"])
+        _ = node.register("x0", zone: "x", addrs: ["http://elsewhere:1"])
+        _ = node.register("x2", zone: "x", addrs: ["http://x-0:2"])
+        #expect(node.hostsInTraffic() == ["x0", "twin", "y0"])
+        for host in ["x-0", "x1"] { #expect(node.steer(.machine(host), .end)?.code == 0) }
+        #expect(node.hostsInTraffic().count == 5 && node.steer(.machine("x1"), .end)?.code == -404)
+    }
+
+    @Test func `a dry run and an unknown zone change nothing, and the nodes are never out`() {
+        node.announce("d1")
+        node.fill(["sh001": 1, "y": 1])
+        let effect = node.steer(.zone("sh001"), .forAnHour, isDryRun: true)?.trafficReport?.effect
+        let callers = effect?.apps.first?.callers ?? []
+        #expect(callers.map { $0.after.map(\.zone) } == [[Array("y".utf8)], [Array("y".utf8)]])
+        #expect(
+            callers.first?.before.map(\.zone) == [Array("sh001".utf8)] && effect?.sparedCount == 0)
+        #expect(node.steer(.zone("sh01"), .forAnHour)?.refusalText.contains("zone sh01") == true)
+        #expect(node.orderNames == [] && node.hostsInTraffic().count == 2)
+        _ = node.register("d2", app: "infra.discovery", zone: "y", status: .waiting)
+        _ = node.register("d3", app: "infra.discovery", zone: "y", addrs: [])
+        node.steer(.zone("sh001"), .forAnHour)
+        #expect(node.hostsInTraffic("infra.discovery").count == 2)
+    }
+
+    @Test func `many instances take several steps, and one row of the store`() {
+        let node = TestNode { $0.hasStore = true }
+        var batch = Batch()
+        batch.inputs = [.started]
+        for number in 0..<3_000 {
+            let zone = number < 2_500 ? "x" : "y"
+            let registration = Registration(
+                key: key("h\(number)", zone: zone), content: content(), status: .up)
+            batch.inputs.append(
+                .requested(RequestID(UInt64(10_000 + number)), .register(registration)))
+        }
+        node.step(batch)
+        func save() { for _ in 0..<8 { node.send { _, _ in .saved(isEmpty: false) } } }
+        save()
+        let before = node.saves.count
+        _ = node.steering(.zone("x"), .forAnHour)
+        #expect((1..<2_500).contains(node.node.report(at: node.now).traffic.evacuated))
+        save()
+        #expect(node.hostsInTraffic().count == 500)
+        #expect(
+            node.saves[before...].flatMap(\.rows).map(\.key) == [TrafficOrder.Subject.zone("x").key]
+        )
+    }
+
+    @Test func `a Go node is sent the status, and its echo brings no drain`() throws {
+        let cluster = TestCluster()
+        let go = cluster.record("go", isGo: true)
+        let node = cluster.start("d1", seeds: ["go"])
+        node.fill(["x": 1, "y": 1])
+        func give(_ order: TrafficOrder) throws -> Record {
+            _ = node.steering(.zone("x"), order)
+            cluster.wait(Duration.second)
+            return try #require(go.records.last { $0.key == key("x0", zone: "x") })
+        }
+        var sent = try give(.forAnHour)
+        var state = try #require(sent.state)
+        #expect(state.statusForGoNodes == .waiting)
+        (state.content, state.status) = (state.contentForGoNodes, .waiting)
+        sent.kind = .instance(state)
+        let fresh = TestNode(id: 9, at: node.now)
+        fresh.hear([sent])
+        #expect(fresh.hostsInTraffic() == ["x0"] && fresh.node.drainCount == 0)
+        let ended = try give(.end)
+        #expect(ended.state?.statusForGoNodes == .up && ended.version > sent.version)
+    }
+}

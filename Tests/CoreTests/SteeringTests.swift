@@ -1,0 +1,141 @@
+import DiscoveryCore
+import Testing
+
+/// Schedules and spill-overs from orders.
+struct SteeringTests {
+    private let node = TestNode()
+    private let app = appKey("a.b")
+
+    private func rule(_ caller: String, to zone: String) -> ZoneSchedule.Rule {
+        .init(caller: Array(caller.utf8), shares: [.init(zone: Array(zone.utf8), weight: 1)])
+    }
+
+    @Test func `a rule replaces that of the file, which applies again afterwards`() {
+        node.fill(["x": 1, "y": 5])
+        node.schedule("a.b", [rule("x", to: "y"), rule("y", to: "x")])
+        let poll = node.poll([("a.b", node.latest())])
+        node.steer(.rule(from: "x"), .shares(["x": 3, "y": 1]))
+        #expect(node.take(poll)?.code == 0)
+        #expect(
+            node.shares(from: "x") == ["x": 75, "y": 25] && node.shares(from: "y") == ["x": 100])
+        node.steer(.spillOver(app), .percent(0))
+        node.steer(.schedule(app), .end)
+        #expect(node.shares(from: "x") == ["y": 100] && node.orderNames == [])
+        #expect(node.steer(.schedule(app), .end)?.code == -404)
+    }
+
+    @Test func `a zone keeps its proportion of the mark, and the others share the rest by weight`()
+    {
+        node.fill(["x": 10, "y": 10, "z": 30])
+        node.steer(.envSpillOver(Array("dev".utf8)), .percent(50))
+        #expect(node.balance()?.view?.schedule == nil)
+        for number in 1..<10 { _ = node.cancel("x\(number)", zone: "x") }
+        // The mark is half of 41/3 instances.
+        #expect(node.shares(from: "x") == ["x": 15, "y": 21, "z": 64])
+        #expect(node.shares(from: "y") == ["y": 100])
+        #expect(node.node.report(at: node.now).traffic.spilling == [Array("x".utf8): 1])
+        node.steer(.spillOver(app), .percent(0))
+        #expect(node.shares(from: "x") == ["x": 100])
+    }
+
+    @Test func `a rule spills too, but not to a zone that it closes`() {
+        node.fill(["x": 1, "y": 7, "z": 4])
+        node.steer(.spillOver(app), .percent(50))
+        node.steer(.rule(from: "y"), .shares(["x": 1, "y": 1, "z": 0]))
+        #expect(node.shares(from: "y") == ["x": 25, "y": 75])
+    }
+
+    @Test func `around the mark the shares move as little as the weights, either way`() {
+        _ = node.register("y", zone: "y", metadata: [("weight", "300")])
+        node.steer(.spillOver(app), .percent(50))
+        func kept(_ weight: Int) -> Int {
+            _ = node.register("x", zone: "x", metadata: [("weight", "\(weight)")])
+            return node.shares(from: "x")["x"] ?? 0
+        }
+        let falling = (90...110).reversed().map(kept)
+        #expect(falling.first == 100 && falling.last == 92)
+        #expect(zip(falling, falling.dropFirst()).allSatisfy { (0...1).contains($0 - $1) })
+        #expect((90...110).map(kept) == falling.reversed())
+    }
+
+    @Test func `names that nobody knows are refused, unless the order is forced`() {
+        node.fill(["x": 1])
+        let typo = TrafficOrder.shares(["x": 1, "w": 1])
+        #expect(
+            node.steer(.rule(from: "x"), typo)?.refusalText.contains("zone w (there are sh001, x)")
+                == true)
+        #expect(node.steer(.spillOver(appKey("other")), .percent(1))?.code == -400)
+        #expect(node.steer(.envSpillOver(Array("prod".utf8)), .percent(1))?.code == -400)
+        #expect(
+            node.steer(.spillOver(appKey("infra.discovery")), .percent(1), isForced: true)?.code
+                == -400)
+        #expect(node.orderNames == [])
+        #expect(node.steer(.rule(from: "x"), typo, isForced: true)?.code == 0)
+    }
+
+    /// Defect: SDKs of the other shape then took no change of the nodes.
+    @Test func `the spill-over of an env leaves the list of nodes alone`() {
+        node.fill(["x": 1, "y": 9], app: "infra.discovery")
+        #expect(node.steer(.envSpillOver(Array("dev".utf8)), .percent(50))?.code == 0)
+        let view = node.balance(app: "infra.discovery")?.view
+        #expect(view?.instanceCount == 10 && view?.schedule == nil)
+    }
+
+    @Test func `one address cannot take all the room for orders`() {
+        func give(_ app: String, by author: String) -> Record {
+            var order = TrafficOrder.percent(1)
+            order.author = Array(author.utf8)
+            return Record(
+                key: TrafficOrder.Subject.spillOver(appKey(app)).key, version: 1,
+                kind: .ordered(order))
+        }
+        node.hear((0..<10_000).map { give("app\($0)", by: "greedy") })
+        for (author, code) in [("greedy", -503), ("other", 0)] {
+            let order = give("", by: author).trafficOrder ?? .end
+            #expect(node.steer(.spillOver(app), order, isForced: true)?.code == code)
+        }
+    }
+
+    private func startPair() -> (cluster: TestCluster, one: TestNode, other: TestNode) {
+        let cluster = TestCluster()
+        cluster.current = ["d1", "d2"]
+        let (one, other) = (cluster.start("d1", seeds: ["d2"]), cluster.start("d2", seeds: ["d1"]))
+        one.fill(["x": 1, "y": 1])
+        cluster.wait(3 * Duration.second)
+        return (cluster, one, other)
+    }
+
+    @Test func `an end that has missed its rule undoes it, and no later one`() {
+        let (cluster, one, other) = startPair()
+        cluster.cut("d1", "d2")
+        _ = one.steering(.rule(from: "x"), .shares(["y": 1]))
+        cluster.wait(15 * Duration.second)
+        let end = other.steering(.schedule(app), .end)
+        cluster.wait(3 * Duration.second)
+        #expect(other.take(end)?.trafficReport?.untold == ["d1"])
+        _ = one.steering(.rule(from: "y"), .shares(["x": 1]))
+        cluster.cuts = []
+        cluster.wait(15 * Duration.second)
+        for node in [one, other] { #expect(node.orderNames == ["schedule of dev/a.b from y"]) }
+        #expect(agree([one, other]))
+    }
+
+    @Test func `a node that starts empty learns the orders, and an older one is named`() {
+        let (cluster, one, _) = startPair()
+        cluster.withoutWitness = ["d2"]
+        cluster.wait(11 * Duration.second)
+        let id = one.steering(.zone("x"), .forAnHour)
+        cluster.wait(Duration.second)
+        let report = one.take(id)?.trafficReport
+        #expect(report?.unable == ["d2"] && report?.told == ["d1"] && report?.untold == [])
+        cluster.withoutWitness = []
+        cluster.kill("d2")
+        #expect(cluster.start("d2", seeds: ["d1"]).hostsInTraffic() == ["y0"])
+    }
+
+    @Test func `a peer that sends no digest of orders finds no difference in them`() {
+        node.steer(.zone("x"), .forAnHour, isForced: true)
+        #expect(node.answer(.compare(digest: 0), in: .v2) == .same(isComplete: false))
+        #expect(node.answer(.compare(digest: 0, orders: 0), in: .v2) != .same(isComplete: false))
+    }
+}

@@ -1,0 +1,100 @@
+import DiscoveryCore
+
+/// "Orders hold" for traffic orders, and: an evacuation takes out what it covers, but never the
+/// last instance of an app.
+final class TrafficChecker: Checker {
+    let name = "traffic"
+    let seesSteps = true
+
+    /// By subject: the last order about it, and whether no crash can have lost that.
+    private var last: [TrafficOrder.Subject: (order: TrafficOrder, isSafe: Bool)] = [:]
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .steering(let request):
+            let ended = last.keys.filter {
+                request.subject.kind == .schedule && $0.app == request.subject.app
+            }
+            for subject in ended + [request.subject] { last[subject] = (request.order, false) }
+        case .steered(let report):
+            for (subject, given) in last where given.order.reason == report.entry.order.reason {
+                last[subject]?.isSafe = report.isStored != false
+            }
+        case .stepped(let host): return misjudged(at: host, world)
+        case .mustHaveConverged where !world.dropsTrafficOrders:
+            return disagreement(world) ?? lostOrder(world) ?? untoldGoNode(world)
+        default: break
+        }
+        return nil
+    }
+
+    private func orders(at host: Host, _ world: World) -> [TrafficEntry] {
+        host.own?.read { $0.trafficOrders(at: host.clock.moment(at: world.now)).entries } ?? []
+    }
+
+    private func misjudged(at host: Host, _ world: World) -> String? {
+        guard !last.isEmpty, let own = host.own else { return nil }
+        let isSettled = own.read { $0.isTrafficSettled }
+        let subjects = orders(at: host, world).map(\.subject)
+        for app in (0..<world.options.apps).map(Names.app) {
+            let all = own.read { $0.held(app) }?.instances ?? []
+            let able = all.filter { $0.availability.causes.allSatisfy { $0 == .evacuation } }
+            if !able.isEmpty, !able.contains(where: { $0.status == .up }) {
+                return "\(host.name) has evacuated all of \(Names.text(app))"
+            }
+            guard isSettled else { continue }
+            func isCovered(_ instance: Instance) -> Bool {
+                subjects.contains { $0.covers(instance.key) }
+            }
+            let hasRefuge = able.contains { !isCovered($0) }
+            for instance in all {
+                let isOut = instance.evacuation != nil
+                if isOut ? isCovered(instance) : !(isCovered(instance) && hasRefuge) { continue }
+                return
+                    "\(host.name) has \(Names.text(instance.key)) wrongly \(isOut ? "out" : "in")"
+            }
+        }
+        return nil
+    }
+
+    private func disagreement(_ world: World) -> String? {
+        let own = world.hosts.filter { $0.own != nil }
+        let all = own.map { host in orders(at: host, world).map(\.order) }
+        return all.firstIndex { $0 != all[0] }.map {
+            "\(own[0].name) and \(own[$0].name) have different orders in force"
+        }
+    }
+
+    private func lostOrder(_ world: World) -> String? {
+        let options = world.options
+        guard options.isGuaranteed, options.faults.isDisjoint(with: NewestWriteChecker.reordering)
+        else { return nil }
+        let held = orders(at: world.hosts[0], world)
+        let lost = last.filter { subject, given in
+            let reason = held.first { $0.subject == subject }?.order.reason
+            if !given.isSafe || reason == given.order.reason { return false }
+            return reason != nil || given.order.length >= Duration.day
+        }
+        return lost.keys.map(\.name).min().map { "the last order is not in force: \($0)" }
+    }
+
+    /// A Go node that is compared with a node of its zone shows a living instance as that one does.
+    private func untoldGoNode(_ world: World) -> String? {
+        guard world.options.faults.isDisjoint(with: [.releases, .checks, .kills, .drains]) else {
+            return nil
+        }
+        for host in world.hosts {
+            guard let go = host.go,
+                let own = world.hosts.first(where: { $0.own != nil && $0.zone == host.zone })
+            else { continue }
+            for provider in world.providers
+            where provider.state == .alive && provider.operation == nil {
+                guard let held = world.instance(provider.key, on: own),
+                    let status = go.instances[provider.key]?.status, status != held.status
+                else { continue }
+                return "\(host.name) shows \(Names.text(provider.key)) as \(status)"
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,64 @@
+import DiscoveryCore
+
+/// Operators' traffic orders.
+extension FaultPlan {
+    /// Few subjects, so that orders at different nodes meet.
+    func drawTrafficOrders(_ options: Options, _ random: inout SplitMix64) -> [(Int64, Fault)] {
+        let end = Int64(options.seconds) * Duration.second
+        let hostCount = options.nodes.reduce(0, +)
+        // An order in a store begins again if the clock was set back.
+        let mayEndLate = options.faults.isSuperset(of: [.stores, .wallSteps])
+        func zone(_ random: inout SplitMix64) -> [UInt8] {
+            Array(Host.zoneName(random.number(0...options.nodes.count - 1)).utf8)
+        }
+        return (0..<8).map { _ in
+            let app = Names.app(random.number(0...min(1, options.apps - 1)))
+            let machine = Array("10.1.0.\(random.number(0...3))".utf8)
+            let subjects: [TrafficOrder.Subject] = [
+                .zone(zone(&random)), .machine(machine, zone: zone(&random)),
+                .machine(machine, zone: zone(&random)), .rule(app, from: zone(&random)),
+                .rule(app, from: zone(&random)), .spillOver(app), .envSpillOver(Names.env),
+                .schedule(app),
+            ]
+            let subject = subjects[random.number(0...subjects.count - 1)]
+            let short = random.time(Duration.second...max(Duration.second, end / 2))
+            let lasting = subject.evacuatedZone == nil ? TrafficOrder.endless : Duration.day
+            var order = TrafficOrder(length: random.chance(250) && !mayEndLate ? short : lasting)
+            if subject.kind == .schedule || random.chance(300) { order.length = 0 }
+            order.reason = Array("\(random.next())".utf8)
+            order.percent = Int64(random.number(50...100))
+            order.shares = [.init(zone: zone(&random), weight: Int64(random.number(1...3)))]
+            let request = TrafficRequest(subject, order, isForced: true)
+            return (random.time(1...end - 1), .steer(random.number(0...hostCount - 1), request))
+        }
+    }
+}
+
+extension World {
+    func steer(_ request: TrafficRequest, askedBy host: Host) {
+        guard host.own != nil, host.isListening, !host.isPaused, host.release != .earlier else {
+            return
+        }
+        trace.add(now, host.name, request.order.isEnd ? "ends" : "orders", request.subject.name)
+        see(.steering(request))
+        lastChange = now
+        var batch = Batch()
+        batch.inputs.append(.requested(World.operatorRequest, .steer(request)))
+        step(host, batch)
+    }
+
+    /// Whether a node that drops traffic orders runs, and so may keep them from others.
+    var dropsTrafficOrders: Bool {
+        options.faults.contains(.traffic)
+            && hosts.contains { $0.own != nil && $0.release == .earlier }
+    }
+}
+
+extension TrafficOrder.Subject {
+    /// Whether this is an evacuation of a provider's zone or machine.
+    func covers(_ key: InstanceKey) -> Bool {
+        guard evacuatedZone?.elementsEqual(key.packed[key.zone.range]) == true else { return false }
+        guard case .machine(let address, _) = self else { return true }
+        return address == Array("10.1.0.".utf8) + key.packed[key.hostname.range].dropFirst()
+    }
+}
