@@ -18,6 +18,7 @@ extension Bench {
                 try Gauge.pollers(admin)
             }
             let (isEnd, order) = (round % 2 == 1, Control(port: node.port))
+            try order.connect()
             let terms = isEnd ? "revoke=true" : "seconds=600&reason=bench"
             var (woken, renewals, longest) = (0, 0, Int64(0))
             let start = now()
