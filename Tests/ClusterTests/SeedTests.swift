@@ -16,6 +16,11 @@ import Testing
         }
     }
 
+    @Test func `a restart takes the services of a new machine for no heirs`() {
+        let result = Runner.run(Options(seed: 2004))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `no drain is lost, and all nodes agree about them`() {
         for seed in 1...60 as ClosedRange<UInt64> {
             var options = Options(seed: seed)
