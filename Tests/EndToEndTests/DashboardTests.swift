@@ -37,6 +37,26 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
+        @Test func `traffic orders are shown with their effect`() throws {
+            let node = try NodeProcess()
+            for zone in ["sh001", "sh002", "sh003"] {
+                #expect(try node.register("h1", [("zone", zone)]).code == 0)
+            }
+            let rule = "env=dev&appid=demo.app&callers=sh001&shares=sh001=3,sh002=1&reason=canary"
+            #expect(try node.post("/discovery/schedule", rule).code == 0)
+            let evacuation = "zone=sh003&seconds=600&reason=power"
+            #expect(try node.post("/discovery/evacuate", evacuation).code == 0)
+            let browser = try Browser()
+            let cause = "25 % to sh002 by an operator's schedule and the evacuation of zone sh003"
+            for (page, words) in [("", "1 instance out"), ("apps/demo.app", cause)] {
+                try browser.open(address(node, page))
+                #expect(try eventually { try browser.text.contains(words) }, "\(page)")
+                let text = try browser.text
+                #expect(["canary", "power", "127.0.0.1"].allSatisfy { text.contains($0) })
+            }
+            #expect(try browser.takeLog() == [])
+        }
+
         @Test func `a crashed instance is shown with the evidence`() throws {
             let node = try NodeProcess()
             let provider = try ProviderProcess("h1", at: node)
