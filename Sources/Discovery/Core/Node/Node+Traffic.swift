@@ -25,7 +25,7 @@ extension Node {
         for app in reviews.takeUrgent() {
             review(app, commitsMin: TrafficReviews.urgentCommitsMin, &work, in: &step)
         }
-        // Those reviews may have queued their own apps again.
+        // An urgent review may have queued its own app again.
         _ = reviews.takeUrgent()
         while work > 0, case let apps = reviews.next(appCount: registry.apps.count), !apps.isEmpty {
             for app in apps { review(app, commitsMin: 1, &work, in: &step) }
