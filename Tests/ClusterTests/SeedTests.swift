@@ -21,6 +21,13 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    @Test func `a file that an evacuation trims gets another timestamp`() {
+        var options = Options(seed: 5016)
+        options.add(.traffic)
+        let result = Runner.run(options)
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `no drain is lost, and all nodes agree about them`() {
         for seed in 1...60 as ClosedRange<UInt64> {
             var options = Options(seed: seed)

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import DiscoveryWire
 
 /// The names that providers and consumers use.
 enum Names {
@@ -66,7 +67,7 @@ enum Names {
         if revision.isMultiple(of: 3) { return nil }
         let share = ZoneSchedule.Share(zone: Array("z0".utf8), weight: Int64(revision))
         let rule = ZoneSchedule.Rule(caller: Array("z0".utf8), shares: [share])
-        return ZoneSchedule(rules: [rule]) { _ in Array("revision \(revision)".utf8) }
+        return ZoneSchedule(rules: [rule], remark: [], shape: .object)
     }
 
     /// A number for what a reader sees of the application: hosts, their contents and the schedule.

@@ -31,13 +31,14 @@ package struct ZoneSchedule: Equatable, Sendable {
     package let remark: [UInt8]
     /// The JSON that clients are shown, in the shape that this node's clients read.
     package let encoded: [UInt8]
-    /// A hash of rules and remark: equal on all nodes that have the same file, in whatever shape
-    /// they show it.
+    /// A hash of the rules, the remark and what clients are shown of the rules, in whatever shape.
     let digest: UInt64
 
     /// Rules and shares may have any order. If several name the same zone, the last counts.
+    /// `showing` picks what clients see of the sorted rules.
     package init(
-        rules: [Rule], remark: [UInt8] = [], encoded: (_ sorted: [Rule]) -> [UInt8]
+        rules: [Rule], remark: [UInt8] = [], showing: ([Rule]) -> [Rule] = { $0 },
+        encoded: (_ shown: [Rule]) -> [UInt8]
     ) {
         let sorted = ZoneSchedule.last(of: rules, by: \.caller).map { rule in
             Rule(
@@ -45,9 +46,15 @@ package struct ZoneSchedule: Equatable, Sendable {
         }
         self.rules = sorted
         self.remark = remark
-        self.encoded = encoded(sorted)
-        var digest = ByteHash.common.wide(remark.span)
-        for rule in sorted {
+        let shown = showing(sorted)
+        self.encoded = encoded(shown)
+        let whole = Self.digest(of: sorted, after: ByteHash.common.wide(remark.span))
+        digest = shown == sorted ? whole : Self.digest(of: shown, after: whole)
+    }
+
+    private static func digest(of rules: [Rule], after start: UInt64) -> UInt64 {
+        var digest = start
+        for rule in rules {
             digest = ByteHash.join(digest, ByteHash.common.wide(rule.caller.span))
             for share in rule.shares {
                 digest = ByteHash.join(digest, ByteHash.common.wide(share.zone.span))
@@ -56,7 +63,7 @@ package struct ZoneSchedule: Equatable, Sendable {
             digest = ByteHash.join(digest, UInt64(rule.shares.count))
         }
         // Clients are shown a schedule without rules too, so it must differ from no schedule.
-        self.digest = ByteHash.join(digest, UInt64(sorted.count))
+        return ByteHash.join(digest, UInt64(rules.count))
     }
 
     /// A digest that differs between two applications, even if their rules are the same.

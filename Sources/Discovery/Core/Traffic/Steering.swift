@@ -46,12 +46,14 @@ struct Steering: Equatable {
         if all.isEmpty, file == nil { return nil }
         let (remark, names) = (file?.remark ?? [], Set(zones.map(\.name)))
         return ZoneSchedule(rules: all, remark: remark) { sorted in
-            let shown = sorted.map { rule in
+            sorted.map { rule in
                 ZoneSchedule.Rule(
                     caller: rule.caller,
                     shares: rule.shares.filter { $0.weight > 0 && names.contains($0.zone) })
             }
-            return format.encode(shown.filter { !$0.shares.isEmpty }, remark)
+            .filter { !$0.shares.isEmpty }
+        } encoded: {
+            format.encode($0, remark)
         }
     }
 
