@@ -1,5 +1,6 @@
-import DiscoveryCore
 import Testing
+
+@testable import DiscoveryCore
 
 /// Schedules and spill-overs from orders.
 struct SteeringTests {
@@ -137,5 +138,33 @@ struct SteeringTests {
         node.steer(.zone("x"), .forAnHour, isForced: true)
         #expect(node.answer(.compare(digest: 0), in: .v2) == .same(isComplete: false))
         #expect(node.answer(.compare(digest: 0, orders: 0), in: .v2) != .same(isComplete: false))
+    }
+
+    @Test func `a file that is shown in part has another timestamp than the whole`() {
+        node.fill(["x": 1])
+        node.fill(["y": 1], app: "other")
+        let shares = ["x", "gone"].map { ZoneSchedule.Share(zone: Array($0.utf8), weight: 1) }
+        node.schedule("a.b", [ZoneSchedule.Rule(caller: Array("x".utf8), shares: shares)])
+        let whole = node.latest()
+        node.steer(.zone("y"), .forAnHour)
+        #expect(LatestTimestamp.differ(node.latest(), whole))
+    }
+
+    @Test(arguments: [8, 250])
+    func `greedy authors leave room for the orders of another`(nameLength: Int) {
+        var orders = TrafficOrders()
+        for author in 1...4 as ClosedRange<UInt8> {
+            var order = TrafficOrder.percent(50)
+            order.author = [author]
+            for number in 0..<TrafficOrders.countMax {
+                let name = String(repeating: "a", count: nameLength - 8) + "\(author).\(number)"
+                let subject = TrafficOrder.Subject.rule(appKey(name), from: Array(name.utf8))
+                guard orders.hasRoom(for: subject, by: order.author) else { continue }
+                let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
+                orders.put(record, subject, order, at: Instant(0))
+            }
+        }
+        #expect(orders.count > TrafficOrders.countMax / 2)
+        #expect((0..<500).allSatisfy { orders.hasRoom(for: .spillOver(appKey("\($0)")), by: [9]) })
     }
 }

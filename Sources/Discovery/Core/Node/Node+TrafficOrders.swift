@@ -110,7 +110,7 @@ extension Node {
                 : known.version >= record.version
             if wins { return .stale(known) }
         }
-        guard registry.traffic.orders.hasRoom(for: subject, by: order.author, factor: 2) else {
+        guard registry.traffic.orders.hasRoom(for: subject, by: nil) else {
             return .refused(.refused(.overloaded, "too many traffic orders"))
         }
         registry.traffic.orders.put(record, subject, order, at: step.now)

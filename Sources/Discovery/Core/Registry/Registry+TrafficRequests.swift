@@ -9,9 +9,9 @@ extension Registry {
         guard orders.hasRoom(for: subject, by: request.order.author) else {
             return .refused(
                 .overloaded,
-                "there may be \(TrafficOrders.countMax) such orders, half of them from one "
-                    + "address, and \(TrafficOrders.perAppMax) for one app. An order counts until "
-                    + "a week after its end")
+                "there may be \(TrafficOrders.countMax) such orders, "
+                    + "\(TrafficOrders.perAppMax) for one app, and from one address as many as "
+                    + "stay free. An order counts until a week after its end")
         }
         if request.order.isEnd { return nil }
         if case .rule(let app, _) = subject, orders[subject.key]?.isOn != true,

@@ -36,8 +36,9 @@ struct TrafficOrders {
     private(set) var keyBytes = [Int](repeating: 0, count: bucketCount)
     private var counts = (ofApps: 0, general: 0)
     private var evacuationCount = 0
-    /// How many orders about single apps each address has given.
+    /// Of the orders about single apps: how many each address has given, and their `keyBytes`.
     private var countsByAuthor: [[UInt8]: Int] = [:]
+    private var keyBytesByAuthor = [[[UInt8]: Int]](repeating: [:], count: bucketCount)
     private(set) var countsInForce: [TrafficOrder.Subject.Kind: Int] = [:]
     private(set) var evacuations = Evacuations()
     /// No order ends, or is forgotten, before this.
@@ -103,16 +104,23 @@ struct TrafficOrders {
         return held(of: app).filter { $0.subject == subject || $0.subject.kind == .schedule }
     }
 
-    /// One author gets half of the room for single apps. `factor`: nodes that could not talk may
-    /// each have filled the room, and must still agree.
-    func hasRoom(for subject: TrafficOrder.Subject, by author: [UInt8], factor: Int = 1) -> Bool {
+    /// Of the room for single apps an author gets no more than stays free (a dynamic threshold),
+    /// so greedy ones leave room for the others.
+    ///
+    /// `author`: nil for an order that some node has accepted. Such orders get twice the room,
+    /// because nodes that could not talk may each have filled it, and must still agree.
+    func hasRoom(for subject: TrafficOrder.Subject, by author: [UInt8]?) -> Bool {
+        let factor = author == nil ? 2 : 1
         let (key, count) = (subject.key, subject.app.map { held(of: $0).count })
         // The end of a schedule takes the place of its rules.
         if self[key] != nil || subject.kind == .schedule && count != 0 { return true }
-        if keyBytes[Self.bucket(of: key)] >= factor * Self.bucketBytesMax { return false }
-        guard let count else { return counts.general < factor * Self.countMax }
-        return counts.ofApps < factor * Self.countMax && count < factor * Self.perAppMax
-            && countsByAuthor[author, default: 0] < factor * Self.countMax / 2
+        let bucket = Self.bucket(of: key)
+        let freeBytes = factor * Self.bucketBytesMax - keyBytes[bucket]
+        guard let count else { return freeBytes > 0 && counts.general < factor * Self.countMax }
+        let own = author.map { (countsByAuthor[$0] ?? 0, keyBytesByAuthor[bucket][$0] ?? 0) }
+        let (ownCount, ownBytes) = own ?? (0, 0)
+        return count < factor * Self.perAppMax && ownBytes < freeBytes
+            && ownCount < factor * Self.countMax - counts.ofApps
     }
 
     // MARK: Changing
@@ -185,7 +193,8 @@ struct TrafficOrders {
         let key = held.record.key
         let bucket = Self.bucket(of: key)
         digests[bucket] ^= held.record.digest
-        keyBytes[bucket] += difference * (key.packed.count + 16)
+        let bytes = difference * (key.packed.count + 16)
+        keyBytes[bucket] += bytes
         if held.subject.evacuatedZone != nil { evacuationCount += difference }
         changes.append(key)
         if held.subject.app == nil {
@@ -193,6 +202,7 @@ struct TrafficOrders {
         } else {
             counts.ofApps += difference
             countsByAuthor.add(difference, to: held.order.author)
+            keyBytesByAuthor[bucket].add(bytes, to: held.order.author)
         }
         guard held.isOn else { return }
         countsInForce.add(difference, to: held.subject.kind)
