@@ -53,6 +53,25 @@ import Testing
         }
     }
 
+    @Test func `a restart takes no service for an heir that came while the check was heard`() {
+        registerWatchdog()
+        for round in 0..<10 {
+            if round == 9 { register("own") }
+            rig.run(seconds: 10)
+            registerWatchdog()
+        }
+        var rows: [Transaction.Row] = []
+        let stopped = rig["d1"].now
+        rig["d1"].node.snapshot(at: stopped).forEachRow { rows.append($0) }
+        let alone = CheckRig { $0.hasStore = true }
+        alone.cluster.wait(stopped.wall - alone["d1"].now.wall)
+        alone["d1"].send { _, _ in .restored(Transaction(time: stopped.wall, rows: rows)) }
+        #expect(alone.lists("own") == [true])
+        alone.run(seconds: 120)
+        #expect(alone["d1"].node.held(record) != nil)
+        #expect(alone.lists("own") == [false])
+    }
+
     @Test func `a check that has failed stays`() {
         registerWatchdog(.waiting)
         rig.run(seconds: 60)

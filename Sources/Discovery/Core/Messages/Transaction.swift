@@ -6,7 +6,8 @@ package struct Transaction: Sendable {
         /// Nil if the node knows nothing of the key any more: the store deletes the row.
         package var record: Record?
         /// When the client was last heard of, or when the instance was cancelled or evicted. Nil
-        /// for an instance that renews in time: its renewals are not written.
+        /// for an instance that renews in time: its renewals are not written. Those of a machine
+        /// are, because the time tells its own services from those of the next machine.
         package var heard: Int64?
 
         package init(key: InstanceKey, record: Record?, heard: Int64?) {
@@ -17,7 +18,8 @@ package struct Transaction: Sendable {
 
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: Int64, overdueAfter: Int64) {
-            let isInTime = record.state != nil && record.silence < overdueAfter
+            let isInTime =
+                record.state != nil && record.silence < overdueAfter && !record.key.isOfMachine
             let heard = time.subtractingSaturated(record.silence)
             var record = record
             record.silence = 0

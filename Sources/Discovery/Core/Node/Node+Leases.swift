@@ -35,8 +35,12 @@ extension Node {
         let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
         guard age < known else { return }
         registry.renew(slot, wall: step.wall - age)
-        // The store has the time of a heartbeat that was this old.
-        if known >= settings.overdueAfter || leases.isOverdue(slot) { registry.markUnsaved(slot) }
+        // The store has the time of a heartbeat that was this old, or that is a machine's.
+        if known >= settings.overdueAfter || leases.isOverdue(slot)
+            || leases.isPermanent(slot) && registry[slot].key.isOfMachine
+        {
+            registry.markUnsaved(slot)
+        }
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
         noteSignOfLife(of: slot, in: &step)
         cluster.replicateRenewal(of: slot, from: sender, at: step.now)

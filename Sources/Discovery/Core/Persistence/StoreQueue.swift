@@ -2,7 +2,7 @@
 ///
 /// The store is one more holder of records. Like a peer it has an outbox of keys, and a record is
 /// looked up when it is written. One transaction is under way at a time, and later changes go with
-/// the next. Renewals are never written.
+/// the next. Only the renewals of machines are written.
 struct StoreQueue {
     private typealias Write = (key: InstanceKey, write: Outbox.Write)
 
