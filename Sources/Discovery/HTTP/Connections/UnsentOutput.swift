@@ -25,7 +25,9 @@ final class UnsentOutput {
     /// Appends a copy of `bytes`, and then `body` by reference. Nothing may follow a body.
     func append(_ bytes: Span<UInt8>, _ body: SharedBody?) {
         assert(self.body == nil, "a reply has begun before the last one was sent")
-        pieces += [SharedBody.Piece(bytes, in: nil)] + (body?.pieces ?? [])
+        pieces.reserveCapacity(pieces.count + 1 + (body?.pieces.count ?? 0))
+        pieces.append(SharedBody.Piece(bytes, in: nil))
+        for piece in body?.pieces ?? [] { pieces.append(piece) }
         count += bytes.count + (body?.count ?? 0)
         ownCount += bytes.count + pieces.count * MemoryLayout<SharedBody.Piece>.size
         self.body = body
@@ -45,9 +47,11 @@ final class UnsentOutput {
 
     func moveFirst(_ movedCount: Int, to target: inout [UInt8]) {
         let end = target.count + movedCount
+        if target.capacity < end { target.reserveCapacity(max(end, 2 * target.count)) }
         while target.count < end, let first = pieces.first {
-            let part = first.bytes[offset...].prefix(end - target.count)
-            target += part
+            let bytes = first.bytes
+            let part = offset..<min(bytes.count, offset + end - target.count)
+            target.append(bytes.span.extracting(part))
             removeFirst(part.count)
         }
     }

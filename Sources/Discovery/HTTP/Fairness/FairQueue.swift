@@ -4,22 +4,24 @@
 /// The method is start-time fair queueing. The start of an element is the value of the clock, or
 /// the end of the element before it from the same source if that is later. Its end is its start
 /// plus its bytes. The element with the lowest start is next, and sets the clock to that start.
+@usableFromInline
 package struct FairQueue<Element> {
     /// Of two equal starts, the one that was added first is next.
-    private typealias Rank = (start: Int, arrival: Int)
+    @usableFromInline typealias Rank = (start: Int, arrival: Int)
 
     /// A binary heap, the lowest rank first.
-    private var entries: [(rank: Rank, element: Element)] = []
+    @usableFromInline var entries: [(rank: Rank, element: Element)] = []
     /// The end of the last element of each source.
-    private var ends: [SourceAddress: Int] = [:]
+    @usableFromInline var ends: [SourceAddress: Int] = [:]
     /// The start of the element that was taken last.
-    private var clock = 0
-    private var arrivals = 0
+    @usableFromInline var clock = 0
+    @usableFromInline var arrivals = 0
 
     package init() {}
 
-    package var isEmpty: Bool { entries.isEmpty }
+    @inlinable package var isEmpty: Bool { entries.isEmpty }
 
+    @inlinable
     package mutating func add(_ element: Element, from source: SourceAddress, byteCount: Int) {
         let start = max(clock, ends[source] ?? 0)
         ends[source] = start + byteCount
@@ -32,6 +34,7 @@ package struct FairQueue<Element> {
         }
     }
 
+    @inlinable
     package mutating func next() -> Element? {
         if entries.isEmpty { return nil }
         entries.swapAt(0, entries.count - 1)
@@ -44,7 +47,8 @@ package struct FairQueue<Element> {
         return entry.element
     }
 
-    private mutating func siftDown() {
+    @inlinable
+    mutating func siftDown() {
         var (index, child) = (0, 1)
         while child < entries.count {
             if child + 1 < entries.count, entries[child + 1].rank < entries[child].rank {

@@ -1,5 +1,6 @@
 /// The part of a client's address that counts for a fair share: an IPv4 address, or the first half
 /// of an IPv6 address, because one host may use any number of second halves.
+@usableFromInline
 package struct SourceAddress: Hashable, Sendable, CustomStringConvertible {
     private let bits: UInt64
     private let isIPv4: Bool
@@ -17,7 +18,7 @@ package struct SourceAddress: Hashable, Sendable, CustomStringConvertible {
         return isPrivate ? .privateNetwork : .internet
     }
 
-    package var description: String {
+    @usableFromInline package var description: String {
         let parts = stride(from: isIPv4 ? 24 : 48, through: 0, by: isIPv4 ? -8 : -16).map {
             bits >> UInt64($0) & (isIPv4 ? 0xFF : 0xFFFF)
         }

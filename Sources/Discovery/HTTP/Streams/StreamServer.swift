@@ -21,7 +21,7 @@ internal import Glibc
     var sendingCount = 0
     /// Whether a deadline may have begun that the timer does not cover.
     var needsReview = true
-    private var streams: [Int32: GRPCStream] = [:]
+    private var streams = CompactMap<Int32, GRPCStream>()
     /// Set while the connection has no stream.
     private var idleDeadline: UInt64?
     /// Set while its socket takes no more.
@@ -48,7 +48,7 @@ internal import Glibc
 
     var isIdle: Bool { streams.isEmpty }
     var byteCount: Int { Self.ownBytes + streamBytes }
-    var unsentCount: Int { streams.values.reduce(0) { $0 + $1.unsentCount } }
+    var unsentCount: Int { streams.entries.reduce(0) { $0 + $1.value.unsentCount } }
 
     // MARK: Reading
 
@@ -165,12 +165,13 @@ internal import Glibc
         var next = idleDeadline ?? .max
         if next <= now { return hangUp("the connection is idle", isFault: false) }
         next = min(next, writeDeadline ?? .max)
-        for stream in streams.values { next = min(next, stream.outputDeadline ?? .max) }
+        let open = streams.entries
+        for (_, stream) in open { next = min(next, stream.outputDeadline ?? .max) }
         if next <= now {
             loop.statistics.slowReadersClosed &+= 1
             return refuse("a reply is read too slowly")
         }
-        for stream in streams.values {
+        for (_, stream) in open {
             if let due = stream.inputDeadline, due <= now {
                 stream.abort(GRPCStatus(.deadlineExceeded, "a message has not come in time"))
             }
@@ -201,6 +202,6 @@ internal import Glibc
     func close() {
         session.delegate = nil
         loop.statistics.streamsOpen -= streams.count
-        for stream in exchange(&streams, with: [:]).values { stream.close() }
+        for (_, stream) in exchange(&streams, with: CompactMap()).entries { stream.close() }
     }
 }

@@ -38,7 +38,7 @@ final class AggregatedStream: StreamExchange {
 
     private let settings: Defaults
     private var client: Client?
-    private var resources: [Name: Resource] = [:]
+    private var resources = CompactMap<Name, Resource>()
     private var interests = ByKind(Interest())
     /// The names whose endpoints are to be sent, oldest first.
     private var queue: ArraySlice<Name> = []
@@ -200,7 +200,7 @@ final class AggregatedStream: StreamExchange {
     }
 
     var unsentCount: Int {
-        resources.reduce(0) {
+        resources.entries.reduce(0) {
             $1.key == ResourceName.wildcard ? $0 : $0 + ($1.value.response?.body.count ?? 0)
         }
     }
@@ -214,11 +214,12 @@ final class AggregatedStream: StreamExchange {
             return GRPCMessage(bytes)
         }
         // Envoy refuses a whole response for one bad resource, so each app has its own.
-        guard let name = queue.popFirst(), let response = resources[name]?.response.take() else {
-            return nil
-        }
+        guard let name = queue.popFirst(), var resource = resources[name],
+            let response = resource.response.take()
+        else { return nil }
         if queue.isEmpty { queue = [] }
-        resources[name]?.isQueued = false
+        resource.isQueued = false
+        resources[name] = resource
         version = max(version, response.head.version?.latest ?? 0)
         return GRPCMessage(head(.endpoints, version: version), response.body)
     }

@@ -13,7 +13,7 @@ final class StreamClient: GRPCStreamHandler {
     /// The row of its route in `RequestCounts`.
     let row: Int
     private(set) var consumer: [UInt8] = []
-    private(set) var waits: [Subscription.Name: StreamWait] = [:]
+    private(set) var waits = CompactMap<Subscription.Name, StreamWait>()
     private(set) var isOver = false
     private unowned let gateway: StreamGateway
     private var token: [UInt8]?

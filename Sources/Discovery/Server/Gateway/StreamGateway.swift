@@ -146,7 +146,7 @@ final class StreamGateway {
         var room = Self.endsPerTurn
         while room > 0, let client = leaving.popLast() {
             room -= client.waits.count
-            for name in Array(client.waits.keys) { end(name, of: client) }
+            for (name, _) in client.waits.entries { end(name, of: client) }
         }
         if !abandoned.isEmpty {
             batch.inputs += abandoned.map { .clientLeft(RequestID($0.rawValue)) }
