@@ -48,6 +48,11 @@ import Testing
         #expect(refusal(request)?.hasSuffix(end) == true)
     }
 
+    @Test func `the register of a Go node has no slip`() {
+        let body = Array((Self.key + "&dirty_timestamp=1&reg_timestamp=1").utf8)
+        #expect(TypingSlip.find(query: Span(), body: body.span, type: .form, WireLimits()) == nil)
+    }
+
     @Test func `a byte order mark and other parameters are skipped`() {
         let body = "\u{FEFF}" + #"{"env":"e","zone":"z","appid":"a","hostname":"h","other":1}"#
         #expect(refusal(Request(.set, body: body, type: "application/json")) == nil)

@@ -30,6 +30,8 @@ enum TypingSlip {
         }
         let known = FieldName.allCases.map(\.text)
         let absent = known.filter { !names.contains($0) }
+        // Go nodes send each other a `reg_timestamp`, which nobody reads.
+        names.removeAll { $0 == "reg_timestamp" }
         for name in names.lazy.filter({ !known.contains($0) }).prefix(unknownNamesMax) {
             guard let meant = Spelling.nearest(to: name, among: absent) else { continue }
             return "there is no parameter \(Message.quote(name)), did you mean \(meant)?"
