@@ -121,6 +121,20 @@ extension SideBySideTests {
             #expect(try scheduler().contains("sh001") && !scheduler().contains("sh002"))
         }
 
+        @Test(arguments: ["auto", "array"])
+        func `no command sends the Go SDK a shape that nobody has chosen`(shape: String) throws {
+            let node = try NodeProcess("scheduler.shape = \"\(shape)\"")
+            try fill(node)
+            #expect(try run(Self.rule, node).contains("scheduler.shape") == (shape == "auto"))
+            let target = "/discovery/polls?env=dev&hostname=c&appid=demo.app&latest_timestamp=0"
+            let shown = try ["blademastergo1.21 host app", "go-resty/2.7.0"].map { agent in
+                let text = try node.get(target, ["User-Agent: \(agent)"]).text
+                #expect(text.contains("10.0.0.2"))
+                return text.contains(#""scheduler""#)
+            }
+            #expect(shown == [shape == "array", true])
+        }
+
         @Test func `a spill-over shows in the list and in the metrics, and is audited`() throws {
             let guarded = try GuardedNode(mode: "off")
             let node = guarded.node

@@ -115,13 +115,17 @@ struct OrderReport {
         } + (more > 0 ? ["and \(OrderText.many(more, "more app")); --json lists them"] : [])
     }
 
-    /// A client that reads the other shape would stop taking any change of the app.
     private var shapeAdvice: [String] {
-        guard let shape = data["shape"].textIfAny, shape == "object" else { return [] }
-        return [
-            "note: scheduler.shape is \"object\", which the Go SDK and kratos before 0.3 cannot "
-                + "read; set it to \"array\" if they call a scheduled app"
-        ]
+        switch data["shape"].textIfAny.flatMap(SchedulerShape.init) {
+        case .auto:
+            ["note: the Go SDK and kratos before 2.0 follow only once scheduler.shape is set"]
+        case .object:
+            [
+                "note: scheduler.shape is \"object\": the Go SDK and kratos before 0.3 miss the "
+                    + "changes of all their apps if they call a scheduled one"
+            ]
+        case .array, nil: []
+        }
     }
 
     private static func name(of app: JSONTree) -> String {

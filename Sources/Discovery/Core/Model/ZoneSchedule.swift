@@ -31,24 +31,27 @@ package struct ZoneSchedule: Equatable, Sendable {
     package let remark: [UInt8]
     /// The JSON that clients are shown, in the shape that this node's clients read.
     package let encoded: [UInt8]
+    /// Whether no operator has vouched for that shape, by a setting or by a file.
+    package let isShapeGuessed: Bool
     /// A hash of the rules, the remark and what clients are shown of the rules, in whatever shape.
     let digest: UInt64
 
     /// Rules and shares may have any order. If several name the same zone, the last counts.
     /// `showing` picks what clients see of the sorted rules.
     package init(
-        rules: [Rule], remark: [UInt8] = [], showing: ([Rule]) -> [Rule] = { $0 },
-        encoded: (_ shown: [Rule]) -> [UInt8]
+        rules: [Rule], remark: [UInt8] = [], isShapeGuessed: Bool = false,
+        showing: ([Rule]) -> [Rule] = { $0 }, encoded: (_ shown: [Rule]) -> [UInt8]
     ) {
         let sorted = ZoneSchedule.last(of: rules, by: \.caller).map { rule in
             Rule(
                 caller: rule.caller, shares: ZoneSchedule.last(of: rule.shares, by: \.zone))
         }
         self.rules = sorted
-        self.remark = remark
+        (self.remark, self.isShapeGuessed) = (remark, isShapeGuessed)
         let shown = showing(sorted)
         self.encoded = encoded(shown)
-        let whole = Self.digest(of: sorted, after: ByteHash.common.wide(remark.span))
+        let start = ByteHash.common.wide(remark.span) ^ (isShapeGuessed ? 1 : 0)
+        let whole = Self.digest(of: sorted, after: start)
         digest = shown == sorted ? whole : Self.digest(of: shown, after: whole)
     }
 

@@ -7,10 +7,14 @@ package struct ScheduleFormat: Sendable {
     let encode: Encoder
     /// False if even a file may name only zones that take traffic; see `Steering`.
     let showsFilesWhole: Bool
+    /// False unless the operator has said which shape the clients read.
+    let isChosen: Bool
 
     package init(
-        name: String = "", showsFilesWhole: Bool = true, encode: @escaping Encoder = { _, _ in [] }
+        name: String = "", showsFilesWhole: Bool = true, isChosen: Bool = true,
+        encode: @escaping Encoder = { _, _ in [] }
     ) {
+        self.isChosen = isChosen
         (self.name, self.showsFilesWhole, self.encode) = (name, showsFilesWhole, encode)
     }
 }
@@ -45,7 +49,8 @@ struct Steering: Equatable {
         if !kept.isEmpty { all = spill(all, zones, kept) }
         if all.isEmpty, file == nil { return nil }
         let (remark, names) = (file?.remark ?? [], Set(zones.map(\.name)))
-        return ZoneSchedule(rules: all, remark: remark) { sorted in
+        let isGuessed = file == nil && !format.isChosen
+        return ZoneSchedule(rules: all, remark: remark, isShapeGuessed: isGuessed) { sorted in
             sorted.map { rule in
                 ZoneSchedule.Rule(
                     caller: rule.caller,

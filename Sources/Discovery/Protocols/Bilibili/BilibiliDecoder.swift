@@ -62,10 +62,24 @@ package final class BilibiliDecoder {
         case .plain: nil
         case .poll where hasPassword(request), .polls where hasPassword(request),
             .deltas where hasPassword(request):
-            AnyEncoder(BilibiliEncoder(format: format, hidesNodeAddresses: true))
+            AnyEncoder(
+                BilibiliEncoder(
+                    format: format, hidesNodeAddresses: true,
+                    hidesGuessedShapes: isOfBlademaster(request)))
+        case .polls where isOfBlademaster(request): BilibiliEncoder.blademasterPolls
         default: BilibiliEncoder.shared(for: format)
         }
     }
+
+    /// Blademaster is the HTTP client of the Go SDK, and of kratos before 2.0.
+    private static func isOfBlademaster(_ request: borrowing Request) -> Bool {
+        request.withHeader("User-Agent") { value in
+            guard let value, value.count >= blademaster.count else { return false }
+            return blademaster.holdsSame(as: value.extracting(first: blademaster.count))
+        }
+    }
+
+    private static let blademaster = Array("blademaster".utf8)
 
     /// Whether the client has its token in the addresses of its nodes, `x:TOKEN@host:port`.
     private static func hasPassword(_ request: borrowing Request) -> Bool {

@@ -10,6 +10,9 @@ struct BilibiliEncoder: ResponseEncoder {
     /// in the addresses, `x:TOKEN@host:port`, would be lost. So these clients get the nodes without
     /// addresses, and keep their own.
     var hidesNodeAddresses = false
+    /// The Go SDK and kratos before 2.0 share a user agent, but not the shape of a schedule. The
+    /// wrong shape makes them discard the whole response, with the apps of other teams.
+    var hidesGuessedShapes = false
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
@@ -38,6 +41,7 @@ struct BilibiliEncoder: ResponseEncoder {
         let key = view.app.packed
         return .list(
             format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span),
+            hidesSchedule: hidesGuessedShapes && view.schedule?.isShapeGuessed == true,
             withCursor: format == .deltas)
     }
 
@@ -55,6 +59,9 @@ struct BilibiliEncoder: ResponseEncoder {
         }
     }
 
+    static let blademasterPolls = AnyEncoder(
+        BilibiliEncoder(format: .polls, hidesGuessedShapes: true))
+
     private static let plain = make(.plain)
     private static let renew = make(.renew)
     private static let fetch = (byZone: make(.fetch(.byZone)), array: make(.fetch(.array)))
@@ -69,17 +76,17 @@ struct BilibiliEncoder: ResponseEncoder {
 }
 
 private enum AppFragment: FragmentEncoder {
-    case list(InstancesShape, hidesAddresses: Bool, withCursor: Bool)
+    case list(InstancesShape, hidesAddresses: Bool, hidesSchedule: Bool, withCursor: Bool)
     /// For callers in this zone; see `AppView.decision`.
     case balance([UInt8]?)
 
     func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage) {
         try body.stream { out, spill throws(MemoryShortage) in
             switch self {
-            case .list(let shape, let hidesAddresses, let withCursor):
+            case .list(let shape, let hidesAddresses, let hidesSchedule, let withCursor):
                 try ViewWriter.appendFragment(
-                    of: view, shape: shape, hidesAddresses: hidesAddresses, withCursor: withCursor,
-                    to: &out, spill)
+                    of: view, shape: shape, hidesAddresses: hidesAddresses,
+                    hidesSchedule: hidesSchedule, withCursor: withCursor, to: &out, spill)
             case .balance(let zone):
                 try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)
             }

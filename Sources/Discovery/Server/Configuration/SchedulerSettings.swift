@@ -8,7 +8,7 @@ struct SchedulerSettings: Sendable, Equatable {
     var folder = ""
     /// Go nodes write an object, but the Go SDK reads an array: each kind of client throws away the
     /// answers made for the other.
-    var shape = SchedulerShape.object
+    var shape = SchedulerShape.auto
 
     init() {}
 

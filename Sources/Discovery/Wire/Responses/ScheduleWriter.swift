@@ -8,12 +8,15 @@ package enum SchedulerShape: String, Sendable, CaseIterable {
     case object
     /// `[{"src":"sh001","dst":{"sh002":1}}]`: the Go SDK, kratos before v0.3.
     case array
+    /// As `object`, but clients that may need `array` are shown no schedule that orders alone make.
+    case auto
 }
 
 extension ScheduleFormat {
     /// In the shape of Go nodes a file is shown as they show it.
     package init(_ shape: SchedulerShape) {
-        self.init(name: shape.rawValue, showsFilesWhole: shape == .object) {
+        self.init(name: shape.rawValue, showsFilesWhole: shape != .array, isChosen: shape != .auto)
+        {
             ZoneSchedule.encoded($0, $1, shape)
         }
     }
@@ -29,7 +32,7 @@ extension ZoneSchedule {
     {
         var out: [UInt8] = []
         switch shape {
-        case .object: appendObject(rules, remark, to: &out)
+        case .object, .auto: appendObject(rules, remark, to: &out)
         case .array: appendArray(rules, to: &out)
         }
         return out

@@ -11,8 +11,7 @@ package enum ViewWriter {
     /// `hidesAddresses`: each instance has an empty env and no addresses.
     package static func appendFragment<Failure: Error>(
         of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
-        withCursor: Bool = false,
-        to out: inout [UInt8],
+        hidesSchedule: Bool = false, withCursor: Bool = false, to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
         if let delta = view.delta {
@@ -37,7 +36,7 @@ package enum ViewWriter {
             out.append("]")
         }
         out.append("}")
-        if let schedule = view.schedule {
+        if let schedule = view.schedule, !hidesSchedule {
             out.append(#","scheduler":"#)
             out.append(contentsOf: schedule.encoded)
         }
