@@ -63,10 +63,10 @@ import Testing
         var rows: [Transaction.Row] = []
         let stopped = rig["d1"].now
         rig["d1"].node.snapshot(at: stopped).forEachRow { rows.append($0) }
-        let alone = CheckRig { $0.hasStore = true }
+        let alone = CheckRig()
         alone.cluster.wait(stopped.wall - alone["d1"].now.wall)
+        alone.start("d1")
         alone["d1"].send { _, _ in .restored(Transaction(time: stopped.wall, rows: rows)) }
-        #expect(alone.lists("own") == [true])
         alone.run(seconds: 120)
         #expect(alone["d1"].node.held(record) != nil)
         #expect(alone.lists("own") == [false])

@@ -24,6 +24,8 @@ extension Node {
         guard let entry = checks.entries.entry(of: slot), entry.latestState != .critical,
             registry[slot].ownStatus == .up
         else { return }
+        // A record that came with a wrong age can put the silence before the check began.
+        let silentSince = max(silentSince, registry[slot].upSince)
         let living = ownServices(ofRecord: slot).filter { $0.conditions.health?.state != .critical }
         guard living.allSatisfy({ $0.registered > silentSince }) else { return }
         // A client that registers again and again does not begin its wait anew.

@@ -37,8 +37,8 @@ extension Transaction {
             }
             record.kind = .instance(state)
         }
-        if away < 0, row.key.isTrafficOrder {
-            // Orders are kept long after their end, so none may begin again.
+        if away < 0, row.key.isTrafficOrder || row.key.isOfMachine {
+            // No order may begin again, and no machine seem silent for longer than it was.
             record.silence = max(0, time.subtractingSaturated(row.heard ?? time))
         } else if away < 0 {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
