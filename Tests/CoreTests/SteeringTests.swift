@@ -150,6 +150,22 @@ struct SteeringTests {
         #expect(LatestTimestamp.differ(node.latest(), whole))
     }
 
+    @Test func `an author with its share takes over no order, and any other may end one`() {
+        var orders = TrafficOrders()
+        func give(_ number: Int, by author: UInt8) -> Bool {
+            var order = TrafficOrder.percent(50)
+            order.author = [author]
+            let subject = TrafficOrder.Subject.spillOver(appKey("\(number)"))
+            guard orders.hasRoom(for: subject, by: order.author) else { return false }
+            let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
+            orders.put(record, subject, order, at: Instant(0))
+            return true
+        }
+        let given = (0..<10_000).map { give($0, by: 1) } + (10_000..<15_000).map { give($0, by: 2) }
+        #expect(!given.contains(false))
+        #expect([give(0, by: 2), give(0, by: 1), give(0, by: 3)] == [false, true, true])
+    }
+
     @Test(arguments: [8, 250])
     func `greedy authors leave room for the orders of another`(nameLength: Int) {
         var orders = TrafficOrders()

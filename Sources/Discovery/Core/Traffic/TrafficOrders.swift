@@ -112,15 +112,20 @@ struct TrafficOrders {
     func hasRoom(for subject: TrafficOrder.Subject, by author: [UInt8]?) -> Bool {
         let factor = author == nil ? 2 : 1
         let (key, count) = (subject.key, subject.app.map { held(of: $0).count })
-        // The end of a schedule takes the place of its rules.
-        if self[key] != nil || subject.kind == .schedule && count != 0 { return true }
-        let bucket = Self.bucket(of: key)
+        let (bucket, old) = (Self.bucket(of: key), self[key])
         let freeBytes = factor * Self.bucketBytesMax - keyBytes[bucket]
-        guard let count else { return freeBytes > 0 && counts.general < factor * Self.countMax }
+        guard let count else {
+            return old != nil || freeBytes > 0 && counts.general < factor * Self.countMax
+        }
         let own = author.map { (countsByAuthor[$0] ?? 0, keyBytesByAuthor[bucket][$0] ?? 0) }
         let (ownCount, ownBytes) = own ?? (0, 0)
-        return count < factor * Self.perAppMax && ownBytes < freeBytes
-            && ownCount < factor * Self.countMax - counts.ofApps
+        let hasShare = ownBytes < freeBytes && ownCount < factor * Self.countMax - counts.ofApps
+        // The end of a schedule takes the place of its rules.
+        guard old != nil || subject.kind == .schedule && count != 0 else {
+            return hasShare && count < factor * Self.perAppMax
+        }
+        // Taking over the orders of another address frees that one's share.
+        return hasShare || ownCount < Self.perAppMax || old?.order.author == author
     }
 
     // MARK: Changing
