@@ -32,6 +32,39 @@ struct EvacuationTests {
         #expect(node.node.report(at: node.now).traffic.spared == 2)
     }
 
+    private func renew(_ zones: String..., seconds: Int) {
+        for _ in 0..<seconds / 10 {
+            for zone in zones {
+                for number in 0..<20 { _ = node.renew("\(zone)\(number)", zone: zone) }
+            }
+            node.wait(10 * Duration.second)
+        }
+    }
+
+    @Test func `an app is spared while only self-preservation keeps its other instances`() {
+        node.fill(["x": 20, "y": 20])
+        renew("x", "y", seconds: 100)
+        node.steer(.zone("x"), .forAnHour)
+        renew("x", seconds: 70)
+        #expect(node.hostsInTraffic().count == 20)
+        renew("x", seconds: 20)
+        #expect(node.node.isSelfPreserving && node.hostsInTraffic().count == 40)
+        _ = node.renew("y0", zone: "y")
+        node.wait(200 * Duration.millisecond)
+        #expect(node.hostsInTraffic().map(\.first) == Array(repeating: "y", count: 20))
+    }
+
+    @Test func `a node that hears nobody keeps its evacuation`() {
+        node.fill(["x": 20, "y": 20])
+        renew("x", "y", seconds: 100)
+        node.steer(.zone("x"), .forAnHour)
+        renew("x", seconds: 20)
+        for _ in 0..<150 {
+            node.wait(Duration.second)
+            #expect(node.hostsInTraffic().count == 20)
+        }
+    }
+
     @Test func `of two evacuations that would empty an app the earlier holds, also if extended`() {
         node.fill(["x": 1, "y": 1])
         node.steer(.zone("y"), .forAnHour)
@@ -130,6 +163,38 @@ struct EvacuationTests {
         #expect(
             node.saves[before...].flatMap(\.rows).map(\.key) == [TrafficOrder.Subject.zone("x").key]
         )
+    }
+
+    @Test func `an app that loses its last other instance just after the end is not empty`() {
+        for number in 0..<4_000 { _ = node.register("h", app: "first.\(number)", zone: "z") }
+        node.fill(["x": 1, "y": 1])
+        node.steer(.zone("x"), .forAnHour)
+        #expect(node.hostsInTraffic() == ["y0"])
+        _ = node.steering(.zone("x"), .end)
+        while !node.orderNames.isEmpty { node.tick() }
+        _ = node.cancel("y0", zone: "y")
+        #expect(node.node.held(key("x0", zone: "x"))?.status == .up)
+    }
+
+    @Test func `an order that has waited for a paused node ends there in time`() {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        rig.cluster.stop("d2")
+        _ = rig["d1"].steering(.zone("sh001"), TrafficOrder(length: 10 * Duration.minute))
+        rig.cluster.wait(5 * Duration.minute)
+        rig.cluster.resume("d2")
+        rig.cluster.wait(5 * Duration.minute - Duration.second)
+        #expect(rig.nodes.map(\.orderNames.count) == [1, 1])
+        rig.cluster.wait(2 * Duration.second)
+        #expect(rig.nodes.map(\.orderNames.count) == [0, 0])
+    }
+
+    @Test(arguments: ["x1", "x2"])
+    func `the relay of a zone is a node that keeps orders`(earlier: String) {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["x1", "x2"]])
+        rig.cluster.withoutWitness = [earlier]
+        rig.start("d1")
+        rig.run(seconds: 30)
+        #expect(rig["d1"].node.targets.filter { $0 != "d1" } == [earlier == "x1" ? "x2" : "x1"])
     }
 
     @Test func `a Go node is sent the status, and its echo brings no drain`() throws {

@@ -46,7 +46,9 @@ final class TrafficChecker: Checker {
             func isCovered(_ instance: Instance) -> Bool {
                 subjects.contains { $0.covers(instance.key) }
             }
-            let hasRefuge = able.contains { !isCovered($0) }
+            let hasRefuge = able.contains { instance in
+                !isCovered(instance) && !own.read { $0.isOverdue(instance.key) }
+            }
             for instance in all {
                 let isOut = instance.evacuation != nil
                 if isOut ? isCovered(instance) : !(isCovered(instance) && hasRefuge) { continue }

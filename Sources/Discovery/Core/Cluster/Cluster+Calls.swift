@@ -119,6 +119,7 @@ extension Cluster {
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
         guard case .answered = reply.outcome, reply.node != nil else { return }
+        let before = (peers[peer].version, peers[peer].capabilities)
         peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
         if case .answered(.changes(let changes)) = reply.outcome {
             peers[peer].missesThisNode = changes.missed.contains(address)
@@ -128,7 +129,8 @@ extension Cluster {
             let address = peers[peer].address
             step.log(.earlierVersion(address, reply.version), throttledAs: "version of \(address)")
         }
-        if exchange(&peers[peer].version, with: reply.version) != reply.version {
+        peers[peer].version = reply.version
+        if before != (reply.version, peers[peer].capabilities) {
             chooseTargets(registry, in: &step)
         }
     }

@@ -20,7 +20,7 @@ extension Cluster {
     }
 
     /// Nil if the zone has no relay yet and no node there is reachable. The relay stays the same
-    /// while it is reachable, unless another node has fewer gaps. A new one is chosen by a hash
+    /// while it is reachable, unless another node can do more. A new one is chosen by a hash
     /// that differs from node to node, so that not all nodes choose the same.
     private func relay(in zone: String) -> Int? {
         let members = peers.indices.filter {
@@ -28,10 +28,12 @@ extension Cluster {
         }
         let present = members.first { peers[$0].target != nil }
         let reachable = members.filter { peers[$0].isReachable }
-        let candidates =
-            [Gaps.health, .exchange].map { gap in reachable.filter { !peers[$0].gaps.contains(gap) }
+        let ranks =
+            [reachable.filter { peers[$0].capabilities.contains(.traffic) }]
+            + [Gaps.health, .exchange].map { gap in
+                reachable.filter { !peers[$0].gaps.contains(gap) }
             }
-            .first { !$0.isEmpty } ?? reachable
+        let candidates = ranks.first { !$0.isEmpty } ?? reachable
         if let present, candidates.isEmpty || candidates.contains(present) { return present }
         return candidates.min { rank($0) < rank($1) }
     }

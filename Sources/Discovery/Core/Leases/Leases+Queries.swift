@@ -4,6 +4,25 @@ extension Leases {
 
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
+    /// Whether the lease is over, and the instance is only waiting for its eviction.
+    private func isLapsed(_ slot: Slot) -> Bool {
+        self[slot].state.rawValue >= State.lapsed.rawValue && !isPermanent(slot)
+    }
+
+    /// The instances that only self-preservation keeps, if the app has another that is heard. They
+    /// justify no evacuation of that one. A node that is cut off hears none when the first lapses.
+    func presumedDead(in app: App) -> Set<Slot> {
+        guard lapsedCount > 0, areLapsesCertain || !app.spared.isEmpty else { return [] }
+        var (lapsed, isAnyHeard) = (Set<Slot>(), false)
+        for zone in app.zones {
+            for member in zone.members where member.instance.isUpUnlessEvacuated {
+                if isLapsed(member.slot) { lapsed.insert(member.slot) }
+                if !isOverdue(member.slot) { isAnyHeard = true }
+            }
+        }
+        return isAnyHeard ? lapsed : []
+    }
+
     func isPermanent(_ slot: Slot) -> Bool { !permanents.isEmpty && permanents.contains(slot) }
 
     /// The permanent instances that no client renews, in ascending order.

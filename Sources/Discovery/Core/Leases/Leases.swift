@@ -78,6 +78,10 @@ struct Leases {
     private(set) var newlyOverdue: [Slot] = []
     /// Instances with a longer lease that would have become overdue by the node's own.
     private(set) var newlyQuiet: [Slot] = []
+    /// False while clients may not have had the time to renew: after a start, pause or healing.
+    private(set) var areLapsesCertain = false
+    /// Instances whose lapse has begun, ended or become certain. Some may be gone.
+    private(set) var changedLapses: [Slot] = []
 
     /// A quarter of a second keeps evictions well within a second of their due time.
     private static let tick = 250 * Duration.millisecond
@@ -96,11 +100,18 @@ struct Leases {
     /// Called after a pause. A long one gives every instance a whole lease to renew.
     mutating func resume(afterLongPause isLong: Bool, at now: Instant) {
         heartbeats.listeningSince = now
-        if isLong { evictsFrom = now.addingSaturated(settings.lease) }
+        if isLong { (evictsFrom, areLapsesCertain) = (now.addingSaturated(settings.lease), false) }
     }
 
     /// Called when a peer has come back.
-    mutating func noteReunion(at now: Instant) { lastReunion = now }
+    mutating func noteReunion(at now: Instant) { (lastReunion, areLapsesCertain) = (now, false) }
+
+    mutating func takeChangedLapses() -> [Slot] { exchange(&changedLapses, with: []) }
+
+    private mutating func countLapse(of slot: Slot, by difference: Int) {
+        lapsedCount += difference
+        changedLapses.append(slot)
+    }
 
     /// How long after a healing a client takes to be heard everywhere.
     private var renewalGrace: Int64 { settings.lease / 3 + 5 * Duration.second }
@@ -177,7 +188,7 @@ struct Leases {
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
         leases[index].isQuiet = false
         if leases[index].state == .fresh { return }
-        if leases[index].state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
+        if leases[index].state.rawValue >= State.lapsed.rawValue { countLapse(of: slot, by: -1) }
         leases[index].state = .fresh
         count(slot) { $0.overdue -= 1 }
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
@@ -239,7 +250,7 @@ struct Leases {
         guard index < leases.count, leases[index].state != .none else { return }
         let lease = leases[index]
         wheel.cancel(slot.index)
-        if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
+        if lease.state.rawValue >= State.lapsed.rawValue { countLapse(of: slot, by: -1) }
         count(slot, by: -1)
         if lease.exemption != nil { exemptCount -= 1 }
         leases[index] = Lease()
@@ -285,6 +296,8 @@ struct Leases {
             }
         }
         troubled.removeAll { !zones[Int($0)].isTroubled }
+        let wereCertain = exchange(&areLapsesCertain, with: canBegin && !awaitsRenewals(at: now))
+        if areLapsesCertain, !wereCertain, lapsedCount > 0 { changedLapses = late + changedLapses }
     }
 
     /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
@@ -357,7 +370,7 @@ struct Leases {
         let lapse = Lapse(slot: slot, renewed: renewed)
         if leases[index].state == .overdue {
             leases[index].state = .lapsed
-            lapsedCount += 1
+            countLapse(of: slot, by: 1)
             // While a zone is protected, its entries are not taken out. Each instance that renews
             // and lapses again adds one more, so the outdated ones have to go.
             if zones[zone].lapsed.count > 2 * zones[zone].count {

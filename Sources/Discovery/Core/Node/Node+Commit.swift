@@ -157,7 +157,7 @@ extension Node {
             }
         }
         if hasHealthWork { reissueCritical(in: app, in: &step) }
-        if !registry.traffic.orders.evacuations.isEmpty { noteEvacuatedChange(of: app) }
+        if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
         noteChange(of: app)
     }
 

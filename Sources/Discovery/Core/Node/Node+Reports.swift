@@ -72,6 +72,10 @@ extension Node {
 
     package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
 
+    package func isOverdue(_ key: InstanceKey) -> Bool {
+        registry.find(key).map(leases.isOverdue) ?? false
+    }
+
     /// All instances of an app, in no particular order; nil if there are none.
     package func held(_ key: AppKey) -> (
         latest: Int64, instances: [Instance], schedule: ZoneSchedule?

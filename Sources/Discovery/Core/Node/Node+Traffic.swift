@@ -13,7 +13,17 @@ extension Node {
         let index = Int(app)
         if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0 {
             reviews.addUrgent(app)
-        } else if !registry.apps[index].spared.isEmpty {
+        } else if !registry.apps[index].spared.isEmpty || leases.lapsedCount > 0 {
+            reviews.add(app)
+        }
+    }
+
+    /// A lease that lapses, or is renewed after that, may decide whether its app is spared.
+    mutating func noteLapses() {
+        for slot in leases.takeChangedLapses() where registry.traffic.isEvacuating {
+            guard let key = registry.slots[Int(slot)].instance?.key.app,
+                let app = registry.findApp(key.packed.span)
+            else { continue }
             reviews.add(app)
         }
     }
@@ -40,7 +50,8 @@ extension Node {
         let count = max(commitsMin, work / TrafficReviews.commitWork)
         if registry.steer(app) { publish(app, version: step.version, in: &step) }
         let spared = registry.traffic.orders.evacuations.spared(
-            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones)
+            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones,
+            without: leases.presumedDead(in: registry.apps[Int(app)]))
         registry.spare(app, from: spared)
         let changes = outdated(in: app)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
@@ -53,8 +64,8 @@ extension Node {
 
     /// Instances that will take traffic are first, so the app is not empty in between.
     private mutating func outdated(in app: AppIndex) -> [(slot: Slot, order: InstanceKey?)] {
+        guard registry.traffic.isEvacuating else { return [] }
         let evacuations = registry.traffic.orders.evacuations
-        if evacuations.isEmpty, registry.traffic.evacuatedCounts.isEmpty { return [] }
         let (held, marksDrains) = (registry.apps[Int(app)], legacy.marksDrains)
         var (returning, others): ([(Slot, InstanceKey?)], [(Slot, InstanceKey?)]) = ([], [])
         evacuations.forEachMember(of: held.key, in: held.zones, spared: held.spared) {

@@ -30,7 +30,9 @@ extension Node {
             return true
         }
         let record = record(of: preview.request, in: step)
-        guard preview.compare(with: record, registry, at: step.now) else { return false }
+        guard
+            preview.compare(with: record, registry, at: step.now, presumedDead: leases.presumedDead)
+        else { return false }
         let request = preview.request
         var report = TrafficReport(
             entry: TrafficEntry(
@@ -96,8 +98,10 @@ extension Node {
     mutating func mergeOrder(_ record: Record, _ order: TrafficOrder, in step: inout Step) -> Merged
     {
         var record = record
-        // As for a drain, the input's age is not added: an order may end late, but never early.
         record.silence = min(max(0, record.silence), 36_500 * Duration.day)
+        // The record may have waited for any part of a pause. Its version says for how much.
+        let byClock = step.version.subtractingSaturated(record.version)
+        record.silence = max(record.silence, min(byClock, step.aged(record.silence)))
         guard let subject = TrafficOrder.Subject(record.key), record.silence < order.lifetime else {
             return .same
         }

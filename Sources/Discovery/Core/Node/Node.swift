@@ -85,6 +85,7 @@ package struct Node {
         step.input.age = 0
         if !backlogs.isEmpty { workOffBacklogs(in: &step) }
         if !previews.isEmpty { advancePreviews(in: &step) }
+        if !leases.changedLapses.isEmpty { noteLapses() }
         if !reviews.isEmpty { reviewTraffic(work: TrafficReviews.workPerStep, in: &step) }
         for index in firstQuery..<batch.inputs.count {
             let input = batch.inputs[index]

@@ -24,6 +24,10 @@ struct Traffic {
     private(set) var evacuatedCounts: [InstanceKey: Int] = [:]
     private(set) var sparedCounts: [InstanceKey: Int] = [:]
 
+    /// Whether an evacuation is in force, or still keeps instances out after its end.
+    @inline(__always)
+    var isEvacuating: Bool { !orders.evacuations.isEmpty || !evacuatedCounts.isEmpty }
+
     /// Nil if the app has no schedule, or shows its file as it is.
     func steering(of app: AppKey) -> Steering? {
         var steering = Steering(file: files.isEmpty ? nil : files[app])

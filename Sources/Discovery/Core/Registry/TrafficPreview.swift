@@ -7,9 +7,9 @@ struct TrafficPreview {
         var zones: [ZoneWeight] = []
         let schedule: ZoneSchedule?
 
-        init(_ app: App, under traffic: Traffic) {
+        init(_ app: App, under traffic: Traffic, without dead: Set<Slot>) {
             let evacuations = traffic.orders.evacuations
-            spared = evacuations.spared(app.key, in: app.zones)
+            spared = evacuations.spared(app.key, in: app.zones, without: dead)
             var (weights, count) = ([Int64](repeating: 0, count: app.zones.count), 0)
             var (zone, seen) = (0, 0)
             evacuations.forEachMember(of: app.key, in: app.zones, spared: spared) { member, order in
@@ -85,13 +85,16 @@ struct TrafficPreview {
     }
 
     /// Returns whether `effect` is complete. `record`: that of the request.
-    mutating func compare(with record: Record, _ registry: Registry, at now: Instant) -> Bool {
+    mutating func compare(
+        with record: Record, _ registry: Registry, at now: Instant, presumedDead: (App) -> Set<Slot>
+    ) -> Bool {
         var after = registry.traffic
         let subject = request.subject
         after.orders.put(record, subject, record.trafficOrder ?? request.order, at: now)
         if let key = subject.app {
             if let app = registry.findApp(key.packed.span) {
-                add(registry.apps[Int(app)], registry.traffic, after)
+                let held = registry.apps[Int(app)]
+                add(held, registry.traffic, after, without: presumedDead(held))
             }
             return true
         }
@@ -99,7 +102,7 @@ struct TrafficPreview {
             let isConcerned =
                 subject.evacuatedZone.map { app.isPresent(in: $0) }
                 ?? (subject == .envSpillOver(app.key.packed.copy(app.key.env)))
-            if isConcerned { preview.add(app, registry.traffic, after) }
+            if isConcerned { preview.add(app, registry.traffic, after, without: presumedDead(app)) }
         }
     }
 
@@ -117,8 +120,11 @@ struct TrafficPreview {
         return nextApp >= registry.apps.count
     }
 
-    private mutating func add(_ app: App, _ present: Traffic, _ planned: Traffic) {
-        let (before, after) = (Outlook(app, under: present), Outlook(app, under: planned))
+    private mutating func add(
+        _ app: App, _ present: Traffic, _ planned: Traffic, without dead: Set<Slot>
+    ) {
+        let before = Outlook(app, under: present, without: dead)
+        let after = Outlook(app, under: planned, without: dead)
         effect.evacuatedDifference += after.evacuatedCount - before.evacuatedCount
         if after.spared.contains(request.subject.key) {
             effect.sparedCount += 1

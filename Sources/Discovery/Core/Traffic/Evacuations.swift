@@ -109,14 +109,15 @@ struct Evacuations {
         }
     }
 
-    /// The orders that the app is spared from.
-    func spared(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
+    /// The orders that the app is spared from. `dead`: instances that are listed, but do not count.
+    func spared(_ app: AppKey, in groups: [ZoneGroup], without dead: Set<Slot>) -> [InstanceKey] {
         if isEmpty || Self.isExempt(app.packed.span) { return [] }
         // For the instances that could take traffic: which evacuations cover them.
         var left: Set<[Evacuation]> = []
         for group in groups {
             let zone = zones[group.name] ?? Zone()
             for member in group.members where member.instance.isUpUnlessEvacuated {
+                if dead.contains(member.slot) { continue }
                 let covering = zone.covering(member.instance.key, member.instance.content)
                 if covering.isEmpty { return [] }
                 left.insert(covering)
