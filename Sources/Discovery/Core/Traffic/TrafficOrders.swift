@@ -36,7 +36,7 @@ struct TrafficOrders {
     private(set) var keyBytes = [Int](repeating: 0, count: bucketCount)
     private var counts = (ofApps: 0, general: 0)
     private var evacuationCount = 0
-    /// Of the orders about single apps: how many each address has given, and their `keyBytes`.
+    /// The count and the `keyBytes` of the orders about single apps that each address has given.
     private var countsByAuthor: [[UInt8]: Int] = [:]
     private var keyBytesByAuthor = [[[UInt8]: Int]](repeating: [:], count: bucketCount)
     private(set) var countsInForce: [TrafficOrder.Subject.Kind: Int] = [:]
@@ -104,7 +104,7 @@ struct TrafficOrders {
         return held(of: app).filter { $0.subject == subject || $0.subject.kind == .schedule }
     }
 
-    /// Of the room for single apps an author gets no more than stays free (a dynamic threshold),
+    /// An author gets no more of the room for single apps than stays free (a dynamic threshold),
     /// so greedy ones leave room for the others.
     ///
     /// `author`: nil for an order that some node has accepted. Such orders get twice the room,
