@@ -171,7 +171,8 @@ struct EvacuationTests {
         node.steer(.zone("x"), .forAnHour)
         #expect(node.hostsInTraffic() == ["y0"])
         _ = node.steering(.zone("x"), .end)
-        while !node.orderNames.isEmpty { node.tick() }
+        for _ in 0..<100 where !node.orderNames.isEmpty { node.tick() }
+        #expect(node.orderNames.isEmpty && node.node.held(key("x0", zone: "x"))?.status == .waiting)
         _ = node.cancel("y0", zone: "y")
         #expect(node.node.held(key("x0", zone: "x"))?.status == .up)
     }

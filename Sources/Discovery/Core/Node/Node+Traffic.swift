@@ -21,10 +21,7 @@ extension Node {
     /// A lease that lapses, or is renewed after that, may decide whether its app is spared.
     mutating func noteLapses() {
         for slot in leases.takeChangedLapses() where registry.traffic.isEvacuating {
-            guard let key = registry.slots[Int(slot)].instance?.key.app,
-                let app = registry.findApp(key.packed.span)
-            else { continue }
-            reviews.add(app)
+            if registry.slots[Int(slot)].instance != nil { reviews.add(registry.app(of: slot)) }
         }
     }
 
