@@ -22,8 +22,8 @@ import Testing
         test.send { id, _ in .requested(id, .query(query)) }
     }
 
-    private func code(_ scope: Query.Scope, isFilteredLater: Bool = false) -> Int? {
-        test.take(ask(Query(scope, isFilteredLater: isFilteredLater)))?.code
+    private func code(_ scope: Query.Scope, needsAllInstances: Bool = false) -> Int? {
+        test.take(ask(Query(scope, needsAllInstances: needsAllInstances)))?.code
     }
 
     private func waitOnCatalog(since latest: Int64) -> RequestID {
@@ -51,6 +51,17 @@ import Testing
 
     private let nothing: [Int?] = [-404, -404, 0, 0, 0, 0]
     private let refused = [Int?](repeating: -500, count: 6)
+
+    /// Defect: a stream kept the last instance if that went between two of its waits.
+    @Test func `a list of this process may become empty`() {
+        _ = test.renew("unknown")
+        _ = test.register("h1")
+        let latest = test.latest()
+        _ = test.cancel("h1")
+        #expect(test.take(test.poll([("a.b", latest)], .emptyIsChange)) == nil)
+        let own = test.poll([("a.b", latest)], [.emptyIsChange, .hasOwnList])
+        #expect(test.take(own)?.view?.hosts == [])
+    }
 
     enum Sign: CaseIterable { case renewal, hostHeartbeat, idHeartbeat, poll, catalogWait, delta }
 
@@ -99,7 +110,7 @@ import Testing
         #expect(reads() == [0, 0, 0, 0, 0, 0])
         #expect(test.fetch(statuses: 2)?.code == 0 && test.fetch(zone: "sh002")?.code == -500)
         #expect(code(.changes(env: env)) == -500)
-        #expect(code(.everything, isFilteredLater: true) == -500)
+        #expect(code(.everything, needsAllInstances: true) == -500)
         test.wait(10 * Duration.second)
         #expect(test.take(wait)?.code == -500)
     }

@@ -63,7 +63,7 @@ final class EchoHandler: GRPCStreamHandler {
         client.send(data: [0] + Frame.word(1 << 30), on: streams[0])
         client.send(data: [1, 0, 0, 0, 0], on: streams[1])
         client.send([1], on: streams[2])
-        let text = "a message may have 262144 bytes, got 1073741824"
+        let text = "a message may have 1048576 bytes, got 1073741824"
         #expect(client.next(on: streams[0]) == .status(8, text))
         #expect(client.next(on: streams[0]) == .reset(0))
         #expect(client.next(on: streams[1]) == .status(12, "a message is compressed"))

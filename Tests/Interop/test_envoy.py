@@ -4,6 +4,7 @@ import json
 import re
 import urllib.request
 
+import pytest
 import yaml
 
 from support import (
@@ -79,7 +80,7 @@ def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path)
         example.replace("7171", node.split(":")[1]).replace("8080", str(port)))
     settings["admin"] = {"address": listener(admin)["address"]}
     (tmp_path / "envoy.json").write_text(json.dumps(settings))
-    programs.start(
+    envoy = programs.start(
         "envoy", "-c", tmp_path / "envoy.json", "--concurrency", 1, "--disable-hot-restart")
 
     def served(app, count):
@@ -95,5 +96,15 @@ def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path)
         eventually(lambda: served("demo.new", 1) == {host: 1}, seconds=5)
         post(node, "cancel", appid="demo.new", hostname=host, env="dev", zone="sh001")
         eventually(lambda: "demo.new" not in get(f"http://127.0.0.1:{admin}/clusters"))
+    with pytest.raises(OSError, match="404"):
+        served("registry", 1)
+    # After a restart Envoy asks for all at once, and they share a response.
+    backend = start_backend("many")
+    for number in range(40):
+        register(node, f"many.{number}", "a", backend, "dev", "sh001")
+    envoy.kill()
+    envoy.wait()
+    programs.start(*envoy.args)
+    eventually(lambda: all(served(f"many.{number}", 1) for number in range(40)), seconds=30)
     rejected = get(f"http://127.0.0.1:{admin}/stats?filter=update_rejected")
     assert set(re.findall(r": (\d+)", rejected)) == {"0"}

@@ -158,7 +158,8 @@ import Testing
             [
                 "streams": [StreamServer.streamsMax], "names": [DiscoveryRequest.namesMax],
                 "a head": [http.headBytesMax >> 10, HTTP2Session.fieldBytesMax >> 20],
-                "a message": [http.bodyBytesMax >> 10, http.bodySecondsMax],
+                "clusters": [ClusterQuota.costMax / ClusterQuota.cost(of: [UInt8]())],
+                "a message": [GRPCStream.messageBytesMax >> 20, http.bodySecondsMax],
                 "time": [http.writeSecondsMax, http.idleSecondsMax],
             ])
     }

@@ -84,7 +84,7 @@ package struct Frame {
         send(data: [0] + Frame.word(message.count) + message, on: stream)
     }
 
-    /// Flow control is left out, so send no more than 64 KB before a response.
+    /// Flow control is left out: the server opens its window as it reads.
     package func send(data: [UInt8], on stream: Int) {
         for start in stride(from: 0, to: data.count, by: 16_384) {
             socket.send(Frame(.data, on: stream, Array(data[start...].prefix(16_384))).bytes)

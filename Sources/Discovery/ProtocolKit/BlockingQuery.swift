@@ -9,9 +9,11 @@ package struct ListVersion: Sendable {
     package let digest: UInt64
     /// The protocol's own number for the list.
     package let index: Int64
+    /// Whether a limit has cut the list short.
+    package let isPartial: Bool
 
-    package init(latest: Int64, digest: UInt64, index: Int64) {
-        (self.latest, self.digest, self.index) = (latest, digest, index)
+    package init(latest: Int64, digest: UInt64, index: Int64, isPartial: Bool = false) {
+        (self.latest, self.digest, self.index, self.isPartial) = (latest, digest, index, isPartial)
     }
 }
 

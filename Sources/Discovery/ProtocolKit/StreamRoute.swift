@@ -41,6 +41,8 @@ package struct StreamRequest {
     /// Whether `Subscription.known` is one timestamp for several apps, and so not each one's own.
     package var isKnownShared = false
     package var ended: [Subscription.Name] = []
+    /// How many names the exchange has worked through, begun or not.
+    package var nameCount = 0
     /// Why the client has rejected a response.
     package var complaint: String?
     /// Whether `StreamExchange.nextMessage` has something.

@@ -173,7 +173,7 @@ extension SideBySideTests {
         func `a new stream gets every list, but a node that has started empty takes none away`()
             throws
         {
-            let before = try NodeProcess(on)
+            let before = try NodeProcess(on + "polls.hold_seconds = 1")
             try before.add("a", "grpc://10.0.0.1:1")
             try before.add("a", "grpc://10.0.0.1:2", [("appid", "other")])
             let first = try ADS(before)
@@ -210,6 +210,11 @@ extension SideBySideTests {
             let late = try ADS(node, XDS.node(agent: "envoy"))
             late.ask(XDS.cluster, [])
             guard case .status(14, _)? = late.event else { throw Failure("no refusal") }
+            let withStaticCluster = try ADS(node, XDS.node(agent: "envoy"))
+            withStaticCluster.ask(XDS.endpoints, ["demo.app"])
+            #expect(try withStaticCluster.endpoints().count == 2)
+            withStaticCluster.ask(XDS.cluster, [])
+            guard case .status(14, _)? = withStaticCluster.event else { throw Failure("it stays") }
             try node.add("b", "grpc://10.0.0.2:1", [("appid", "other")])
             #expect(try early.names(XDS.cluster) == ["demo.app", "other"])
         }
@@ -235,17 +240,85 @@ extension SideBySideTests {
             #expect(try text.contains("polls.waiters_max") && node.holds(0))
         }
 
-        @Test func `a client with one app keeps its list at a node that has an older one`() throws {
+        @Test(arguments: [["demo.app"], ["demo.app", "other"]])
+        func `a client keeps its list at a node that has an older one`(names: [String]) throws {
             let (behind, ahead) = (try NodeProcess(on), try NodeProcess(on))
             try behind.add("a", "grpc://10.0.0.1:1")
             for host in ["a", "b", "c"] { try ahead.add(host, "grpc://10.0.0.2:1") }
             let (first, second) = (try ADS(ahead), try ADS(behind))
             first.ask(XDS.endpoints, ["demo.app"])
-            second.ask(XDS.endpoints, ["demo.app"], version: try first.next(XDS.endpoints)[1].text)
+            second.ask(XDS.endpoints, names, version: try first.next(XDS.endpoints)[1].text)
             #expect(
-                try behind.holds(1) && second.client.next(on: second.stream, within: 100) == nil)
+                try behind.holds(names.count)
+                    && second.client.next(on: second.stream, within: 100) == nil)
             try behind.add("a", "grpc://10.0.0.3:1")
             #expect(try second.endpoints().last == "0 sh001/10 10.0.0.3:1/10")
+        }
+
+        @Test func `a node has time to catch up before it takes clusters away`() throws {
+            let node = try NodeProcess(on)
+            try node.add("a", "grpc://10.0.0.1:1")
+            let (first, second) = (try ADS(node), try ADS(node))
+            first.ask(XDS.cluster, [])
+            let version = try first.next(XDS.cluster)[1].text
+            second.ask(XDS.cluster, [], version: version)
+            #expect(second.client.next(on: second.stream, within: 100) == nil)
+            try node.add("a", "grpc://10.0.0.1:2", [("appid", "late")])
+            #expect(try second.names(XDS.cluster) == ["demo.app", "late"])
+        }
+
+        @Test func `a version from a wrong clock is not given back`() throws {
+            let node = try NodeProcess(on + "polls.hold_seconds = 1")
+            try node.add("a", "grpc://10.0.0.1:1")
+            let (new, resumed) = (try ADS(node), try ADS(node))
+            new.ask(XDS.endpoints, ["demo.app"])
+            resumed.ask(XDS.endpoints, ["demo.app"], version: "9000000000000000000")
+            #expect(try resumed.next(XDS.endpoints)[1].text == new.next(XDS.endpoints)[1].text)
+        }
+
+        @Test func `many apps share responses, and come singly after a rejection`() throws {
+            let node = try NodeProcess(on)
+            let (ads, names) = (try ADS(node), (100..<200).map { "app.\($0)" })
+            ads.ask(XDS.endpoints, names)
+            try #require(try ads.names(XDS.endpoints).sorted() == names)
+            ads.ask(XDS.endpoints, names, error: "one is bad")
+            let again = try names.map { _ in try ads.names(XDS.endpoints) }
+            #expect(again.joined().sorted() == names)
+        }
+
+        @Test func `a rejection lets no empty node take a list away`() throws {
+            let node = try NodeProcess(on)
+            let (ads, names) = (try ADS(node), (0..<20).map { "app.\($0)" })
+            for app in names[..<2] { try node.add("a", "grpc://10.0.0.1:1", [("appid", app)]) }
+            ads.ask(XDS.endpoints, names, version: "1500000000000000001")
+            try #require(try ads.names(XDS.endpoints).count == 2)
+            ads.ask(XDS.endpoints, names, error: "one is bad")
+            #expect(try Set([ads.endpoints()[0], ads.endpoints()[0]]) == ["app.0", "app.1"])
+            #expect(try node.holds(20) && ads.client.next(on: ads.stream, within: 100) == nil)
+        }
+
+        /// Defect: the request for their endpoints was too large, so Envoy got none of any team.
+        @Test func `a team with too many apps loses only its own clusters`() throws {
+            let node = try NodeProcess(on)
+            let others = ["a.first", "m", "z.last"]
+            let flood = (0..<2_600).map { "m.\($0)" + String(repeating: "x", count: 248) }
+            for app in flood + others { try node.add("a", "http://10.0.0.1:1", [("appid", app)]) }
+            let ads = try ADS(node, XDS.node(agent: "envoy"))
+            ads.ask(XDS.cluster, [])
+            let names = try ads.names(XDS.cluster)
+            #expect(others.allSatisfy(names.contains) && (2_400..<2_600).contains(names.count))
+            #expect(eventually { node.child.errors.text.contains("too many apps for one stream") })
+            ads.ask(XDS.endpoints, names)
+            #expect(try ads.endpoints().count == 2)
+        }
+
+        @Test func `a right that is revoked ends an open stream`() throws {
+            let guarded = try GuardedNode(more: on + "polls.hold_seconds = 1")
+            let ads = try ADS(guarded.node)
+            ads.ask(XDS.endpoints, ["demo.app"])
+            #expect(try ads.endpoints() == ["demo.app"])
+            try guarded.folder.write("auth.toml", "[others]\nread = []\n")
+            guard case .status(7, _)? = ads.event else { throw Failure("the stream goes on") }
         }
 
         @Test func `a hidden app stays hidden, and costs the others nothing`() throws {

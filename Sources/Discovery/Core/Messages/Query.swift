@@ -60,6 +60,9 @@ package struct Query: Sendable {
             /// The deadline gives the list again instead of `.unchanged`. For a catalog or one app.
             /// Such clients have one address, so a stopping node refuses only what it would hold.
             package static var endsWithList: Options { Options(rawValue: 16) }
+            /// The client has its list from this process. All that has left it since was removed
+            /// here, so even a node that may lack instances reports that it is empty.
+            package static var hasOwnList: Options { Options(rawValue: 32) }
         }
 
         /// Nanoseconds. `NodeSettings.pollHold` is the limit.
@@ -77,14 +80,16 @@ package struct Query: Sendable {
 
     package var scope: Scope
     package var wait: Wait?
-    /// The encoder picks a part of a catalog or of all instances, so its response may be empty
-    /// although the outcome is not; see `Readiness`.
-    package var isFilteredLater: Bool
+    /// A partial catalog would mislead, because the encoder picks from it or the client takes it
+    /// for complete; see `Readiness`.
+    package var needsAllInstances: Bool
+    /// Under ACLs the catalog has only the apps that the caller may write.
+    package var isOfOwnApps = false
 
-    package init(_ scope: Scope, wait: Wait? = nil, isFilteredLater: Bool = false) {
+    package init(_ scope: Scope, wait: Wait? = nil, needsAllInstances: Bool = false) {
         self.scope = scope
         self.wait = wait
-        self.isFilteredLater = isFilteredLater
+        self.needsAllInstances = needsAllInstances
     }
 }
 

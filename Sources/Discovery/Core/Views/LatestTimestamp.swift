@@ -53,6 +53,10 @@ package struct LatestTimestamp {
         return moved < 0 ? 0 : moved << hashBits | (present & hashMask == 1 ? 2 : 1)
     }
 
+    /// A timestamp of the same time to which the list of `known` is news. No hash is 0, so the
+    /// subtraction leaves the time alone.
+    package static func justBefore(_ known: Int64) -> Int64 { max(1, known) - 1 }
+
     /// Whether a client whose list has the timestamp `known` is answered at once with the present
     /// list. If `present` is smaller, the client may have a newer list from another node. Then it
     /// waits for the next change on this node, or for its deadline.

@@ -93,9 +93,8 @@ extension Watches {
         _ batch: borrowing Batch, _ registry: inout Registry, at now: Instant
     ) -> Outcome? {
         var (hasChange, hasInstance) = (false, false)
-        let emptyIsChange = options.contains(.emptyIsChange)
         for polled in polledApps {
-            if !polled.isHeldBack, isChanged(polled, waiter, emptyIsChange, registry, at: now) {
+            if !polled.isHeldBack, isChanged(polled, waiter, options, registry, at: now) {
                 hasChange = true
             }
             if let app = polled.app, registry.apps[Int(app)].instanceCount > 0 {
@@ -103,7 +102,7 @@ extension Watches {
             }
         }
         var missing: [MissingApp] = []
-        let withholds = readiness.withholdsEmpty(at: now)
+        let withholds = readiness.withholdsEmpty(at: now) && !options.contains(.hasOwnList)
         if !hasInstance, options.contains(.needsInstance) {
             if withholds { return .notReady }
             for polled in polledApps { missing.append(MissingApp(batch.appKey(polled.key))) }
@@ -112,7 +111,7 @@ extension Watches {
         guard hasChange else { return nil }
         var list = ViewList(settings)
         for polled in polledApps {
-            let isChanged = isChanged(polled, waiter, emptyIsChange, registry, at: now)
+            let isChanged = isChanged(polled, waiter, options, registry, at: now)
             guard let app = polled.app else {
                 let key = batch.appKey(polled.key)
                 if withholds, isChanged { return .notReady }
@@ -146,11 +145,14 @@ extension Watches {
     /// Whether the app is a reason to respond to an arriving poll at once.
     @inline(__always)
     private func isChanged(
-        _ polled: PolledApp, _ waiter: Waiter, _ emptyIsChange: Bool,
+        _ polled: PolledApp, _ waiter: Waiter, _ options: Query.Wait.Options,
         _ registry: borrowing Registry,
         at now: Instant
     ) -> Bool {
-        let countsEmpty = emptyIsChange && readiness.mayReportEmpty(to: polled.latest, at: now)
+        let countsEmpty =
+            options.contains(.emptyIsChange)
+            && (options.contains(.hasOwnList)
+                || readiness.mayReportEmpty(to: polled.latest, at: now))
         guard let app = polled.app else {
             guard countsEmpty, !polled.isHidden else { return false }
             return LatestTimestamp.isNews(registry.emptyLatest, to: polled.latest)

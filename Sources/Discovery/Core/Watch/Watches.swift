@@ -163,7 +163,7 @@ struct Watches {
         in step: inout Step
     ) -> Outcome? {
         let withholds = readiness.withholdsEmpty(at: step.now)
-        if query.isFilteredLater, withholds { return .notReady }
+        if query.needsAllInstances, withholds { return .notReady }
         switch query.scope {
         case .apps(let apps, let filter):
             guard let wait = query.wait else {

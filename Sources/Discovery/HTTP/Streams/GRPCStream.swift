@@ -59,6 +59,8 @@ package final class GRPCStream {
 
     /// This object, and the library's state of a stream.
     private static let ownBytes = 640
+    /// A request of xDS names all that its client follows.
+    static let messageBytesMax = 1 << 20
     /// The work of a message besides its bytes.
     private static let messageWork = 256
 
@@ -143,8 +145,7 @@ package final class GRPCStream {
         var input = exchange(&deframer, with: GRPCDeframer())
         input.append(data)
         do throws(GRPCStatus) {
-            let bytesMax = connection.loop.limits.bodyBytesMax
-            while let handler, let message = try input.next(bytesMax: bytesMax) {
+            while let handler, let message = try input.next(bytesMax: Self.messageBytesMax) {
                 inputDeadline = nil
                 charge(work: message.count + Self.messageWork)
                 handler.received(message.span)

@@ -11,7 +11,8 @@ protocol HTTP2Delegate: AnyObject {
     func receivedEnd(on id: Int32)
     /// Both sides are done with the stream, or one has reset it.
     func closed(_ id: Int32)
-    /// Asked only while the other side has room for data on the stream.
+    /// Asked only while the other side has room for data on the stream, and twice for a frame:
+    /// for its length, then for its bytes. So it gives the same output until that is empty.
     func body(of id: Int32) -> HTTP2Session.Body
 }
 

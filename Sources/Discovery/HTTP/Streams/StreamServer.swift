@@ -36,13 +36,14 @@ internal import Glibc
         session = HTTP2Session(
             .server(streamsMax: Self.streamsMax), headBytesMax: connection.loop.limits.headBytesMax)
         session.delegate = self
-        // A stream may be silent for days, so the kernel has to find a client that is gone: in two
-        // minutes instead of two hours.
-        for (option, value) in [(TCP_KEEPIDLE, 60), (TCP_KEEPINTVL, 15), (TCP_KEEPCNT, 4)] {
+        // A stream may be silent for days, so the kernel has to find a client that is gone. gRPC
+        // pings every five minutes: a node that gave up sooner in a partition would leave it
+        // waiting on a dead connection after the healing.
+        for (option, value) in [(TCP_KEEPIDLE, 60), (TCP_KEEPINTVL, 15), (TCP_KEEPCNT, 18)] {
             setOption(connection.descriptor, SOL_TCP, option, Int32(value))
         }
         // Keepalive rests while a response is unacknowledged.
-        setOption(connection.descriptor, SOL_TCP, TCP_USER_TIMEOUT, 120_000)
+        setOption(connection.descriptor, SOL_TCP, TCP_USER_TIMEOUT, 330_000)
         connection.timeLimit = .none
     }
 

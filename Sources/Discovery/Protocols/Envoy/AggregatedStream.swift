@@ -43,9 +43,18 @@ final class AggregatedStream: StreamExchange {
     /// The names whose endpoints are to be sent, oldest first.
     private var queue: ArraySlice<Name> = []
     private var isServed = false
-    /// The newest timestamp of the endpoints that the client has. It comes back on the next stream.
+    /// The newest timestamp of the endpoints that were sent. It comes back on the next stream.
     private var version: Int64 = 0
     private var nonce = 0
+    private var batching = Batching.unused
+
+    /// Each acknowledgement repeats all names, so a response for each of many apps costs their
+    /// square. But Envoy rejects a whole response for one bad resource.
+    private enum Batching {
+        case unused, used, rejected
+
+        static let (namesMin, bytesMax) = (16, 128 * 1_024)
+    }
 
     /// What the streams of a loop share.
     final class Defaults {
@@ -81,7 +90,14 @@ final class AggregatedStream: StreamExchange {
             }
         guard let kind = request.kind else { return changes }
         changes.complaint = request.errorMessage.map { "\(kind.rawValue): \($0)" }
-        if interests[kind].namesDigest == request.namesDigest { return changes }
+        if kind == .endpoints, request.errorMessage != nil, batching == .used {
+            // What was sent begins anew, and comes singly. The other waits keep their timestamps.
+            batching = .rejected
+            let waiting = interests[kind].names.filter { resources[$0]?.digest == nil }
+            remove(kind, except: Set(waiting), &changes)
+        } else if interests[kind].namesDigest == request.namesDigest {
+            return changes
+        }
         // Later requests repeat this stream's own versions.
         let isResumed = interests[kind].namesDigest == nil && request.version > 0
         let resumed = isResumed ? request.version : nil
@@ -92,11 +108,10 @@ final class AggregatedStream: StreamExchange {
         // No names mean all, unless the client has had some before.
         if kind == .cluster, !interests[.cluster].hasNamed { names.insert(ResourceName.wildcard) }
         if kind != .cluster { names.remove(ResourceName.wildcard) }
-        if kind == .endpoints { version = max(version, resumed ?? 0) }
         remove(kind, except: names, &changes)
         for name in names { add(kind, name, resuming: resumed, for: client, &changes) }
         if kind != .endpoints { interests[kind].isDue = true }
-        changes.isKnownShared = names.count > 1
+        (changes.nameCount, changes.isKnownShared) = (names.count, names.count > 1)
         changes.hasMessage = hasMessage
         return changes
     }
@@ -213,15 +228,28 @@ final class AggregatedStream: StreamExchange {
             for name in validNames(of: .listener) { bytes.append(listener: name) }
             return GRPCMessage(bytes)
         }
-        // Envoy refuses a whole response for one bad resource, so each app has its own.
+        guard var last = nextEndpoints() else { return nil }
+        var others: [UInt8] = []
+        while batching != .rejected, interests[.endpoints].names.count >= Batching.namesMin,
+            others.count + last.count < Batching.bytesMax, let next = nextEndpoints()
+        {
+            others += exchange(&last, with: next).bytes
+            batching = .used
+        }
+        return GRPCMessage(head(.endpoints, version: version) + others, last)
+    }
+
+    private func nextEndpoints() -> SharedBody? {
         guard let name = queue.popFirst(), var resource = resources[name],
             let response = resource.response.take()
         else { return nil }
         if queue.isEmpty { queue = [] }
         resource.isQueued = false
         resources[name] = resource
-        version = max(version, response.head.version?.latest ?? 0)
-        return GRPCMessage(head(.endpoints, version: version), response.body)
+        let latest = response.head.version?.latest ?? 0
+        // With one app, the version follows a timestamp that a corrected clock has set back.
+        version = interests[.endpoints].names.count == 1 ? latest : max(version, latest)
+        return response.body
     }
 
     private func nextClusters() -> GRPCMessage {

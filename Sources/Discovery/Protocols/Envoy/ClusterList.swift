@@ -16,7 +16,9 @@ struct ClusterCatalog: ResponseEncoder, ListForm {
         return try body.respond(from: ClusterList.self, self, of: view) {
             list, body throws(MemoryShortage) in
             try list.clusters.append(to: &body)
-            return ResponseHead(resourcesOf: view.latest, digest: list.clusters.digest())
+            return ResponseHead(
+                resourcesOf: view.latest, digest: list.clusters.digest(),
+                isPartial: !list.leftOut.isEmpty)
         }
     }
 }
@@ -31,19 +33,33 @@ private struct ClusterList: MaterializedList {
     }
 
     var clusters = EncodedList<Name>(separator: [])
+    private var names: Set<[UInt8]> = []
+    /// The cost of `names`, by `ClusterQuota`.
+    private var cost = 0
+    private(set) var leftOut: Set<[UInt8]> = []
 
     init(_ form: ClusterCatalog) {}
 
-    var byteCount: Int { clusters.byteCount }
+    var byteCount: Int { clusters.byteCount + cost }
 
     mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
         throws(MemoryShortage)
     {
+        var changed: Set<[UInt8]> = []
         for app in diff.apps
         where !app.key.packed[app.key.appid.range].elementsEqual(Node.nodesAppID) {
-            guard let name = ResourceName.of(app.key) else { continue }
+            guard let name = ResourceName.of(app.key), names.contains(name) != (app.present != nil)
+            else { continue }
+            changed.insert(name)
+            cost += ClusterQuota.cost(of: name) * (app.present == nil ? -1 : 1)
+        }
+        if changed.isEmpty { return }
+        names.formSymmetricDifference(changed)
+        let over =
+            cost > ClusterQuota.costMax ? names.subtracting(ClusterQuota.choose(from: names)) : []
+        for name in changed.union(exchange(&leftOut, with: over).symmetricDifference(over)) {
             var bytes: [UInt8] = []
-            if app.present != nil { bytes.append(cluster: name) }
+            if names.contains(name), !over.contains(name) { bytes.append(cluster: name) }
             try clusters.set(Name(bytes: name), to: bytes, in: memory)
         }
     }
@@ -51,9 +67,10 @@ private struct ClusterList: MaterializedList {
 
 extension ResponseHead {
     /// For resources that go on a stream, where only the version of a head matters.
-    convenience init(resourcesOf latest: Int64, digest: UInt64) {
+    convenience init(resourcesOf latest: Int64, digest: UInt64, isPartial: Bool = false) {
         self.init(
             status: 200, contentType: "application/x-protobuf",
-            version: ListVersion(latest: latest, digest: digest, index: latest))
+            version: ListVersion(
+                latest: latest, digest: digest, index: latest, isPartial: isPartial))
     }
 }

@@ -15,7 +15,8 @@ struct DiscoveryRequest {
     private(set) var namesDigest: UInt64 = 0
     private(set) var node = 0..<0
 
-    static let namesMax = 10_000
+    /// All clusters of a `ClusterQuota`, and a thousand from the client's file.
+    static let namesMax = 11_000
     private static let kinds = XDS.Kind.allCases.map { (url: Array($0.typeURL.utf8), kind: $0) }
 
     init(_ bytes: Span<UInt8>) throws(Rejection) {

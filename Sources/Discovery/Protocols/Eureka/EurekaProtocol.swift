@@ -133,7 +133,7 @@ private struct EurekaRoutes {
             var list = EurekaList(kind: kind(path), format: Self.format(of: request))
             list.refillsApps = list.kind == .delta && Self.isFromNodeJS(request)
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
-            let query = Query(scope, isFilteredLater: list.kind != .all && list.kind != .delta)
+            let query = Query(scope, needsAllInstances: list.kind != .all && list.kind != .delta)
             return .operation(.query(query), AnyEncoder(list))
         }
     }

@@ -15,7 +15,7 @@ package struct PrometheusProtocol: RegistryProtocol {
                 request, _, batch throws(Rejection) in
                 let query = try TargetQuery(Parameters(queryOf: request), context.wire.limits)
                 var read = Query(query.scope(in: &batch))
-                if case .allCatalogs = read.scope { read.isFilteredLater = true }
+                if case .allCatalogs = read.scope { read.needsAllInstances = true }
                 return .operation(.query(read), AnyEncoder(query))
             }
         ]

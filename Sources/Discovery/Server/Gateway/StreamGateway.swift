@@ -17,7 +17,7 @@ final class StreamGateway {
     private static let endsPerTurn = 4_096
     /// So many outcomes in a turn are a wake-up of many, which goes before their next queries.
     private static let wakeUpCountMin = 128
-    /// The work of a subscription that begins or ends; see `HTTPLimits.turnWorkMax`.
+    /// The work of a name in a changed list; see `HTTPLimits.turnWorkMax`.
     private static let subscriptionWork = 256
     private static let pauseNanoseconds: UInt64 = 1_000_000_000
 
@@ -40,7 +40,7 @@ final class StreamGateway {
     private var abandoned: [Ticket] = []
     private var leaving: [StreamClient] = []
     /// The clients that may have a `refusal` since this turn.
-    private var doubtful: [StreamClient] = []
+    private var maybeRefused: [StreamClient] = []
     private var responses: [RequestCounts.Sample] = []
 
     init(loop: EventLoop, context: GatewayContext) {
@@ -80,13 +80,13 @@ final class StreamGateway {
             let request = try client.exchange.decode(message)
             client.introduce(by: request)
             client.stream.charge(
-                work: (request.begun.count + request.ended.count) * Self.subscriptionWork)
+                work: (request.nameCount + request.ended.count) * Self.subscriptionWork)
             if let complaint = request.complaint {
                 context.noteComplaint(
                     complaint, of: client.stream.remoteAddress, from: client.stream.source)
             }
             for name in request.ended { end(name, of: client) }
-            if !request.ended.isEmpty { doubtful.append(client) }
+            if !request.ended.isEmpty { maybeRefused.append(client) }
             if !request.begun.isEmpty { try begin(request, of: client) }
             if request.hasMessage { client.stream.resume() }
         } catch {
@@ -106,7 +106,8 @@ final class StreamGateway {
         for subscription in request.begun {
             end(subscription.name, of: client)
             let wait = client.add(subscription, isKnownShared: request.isKnownShared)
-            if verdict == .serve { enqueue(wait) } else { pause(wait) }
+            if wait.needsCatchUp { wait.pausesLeft = pauses(in: min(hold, StreamWait.catchUpTime)) }
+            if verdict == .serve, wait.pausesLeft == 0 { enqueue(wait) } else { pause(wait) }
         }
     }
 
@@ -126,6 +127,8 @@ final class StreamGateway {
     private func enqueue(_ wait: StreamWait) {
         if let source = wait.client?.stream.source { line.add(wait, from: source, byteCount: 1) }
     }
+
+    private func pauses(in time: Int64) -> Int { max(1, Int(time / Int64(Self.pauseNanoseconds))) }
 
     private func pause(_ wait: StreamWait) {
         paused.append(wait)
@@ -197,7 +200,7 @@ final class StreamGateway {
             return refuse(wait, Rejection(message, refusal: refusal))
         }
         guard wait.isNews(outcome) else {
-            wait.overloadCount = 0
+            wait.noteNoNews()
             return enqueue(wait)
         }
         switch responder.respond(to: outcome, with: encoder) {
@@ -232,8 +235,11 @@ final class StreamGateway {
 
     private func deliver(_ response: Response, to wait: StreamWait) {
         guard let client = wait.client else { return }
-        wait.overloadCount = 0
         wokenCount += 1
+        if response.head.version?.isPartial == true {
+            LoopLog.limitReached(
+                "too many apps for one stream: some are left out", by: client.stream.source)
+        }
         wait.noteDelivered(response.head.version)
         if client.exchange.take(response, for: wait.name) { client.stream.resume() }
         enqueue(wait)
@@ -242,12 +248,15 @@ final class StreamGateway {
     private func refuse(_ wait: StreamWait, _ rejection: Rejection) {
         guard let client = wait.client else { return }
         client.note(rejection, of: wait)
-        doubtful.append(client)
-        let pausesPerHold = max(1, Int(hold / Int64(Self.pauseNanoseconds)))
-        if rejection.refusal == .forbidden { wait.pausesLeft = pausesPerHold }
+        maybeRefused.append(client)
+        if rejection.refusal == .forbidden { wait.pausesLeft = pauses(in: hold) }
         if rejection.refusal == .overloaded { wait.overloadCount += 1 }
-        if wait.overloadCount > pausesPerHold { return finish(client, with: rejection) }
-        guard rejection.refusal == .invalid else { return pause(wait) }
+        if wait.overloadCount > pauses(in: hold)
+            || wait.isEssential && rejection.refusal == .notReady
+        {
+            return finish(client, with: rejection)
+        }
+        if rejection.refusal != .invalid { return pause(wait) }
         context.audit.noteRefusal(
             "a subscription refused: \(rejection.message) (from \(client.stream.remoteAddress))",
             .refusedReads, from: client.stream.source)
@@ -277,12 +286,12 @@ final class StreamGateway {
 
     @inline(__always)
     var isQuiet: Bool {
-        line.isEmpty && leaving.isEmpty && abandoned.isEmpty && doubtful.isEmpty
+        line.isEmpty && leaving.isEmpty && abandoned.isEmpty && maybeRefused.isEmpty
             && responses.isEmpty
     }
 
     func turnEnded() {
-        for client in exchange(&doubtful, with: []) {
+        for client in exchange(&maybeRefused, with: []) {
             if let refusal = client.refusal { finish(client, with: refusal) }
         }
         responder.turnEnded()

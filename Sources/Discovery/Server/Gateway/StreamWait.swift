@@ -22,52 +22,74 @@ final class StreamWait {
     /// How many more pauses come before the next query.
     var pausesLeft = 0
     private var known: Int64
-    /// Whether this is the first query, and `known` may be that of another app. With the app's own,
-    /// the rules of a long poll keep an older list from the client.
-    private var isResumed: Bool
-    private var hasDelivered = false
+    private var basis: Basis
+
+    /// What `known` is the timestamp of.
+    private enum Basis {
+        case nothing
+        /// The client's list from an earlier stream. The rules of a long poll keep older ones away.
+        case earlierList
+        /// The newest of several such lists, so an older list here may be news or not.
+        case newestOfSeveral
+        /// The list that this wait has delivered.
+        case ownList
+    }
+
+    /// How long a node may lag behind the one that a client comes from; see the guarantees. Envoy
+    /// waits three times as long for a list that it lacks.
+    static let catchUpTime = 5 * Duration.second
 
     init(_ subscription: Subscription, of client: StreamClient, isKnownShared: Bool) {
         (name, target, self.client) = (subscription.name, subscription.target, client)
-        // A new stream gets every list again. The low bits of a timestamp are a hash of the list,
-        // so one less keeps the time, by which an empty node knows to take no list away.
-        known = subscription.known > 1 ? subscription.known - 1 : 0
-        isResumed = known > 0 && isKnownShared
+        // A new stream gets every list again. The time tells an empty node to take none away.
+        known = LatestTimestamp.justBefore(subscription.known)
+        basis = known == 0 ? .nothing : isKnownShared ? .newestOfSeveral : .earlierList
     }
+
+    private var isOfCatalog: Bool {
+        if case .success((.catalog, _)) = target { true } else { false }
+    }
+
+    /// Any write makes a catalog later than the client's, also at a node that lacks some apps yet.
+    var needsCatchUp: Bool { isOfCatalog && (basis == .earlierList || basis == .newestOfSeveral) }
+
+    /// Whether the client cannot start without this response, and so should ask another node.
+    var isEssential: Bool { isOfCatalog && basis == .nothing }
 
     func query(of watched: Watched, hold: Int64, consumer: [UInt8], in batch: inout Batch) -> Query
     {
         switch watched {
         case .app(let app):
-            // The client's timestamp may be that of another app, and so later than this one's.
-            let wait = Query.Wait(
-                hold: isResumed ? 0 : hold, consumer: batch.store(consumer), options: .emptyIsChange
-            )
+            var wait = Query.Wait(
+                hold: basis == .newestOfSeveral ? min(hold, Self.catchUpTime) : hold,
+                consumer: batch.store(consumer), options: .emptyIsChange)
+            if basis == .ownList { wait.options.insert(.hasOwnList) }
             return Query(.apps(batch.store(apps: [(app, known)])), wait: wait)
         case .catalog:
-            // A client takes its first catalog for complete, and may do better at another node.
             var query = watched.query(latest: known, hold: hold, in: &batch)
-            query.isFilteredLater = !hasDelivered
+            query.needsAllInstances = basis != .ownList
             return query
         }
     }
 
-    /// Whether the client is to hear of the outcome.
-    ///
-    /// The client may come from a node that knew more than this one. So an empty list that is older
-    /// than its own waits for a change or for a whole hold, as it does for a long poll.
+    /// Whether the client is to hear of the outcome. An empty list that may be older than its own
+    /// waits for a change or for a whole hold, as it does for a long poll.
     func isNews(_ outcome: Outcome) -> Bool {
-        let wasResumed = exchange(&isResumed, with: false)
         switch outcome {
         case .apps(let views, _):
             guard let view = views.first else { return false }
-            return !wasResumed || view.instanceCount > 0 || view.latest > known
+            return basis != .newestOfSeveral || view.instanceCount > 0 || view.latest > known
         case .catalog: return true
         default: return false
         }
     }
 
+    func noteNoNews() {
+        overloadCount = 0
+        if basis == .newestOfSeveral { basis = .earlierList }
+    }
+
     func noteDelivered(_ version: ListVersion?) {
-        (known, hasDelivered) = (version?.latest ?? known, true)
+        (known, basis, overloadCount) = (version?.latest ?? known, .ownList, 0)
     }
 }
