@@ -295,7 +295,7 @@ if Context.environment["DISCOVERY_FUZZ"] == "1" {
             name: "fuzz-files",
             dependencies: [
                 "DiscoveryServer", "DiscoveryShared", "DiscoveryCore", "DiscoveryWire",
-                "DiscoveryFilter", "DiscoveryEnvoy",
+                "DiscoveryFilter", "DiscoveryEnvoy", "DiscoveryHTTP",
             ],
             path: "Tests/Fuzz", swiftSettings: warnings,
             linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))

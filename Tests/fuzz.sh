@@ -20,6 +20,14 @@ printf %s '(?i)^(?P<n>a|[^b-d[:digit:]\W]){1,3}?\b\x{e9}*\Q.\E$' >$scratch/corpu
 # A cancel in each version of the exchange.
 printf '\1\1\1\0\0\0\0\0\0\0\1\1e\1a\1z\1h%016d\0\0' 0 >$scratch/corpus/version1
 printf '\2\n\16\32\14\n\10\1e\1a\1z\1h2\0' >$scratch/corpus/version2
+# Two requests of ADS, and the frames of a healthy gRPC server.
+type=type.googleapis.com/envoy.config
+printf '\22\6\62\4gRPC\32\3e/a\42\65%s\377\n\0019\32\3e/a\42\102%s' $type.listener.v3.Listener \
+    $type.endpoint.v3.ClusterLoadAssignment >$scratch/corpus/ads
+{
+    printf '\0\0\0\4\0\0\0\0\0\0\0\1\1\4\0\0\0\1\210\0\0\7\0\0\0\0\0\1\0\0\0\0\2\10\1'
+    printf '\0\0\17\1\5\0\0\0\1\0\13grpc-status\0010'
+} >$scratch/corpus/grpc
 
 exec $scratch/debug/fuzz-files $scratch/corpus -max_total_time="$1" -max_len=2048 -timeout=10 \
     -artifact_prefix=$scratch/

@@ -2,11 +2,12 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 @testable internal import DiscoveryEnvoy
+@testable internal import DiscoveryHTTP
 @testable internal import DiscoveryServer
 @testable internal import DiscoveryShared
 
 /// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
-/// the exchange and of xDS, and to filters. A trap or a sanitizer's report is a finding.
+/// the exchange, xDS and gRPC, and to filters. A trap or a sanitizer's report is a finding.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -16,8 +17,16 @@ public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     _ = Result { try ExchangeReader.exchange(bytes.span) }
     _ = Result { try ExchangeReader.reply(bytes.span) }
     _ = Result { try SnapshotCoding.read(bytes.span) }
-    _ = Result { try AggregatedStream(.init(NodeSettings())).decode(bytes.span) }
+    let stream = AggregatedStream(.init(NodeSettings()))
+    for message in bytes.split(separator: 0xFF).map(Array.init) + [bytes] {
+        _ = Result { try stream.decode(message.span) }
+        _ = stream.nextMessage()
+    }
     _ = GRPCHealth.result(of: bytes)
+    let call = UnaryCall([(":method", "POST"), (":scheme", "http"), (":path", "/")], message: [])
+    _ = call.output()
+    call.read(bytes.span)
+    _ = call.output()
     let checksum = withUnsafeBytes(of: ByteHash.common.wide(bytes.span).bigEndian) { Array($0) }
     for format in StoreFormat.allCases {
         _ = Result { try StoredRecord.record(checksum + bytes, in: format, WireLimits()) }
