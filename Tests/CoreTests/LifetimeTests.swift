@@ -173,4 +173,17 @@ import Testing
         #expect(later.hear([copy]).newer.map(\.isLasting) == [true] && later.held("db") == nil)
         #expect(restart(node, away: 31 * Duration.day).node.tombstoneCount == 0)
     }
+
+    @Test func `pods that come and go displace no other app's lasting tombstone`() {
+        let node = TestNode { $0.tombstonesMax = 10 }
+        let permanent = [("discovery.lease", "permanent")]
+        let old = record("db", version: 1, content: content(metadata: permanent))
+        node.hear([old])
+        _ = node.cancel("db")
+        for number in 0..<20 {
+            _ = node.register("p\(number)", app: "pods", metadata: permanent)
+            _ = node.cancel("p\(number)", app: "pods")
+        }
+        #expect(node.hear([old]).newer.count == 1 && node.held("db") == nil)
+    }
 }

@@ -3,7 +3,7 @@
 /// One table holds cancels, another one evictions. `Removals` has the rules for what may
 /// come back. A table is limited in age and number. The applications share 64 shelves: when the
 /// table is full, the fullest shelf drops its oldest tombstone. So an application whose instances
-/// come and go by the thousand displaces its own. One more shelf has the lasting tombstones, of
+/// come and go by the thousand displaces its own. 64 more shelves have the lasting tombstones, of
 /// permanent instances: no lease would end such an instance if an old store brought it back.
 struct Tombstones {
     private struct Tombstone {
@@ -32,7 +32,7 @@ struct Tombstones {
     private var slots: [Tombstone] = []
     private var vacantSlots: [UInt32] = []
     private var table = KeyTable()
-    private var shelves = Array(repeating: Shelf(), count: 64 + 1)
+    private var shelves = Array(repeating: Shelf(), count: 2 * 64)
     /// When the first tombstone expires, or a little before.
     private(set) var nextDue: Instant?
     /// How many tombstones were dropped because there were too many.
@@ -145,8 +145,8 @@ struct Tombstones {
 
     private func shelf(of key: InstanceKey, isLasting: Bool) -> Int {
         let application = key.packed.span.extracting(key.application.range)
-        return isLasting
-            ? shelves.count - 1 : Int(ByteHash.common(application)) % (shelves.count - 1)
+        let half = shelves.count / 2
+        return Int(ByteHash.common(application)) % half + (isLasting ? half : 0)
     }
 
     private mutating func append(
