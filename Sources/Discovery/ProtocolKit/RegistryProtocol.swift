@@ -12,7 +12,8 @@ package protocol RegistryProtocol: Equatable, Sendable {
     static var routingErrorHeaders: [HTTPHeader] { get }
 
     /// The names besides its own under which this metadata lists an instance of `app`. ACLs treat
-    /// them as apps, whichever protocol writes the metadata. By default none.
+    /// them as apps, whichever protocol writes the metadata. Only keys under `discovery.` may name
+    /// one. By default none.
     static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String]
 
     /// A port that serves this protocol alone, from `SettingsReader.listener`. By default none.

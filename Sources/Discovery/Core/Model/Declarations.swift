@@ -111,7 +111,7 @@ package struct Declarations: Equatable, Sendable {
 
 extension InstanceContent {
     /// Whether a metadata key begins with `discovery.`. Allocates nothing.
-    var hasReservedKey: Bool {
+    package var hasReservedKey: Bool {
         let span = packed.span
         var reader = self.reader
         for _ in 0..<2 { _ = reader.field(of: span) }

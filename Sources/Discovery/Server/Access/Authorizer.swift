@@ -111,7 +111,7 @@ struct Authorizer {
     /// Clients look for an instance under its aliases too, so those need the same right as apps.
     private func authorizeAliases(of operation: Operation, _ caller: Caller) throws(Rejection) {
         var written: [(app: AppKey, metadata: [InstanceContent.Entry])] = []
-        if case .register(let registration) = operation {
+        if case .register(let registration) = operation, registration.content.hasReservedKey {
             written = [(registration.key.app, registration.content.unpacked.metadata)]
         } else if case .set(let setting) = operation {
             for change in setting.changes {
