@@ -95,6 +95,9 @@ struct SteeringTests {
             let order = give("", by: author).trafficOrder ?? .end
             #expect(node.steer(.spillOver(app), order, isForced: true)?.code == code)
         }
+        var end = TrafficOrder.end
+        end.author = Array("greedy".utf8)
+        #expect(node.steer(.schedule(appKey("app0")), end)?.code == 0)
     }
 
     private func startPair() -> (cluster: TestCluster, one: TestNode, other: TestNode) {
@@ -158,7 +161,7 @@ struct SteeringTests {
             let subject = TrafficOrder.Subject.spillOver(appKey("\(number)"))
             guard orders.hasRoom(for: subject, by: order.author) else { return false }
             let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
-            orders.put(record, subject, order, at: Instant(0))
+            orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             return true
         }
         let given = (0..<10_000).map { give($0, by: 1) } + (10_000..<15_000).map { give($0, by: 2) }
@@ -177,7 +180,8 @@ struct SteeringTests {
                 let subject = TrafficOrder.Subject.rule(appKey(name), from: Array(name.utf8))
                 guard orders.hasRoom(for: subject, by: order.author) else { continue }
                 let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
-                orders.put(record, subject, order, at: Instant(0))
+                orders.put(
+                    record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             }
         }
         #expect(orders.count > TrafficOrders.countMax / 2)

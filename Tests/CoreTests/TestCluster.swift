@@ -48,7 +48,7 @@ final class TestCluster {
     @discardableResult
     func start(
         _ address: String, zone: String = "sh001", seeds: [String] = [],
-        zones: [String: [String]] = [:], skew: Int64 = 0,
+        zones: [String: [String]] = [:], skew: Int64 = 0, stored: Transaction? = nil,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) -> TestNode {
         ids += 1
@@ -66,6 +66,7 @@ final class TestCluster {
         nodes[address] = node
         order.removeAll { $0 == address }
         order.append(address)
+        if let stored { feed(node, .restored(stored)) }
         feed(node, .started)
         settle()
         return node

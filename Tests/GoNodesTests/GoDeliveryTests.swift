@@ -111,6 +111,20 @@ struct GoDeliveryTests {
         #expect(line.writes.map(\.key) == [key("started")])
     }
 
+    @Test func `a silent instance is told just after an order has taken it out`() throws {
+        let line = TestLine.toGoNode()
+        var changes = Changes(isSameZone: true)
+        for (host, age) in [("new", Duration.second), ("old", GoSettings().withdrawalWindow)] {
+            var silent = record(host, silence: Duration.hour)
+            var state = try #require(silent.state)
+            state.withdrawnFor = age
+            silent.kind = .instance(state)
+            changes.records.append(silent)
+        }
+        _ = line.call(.changes(changes))
+        #expect(line.writes.map(\.key) == [key("new")])
+    }
+
     @Test func `an instance is told once: a register renews it too`() {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)

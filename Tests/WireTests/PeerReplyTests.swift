@@ -62,6 +62,16 @@ import Testing
         .all(GoHoldings(records, skipped: skipped, buckets: ClusterSettings().buckets))
     }
 
+    @Test(arguments: [("1", Record.noHeartbeat), ("2", 7)])
+    func `the register of a withdrawn instance is no heartbeat`(renewed: String, silence: Int64)
+        throws
+    {
+        let text = Self.instance(metadata: #"{"discovery.drain":"17 1 1"}"#, renewed: renewed)
+        let held = try record(silence: silence, metadata: [entry("discovery.drain", "17 1 1")])
+        let body = bytes(#"{"code":0,"data":{"a.b":[\#(text)]}}"#)
+        #expect(reading(.fetchAll, body, now: 9) == holdings([held]))
+    }
+
     // MARK: Writes and nodes
 
     @Test func `the recorded answers to writes give their code and the instance in them`() throws {

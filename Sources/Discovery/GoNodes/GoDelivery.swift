@@ -46,6 +46,7 @@ struct GoDelivery {
             if record.kind == .cancelled { return true }
             // A Go node knows no records beside an instance. A drain reaches it as a status.
             guard let state = record.state else { return false }
+            if state.withdrawnFor ?? .max < settings.withdrawalWindow { return true }
             let age = min(record.leastSilence, state.listeningFor ?? .max)
             // A crash may be found late. What comes back with its mark renews no lease here.
             silence = state.content.markedState == .critical ? age / 3 : age

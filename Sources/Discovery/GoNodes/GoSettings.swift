@@ -21,6 +21,9 @@ package struct GoSettings: Sendable, Equatable {
     /// nodes could keep a dead instance alive through this node. To prevent that, they are not told
     /// of an instance that has been silent for longer than this. Clients renew every 30 s.
     package var silenceMax = 30 * Duration.second
+    /// For so long after an order, what it takes out is sent however silent: a Go node's
+    /// self-preservation would serve a dead zone for an hour. That is time for 100,000 writes.
+    package var withdrawalWindow = 2 * Duration.minute
     /// This node's region, which Go nodes send along with every renewal and cancel.
     package var region: [UInt8] = []
 

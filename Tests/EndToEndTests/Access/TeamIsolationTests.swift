@@ -39,6 +39,7 @@ extension SideBySideTests {
             case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
                 "nodes", "openapi", "orders":
                 return [Attempt(query: app)]
+            case "imported": return [Attempt(query: "?env=dev&source=s")]
             case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
             case "register":
                 return [Attempt(body: Form.register("native", [("appid", "pay.api")]))]
@@ -130,7 +131,11 @@ extension SideBySideTests {
                 more: "httpServer.trusted_proxies = [\"127.0.0.1\"]\n"
                     + NodeProcess.foreignProtocols)
             let native = Form.register(
-                "native", [("appid", "pay.api"), ("metadata", #"{"db":"\#(Self.secret)"}"#)])
+                "native",
+                [
+                    ("appid", "pay.api"),
+                    ("metadata", #"{"db":"\#(Self.secret)","discovery.source":"s"}"#),
+                ])
             _ = try send("POST", "/discovery/register", native, as: Self.pay)
             _ = try send("PUT", "/v1/agent/service/register", Self.service, as: Self.pay)
             _ = try send("POST", "/eureka/apps/PAY.API", Self.instance(of: "PAY.API"), as: Self.pay)
@@ -224,6 +229,13 @@ extension SideBySideTests {
                     && passing() == 1
             }
             #expect(isRenewed)
+        }
+
+        /// The room for orders is shared out by author, and a team may have many addresses.
+        @Test func `the author of a team's order is the team`() throws {
+            let order = "env=dev&appid=pay.api&spill_over=50"
+            let reply = try send("POST", "/discovery/schedule", order, as: Self.pay)
+            #expect(try reply.json["data"]["order"]["author"].string == "pay")
         }
     }
 }

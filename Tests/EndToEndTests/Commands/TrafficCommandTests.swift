@@ -43,6 +43,8 @@ extension SideBySideTests {
                 balance.contains("from sh001: sh001=3,sh002=1; by 127.0.0.1, until cleared: canary")
             )
 
+            #expect(try run(Self.evacuation + " --dry-run", group[1]).contains(/lonely .*spared/))
+            #expect(try group[1].upHosts == ["a", "b"])
             let evacuated = try run(Self.evacuation, group[1])
             #expect(evacuated.hasPrefix("evacuation of zone sh001: 1 instance out, until"))
             #expect(evacuated.contains("dev/lonely is spared: it has no other instance"))

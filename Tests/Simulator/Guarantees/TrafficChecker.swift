@@ -47,7 +47,7 @@ final class TrafficChecker: Checker {
                 subjects.contains { $0.covers(instance.key) }
             }
             let hasRefuge = able.contains { instance in
-                !isCovered(instance) && !own.read { $0.isOverdue(instance.key) }
+                !isCovered(instance) && !own.read { $0.isLapsed(instance.key) }
             }
             for instance in all {
                 let isOut = instance.evacuation != nil

@@ -85,17 +85,22 @@ struct DrainDecoding {
     /// Whether the record had status 2 because of the drain, and not by its client.
     private let isDrainsStatus: Bool
 
-    /// `held`: the content that this node has of the instance.
-    init(_ record: Record, _ state: Record.State, _ mark: DrainMark, held: InstanceContent?) {
+    init(_ record: Record, _ state: Record.State, _ mark: DrainMark, held: Instance?) {
         var state = state
         state.content = state.content.withoutDrainMark
         // A `set` at the Go node makes another version. Its status is the client's only if that is
         // all that it can have changed.
         let isSet =
             record.version.subtractingSaturated(mark.version).magnitude >= Record.reissuesMax
-        isDrainsStatus = state.status == .waiting && !(isSet && held == state.content)
+        isDrainsStatus = state.status == .waiting && !(isSet && held?.content == state.content)
         if isDrainsStatus { state.status = .up }
         (self.record, self.mark) = (record, mark)
+        // A Go node takes a peer's register for a renewal, and was sent silent instances too.
+        if let held,
+            record.version.subtractingSaturated(held.version).magnitude < Record.reissuesMax
+        {
+            (self.record.silence, state.registered) = (Record.noHeartbeat, held.registered)
+        }
         self.record.kind = .instance(state)
     }
 

@@ -5,7 +5,7 @@ extension Leases {
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
     /// Whether the lease is over, and the instance is only waiting for its eviction.
-    private func isLapsed(_ slot: Slot) -> Bool {
+    func isLapsed(_ slot: Slot) -> Bool {
         self[slot].state.rawValue >= State.lapsed.rawValue && !isPermanent(slot)
     }
 

@@ -87,7 +87,8 @@ package enum Operation: Sendable {
     }
 
     /// Names the address of the client in a write that no node has passed on, for `why`.
-    package mutating func attribute(to author: [UInt8]) {
+    /// `team`: see `TrafficOrder.author`.
+    package mutating func attribute(to author: [UInt8], team: @autoclosure () -> String? = nil) {
         switch self {
         case .register(var registration) where registration.sender.isClient:
             registration.author = author
@@ -102,7 +103,8 @@ package enum Operation: Sendable {
             drain.author = author
             self = .drain(drain)
         case .steer(var request):
-            request.order.author = author
+            request.order.author =
+                team().map { Array($0.utf8.prefix(PackedKey.fieldBytesMax)) } ?? author
             self = .steer(request)
         default: break
         }

@@ -100,3 +100,11 @@ struct Step {
     /// An age from a message, with the time that the message may have waited. At most a day.
     func aged(_ age: Int64) -> Int64 { min(max(0, age).addingSaturated(input.age), Duration.day) }
 }
+
+extension Step {
+    /// The beginning of a drain or an order that arrives. Nobody knows for how much of a pause the
+    /// record has waited.
+    func beginning(of record: Record) -> Beginning {
+        Beginning(instant: now - record.silence, isEstimate: record.isAgeEstimated || input.age > 0)
+    }
+}

@@ -130,7 +130,7 @@ package struct TrafficListing: Sendable {
         return sorted.map { held in
             TrafficEntry(
                 subject: held.subject, order: held.order,
-                begin: moment.wall.subtractingSaturated(moment.instant - held.begin),
+                begin: moment.wall.subtractingSaturated(moment.instant - held.begin.instant),
                 evacuatedCount: evacuated[held.record.key] ?? 0,
                 sparedCount: spared[held.record.key] ?? 0)
         }

@@ -45,6 +45,8 @@ package struct Record: Equatable, Sendable {
         /// How long ago this node started or resumed, for an instance with a drain. Go nodes are
         /// told of the drain meanwhile, although the client may not have been heard yet.
         package var listeningFor: Int64?
+        /// With `drainedContent`: how long ago its drain or evacuation began.
+        package var withdrawnFor: Int64?
         /// The headers of checks are taken only together with a source.
         package var checkHeaders: [CheckHeader] = []
 
@@ -79,9 +81,11 @@ package struct Record: Equatable, Sendable {
     /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
     package var silence: Int64
     /// The `silence` of a write that is no sign of life: any heartbeat is later.
-    static let noHeartbeat = Duration.day
+    package static let noHeartbeat = Duration.day
     /// Whether this is the cancel of a permanent instance, which is remembered for longer.
     package var isLasting = false
+    /// For a drain or an order: whether `silence` is only an estimate; see `Beginning`.
+    package var isAgeEstimated = false
     /// For an eviction in the store; see `LapsedRecords`.
     package var lapsed: Lapsed?
 

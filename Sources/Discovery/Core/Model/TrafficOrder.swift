@@ -26,7 +26,8 @@ package struct TrafficOrder: Equatable, Sendable {
     /// keeps it, and so its rank among the others.
     package var since: Int64 = 0
     package var reason: [UInt8]
-    /// The address of the client that gave the order.
+    /// The address of the operator that gave the order, or the name of the team: more addresses
+    /// must not give a team more room for orders.
     package var author: [UInt8] = []
 
     package static let endless = Int64.max

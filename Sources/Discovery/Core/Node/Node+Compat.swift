@@ -60,8 +60,7 @@ extension Node {
         _ record: Record, _ state: Record.State, _ mark: DrainMark, in step: inout Step
     ) -> Merged {
         beginMarkingDrains(in: &step)
-        let decoded = DrainDecoding(
-            record, state, mark, held: registry.instance(record.key)?.content)
+        let decoded = DrainDecoding(record, state, mark, held: registry.instance(record.key))
         let merged = merge(decoded.record, in: &step)
         guard let slot = registry.find(record.key), registry[slot].version == record.version else {
             return merged

@@ -35,15 +35,22 @@ extension Node {
         // So its drain may end late here, but never early.
         record.silence = max(0, record.silence)
         if record.silence >= drain.remembered { return .same }
+        let begin = step.beginning(of: record)
         if let known = registry.drains.record(of: record.key, at: step.now) {
-            if (known.version, known.digest) == (record.version, record.digest) { return .same }
+            if (known.version, known.digest) == (record.version, record.digest) {
+                if let begin = registry.drains.beginning(of: record.key)?.settled(by: begin) {
+                    registry.drains.put(known, drain, from: begin, at: step.now)
+                    applyDrain(of: record.key.instance, in: &step)
+                }
+                return .same
+            }
             if (known.version, known.digest) > (record.version, record.digest) {
                 return .stale(known)
             }
         } else if registry.drains.isFull {
             return .refused(.refused(.overloaded, "too many drains"))
         }
-        registry.drains.put(record, drain, at: step.now)
+        registry.drains.put(record, drain, from: begin, at: step.now)
         step.log(.drained(record.key.instance, drain))
         step.record(
             drain.isEnded ? .undrained : .drained, record.key.instance, version: record.version,

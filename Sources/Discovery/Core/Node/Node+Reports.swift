@@ -72,8 +72,8 @@ extension Node {
 
     package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
 
-    package func isOverdue(_ key: InstanceKey) -> Bool {
-        registry.find(key).map(leases.isOverdue) ?? false
+    package func isLapsed(_ key: InstanceKey) -> Bool {
+        registry.find(key).map(leases.isLapsed) ?? false
     }
 
     /// All instances of an app, in no particular order; nil if there are none.

@@ -105,9 +105,15 @@ extension Node {
         guard let subject = TrafficOrder.Subject(record.key), record.silence < order.lifetime else {
             return .same
         }
+        let begin = step.beginning(of: record)
         for rival in registry.traffic.orders.rivals(of: subject) {
             let known = rival.record(at: step.now)
-            if known.digest == record.digest { return .same }
+            if known.digest == record.digest {
+                guard let begin = rival.begin.settled(by: begin) else { return .same }
+                registry.traffic.orders.put(known, subject, order, from: begin, at: step.now)
+                applyOrder(about: subject, in: &step)
+                return .same
+            }
             let wins =
                 rival.subject == subject
                 ? (known.version, known.digest) > (record.version, record.digest)
@@ -117,7 +123,7 @@ extension Node {
         guard registry.traffic.orders.hasRoom(for: subject, by: nil) else {
             return .refused(.refused(.overloaded, "too many traffic orders"))
         }
-        registry.traffic.orders.put(record, subject, order, at: step.now)
+        registry.traffic.orders.put(record, subject, order, from: begin, at: step.now)
         if !step.input.isCatchUp { step.log(.ordered(subject, order)) }
         applyOrder(about: subject, in: &step)
         return .taken

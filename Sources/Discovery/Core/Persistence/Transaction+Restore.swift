@@ -26,6 +26,7 @@ extension Transaction {
     func record(at index: Int, overdueAfter: Int64, wall: WallTime) -> Record? {
         let (row, away) = (rows[index], wall - WallTime(time))
         guard var record = row.record else { return nil }
+        record.isAgeEstimated = row.key.isOfOperator
         // The row was written at some time before the node went away.
         if var state = record.state,
             state.health != nil || state.silenceReport != nil || !state.heartbeatAges.isEmpty

@@ -27,7 +27,8 @@ extension RecordSource {
             size += 2 + registry.keyBytes(in: bucket)
             for held in registry.operatorRecords(in: bucket, at: now) {
                 entries.instances.append(
-                    Entries.Entry(key: held.key, version: held.version, digest: held.digest))
+                    Entries.Entry(
+                        key: held.key, version: held.version, digest: registry.digest(of: held)))
             }
             for slot in registry.digests.slots(in: bucket) {
                 let instance = registry[slot]
@@ -64,7 +65,7 @@ extension RecordSource {
             }
             for held in registry.operatorRecords(in: bucket, at: now) {
                 if size >= bytesMax, held.key.isTrafficOrder { break buckets }
-                compare(held.key, version: held.version, digest: held.digest) { held }
+                compare(held.key, version: held.version, digest: registry.digest(of: held)) { held }
             }
             for slot in registry.digests.slots(in: bucket) {
                 if size >= bytesMax { break buckets }

@@ -34,6 +34,11 @@ struct RecordSource {
         {
             state.listeningFor = now - leases.heartbeats.listeningSince
         }
+        if state.drainedContent != nil {
+            let orders = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
+            state.withdrawnFor =
+                orders.compactMap { $0.flatMap(registry.beginning) }.map { now - $0.instant }.min()
+        }
         return Record(
             key: instance.key, version: instance.version, kind: .instance(state),
             origin: registry.origins[instance.origin],

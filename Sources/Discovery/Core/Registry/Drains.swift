@@ -4,11 +4,13 @@ struct Drains {
     private struct Held {
         let record: Record
         let drain: Drain
-        let begin: Instant
+        let begin: Beginning
         /// Whether it keeps its instance out of traffic.
         var isOn: Bool
         /// When the drain ends. After its end: when the drain is forgotten.
-        var nextEnd: Instant { begin.addingSaturated(isOn ? drain.length : drain.remembered) }
+        var nextEnd: Instant {
+            begin.instant.addingSaturated(isOn ? drain.length : drain.remembered)
+        }
     }
 
     /// Anti-entropy names all drains in one message.
@@ -54,21 +56,19 @@ struct Drains {
         held[instance.drain].map { ($0.record.version, $0.drain.length) }
     }
 
+    func beginning(of key: InstanceKey) -> Beginning? { held[key]?.begin }
+
     func holds(_ key: InstanceKey) -> Bool { held[key] != nil }
 
     func record(of key: InstanceKey, at now: Instant) -> Record? {
-        guard let known = held[key] else { return nil }
-        var record = known.record
-        record.silence = max(0, now - known.begin)
-        return record
+        held[key].map { $0.begin.dating($0.record, at: now) }
     }
 
-    mutating func put(_ record: Record, _ drain: Drain, at now: Instant) {
+    mutating func put(_ record: Record, _ drain: Drain, from begin: Beginning, at now: Instant) {
         remove(record.key)
         held[record.key] = Held(
-            record: record, drain: drain, begin: now - record.silence,
-            isOn: record.silence < drain.length)
-        digest ^= record.digest
+            record: record, drain: drain, begin: begin, isOn: now - begin.instant < drain.length)
+        digest ^= begin.digest(of: record)
         changes.append(record.key)
         findNextEnd()
     }
@@ -78,11 +78,10 @@ struct Drains {
         -> [InstanceKey]
     {
         keys.filter { key in
-            guard var record = record(of: key, at: now), let drain = record.drain,
-                record.version > limit
-            else { return false }
+            guard let old = held[key], old.record.version > limit else { return false }
+            var record = old.record
             record.version = corrected(record.version)
-            put(record, drain, at: now)
+            put(record, old.drain, from: old.begin, at: now)
             return true
         }
     }
@@ -102,7 +101,7 @@ struct Drains {
 
     private mutating func remove(_ key: InstanceKey) {
         guard let known = held.removeValue(forKey: key) else { return }
-        digest ^= known.record.digest
+        digest ^= known.begin.digest(of: known.record)
         changes.append(key)
     }
 

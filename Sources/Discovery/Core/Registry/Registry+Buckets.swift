@@ -65,6 +65,16 @@ extension Registry {
         return drains.keys.compactMap { drains.record(of: $0, at: now) }
     }
 
+    /// When a drain or an order began.
+    func beginning(of key: InstanceKey) -> Beginning? {
+        key.isTrafficOrder ? traffic.orders[key]?.begin : drains.beginning(of: key)
+    }
+
+    /// The digest by which one of the `operatorRecords` is compared.
+    func digest(of held: Record) -> UInt64 {
+        beginning(of: held.key)?.digest(of: held) ?? held.digest
+    }
+
     func holds(_ key: InstanceKey) -> Bool {
         if key.isTrafficOrder { return traffic.orders[key] != nil }
         return key.isDrain ? drains.holds(key) : find(key.packed.span) != nil

@@ -10,7 +10,7 @@ extension Registry {
             return .refused(
                 .overloaded,
                 "there may be \(TrafficOrders.countMax) such orders, "
-                    + "\(TrafficOrders.perAppMax) for one app, and from one address as many as "
+                    + "\(TrafficOrders.perAppMax) for one app, and from one author as many as "
                     + "stay free. An order counts until a week after its end")
         }
         if request.order.isEnd { return nil }

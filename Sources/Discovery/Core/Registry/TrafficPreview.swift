@@ -90,7 +90,9 @@ struct TrafficPreview {
     ) -> Bool {
         var after = registry.traffic
         let subject = request.subject
-        after.orders.put(record, subject, record.trafficOrder ?? request.order, at: now)
+        after.orders.put(
+            record, subject, record.trafficOrder ?? request.order, from: Beginning(instant: now),
+            at: now)
         if let key = subject.app {
             if let app = registry.findApp(key.packed.span) {
                 let held = registry.apps[Int(app)]

@@ -4,20 +4,16 @@ struct TrafficOrders {
         let record: Record
         let subject: TrafficOrder.Subject
         let order: TrafficOrder
-        let begin: Instant
+        let begin: Beginning
         var isOn: Bool
 
         /// When the order ends. After its end: when it is forgotten.
         var nextEnd: Instant? {
             order.length == TrafficOrder.endless
-                ? nil : begin.addingSaturated(isOn ? order.length : order.lifetime)
+                ? nil : begin.instant.addingSaturated(isOn ? order.length : order.lifetime)
         }
 
-        func record(at now: Instant) -> Record {
-            var record = record
-            record.silence = max(0, now - begin)
-            return record
-        }
+        func record(at now: Instant) -> Record { begin.dating(record, at: now) }
     }
 
     /// Orders about many apps have buckets and a limit of their own, which no team can use up.
@@ -36,7 +32,7 @@ struct TrafficOrders {
     private(set) var keyBytes = [Int](repeating: 0, count: bucketCount)
     private var counts = (ofApps: 0, general: 0)
     private var evacuationCount = 0
-    /// The count and the `keyBytes` of the orders about single apps that each address has given.
+    /// The count and the `keyBytes` of the orders about single apps that each author has given.
     private var countsByAuthor: [[UInt8]: Int] = [:]
     private var keyBytesByAuthor = [[[UInt8]: Int]](repeating: [:], count: bucketCount)
     private(set) var countsInForce: [TrafficOrder.Subject.Kind: Int] = [:]
@@ -104,35 +100,33 @@ struct TrafficOrders {
         return held(of: app).filter { $0.subject == subject || $0.subject.kind == .schedule }
     }
 
-    /// An author gets no more of the room for single apps than stays free (a dynamic threshold),
-    /// so greedy ones leave room for the others.
-    ///
     /// `author`: nil for an order that some node has accepted. Such orders get twice the room,
     /// because nodes that could not talk may each have filled it, and must still agree.
     func hasRoom(for subject: TrafficOrder.Subject, by author: [UInt8]?) -> Bool {
         let factor = author == nil ? 2 : 1
-        let (key, count) = (subject.key, subject.app.map { held(of: $0).count })
-        let (bucket, old) = (Self.bucket(of: key), self[key])
+        let (bucket, old) = (Self.bucket(of: subject.key), self[subject.key])
         let freeBytes = factor * Self.bucketBytesMax - keyBytes[bucket]
-        guard let count else {
+        guard let app = subject.app else {
             return old != nil || freeBytes > 0 && counts.general < factor * Self.countMax
         }
-        let own = author.map { (countsByAuthor[$0] ?? 0, keyBytesByAuthor[bucket][$0] ?? 0) }
-        let (ownCount, ownBytes) = own ?? (0, 0)
+        // An author gets no more than stays free (a dynamic threshold), so others find room.
+        let ownCount = author.flatMap { countsByAuthor[$0] } ?? 0
+        let ownBytes = author.flatMap { keyBytesByAuthor[bucket][$0] } ?? 0
         let hasShare = ownBytes < freeBytes && ownCount < factor * Self.countMax - counts.ofApps
         // The end of a schedule takes the place of its rules.
-        guard old != nil || subject.kind == .schedule && count != 0 else {
-            return hasShare && count < factor * Self.perAppMax
-        }
-        // Taking over the orders of another address frees that one's share.
-        return hasShare || ownCount < Self.perAppMax || old?.order.author == author
+        let replaced = held(of: app).filter { subject.kind == .schedule || $0.subject == subject }
+        if replaced.isEmpty { return hasShare && held(of: app).count < factor * Self.perAppMax }
+        // Replacing another author's order takes no room, but frees that author's share.
+        return hasShare || ownCount < Self.perAppMax
+            || replaced.contains { $0.order.author == author }
     }
 
     // MARK: Changing
 
     /// The record must be newer than its `rivals`.
     mutating func put(
-        _ record: Record, _ subject: TrafficOrder.Subject, _ order: TrafficOrder, at now: Instant
+        _ record: Record, _ subject: TrafficOrder.Subject, _ order: TrafficOrder,
+        from begin: Beginning, at now: Instant
     ) {
         remove(record.key)
         if case .schedule(let app) = subject {
@@ -142,8 +136,8 @@ struct TrafficOrders {
         }
         add(
             Held(
-                record: record, subject: subject, order: order, begin: now - record.silence,
-                isOn: record.silence < order.length))
+                record: record, subject: subject, order: order, begin: begin,
+                isOn: now - begin.instant < order.length))
     }
 
     /// Corrects the versions above `limit`, which a wrong clock has made. Returns their keys.
@@ -197,7 +191,7 @@ struct TrafficOrders {
     private mutating func count(_ held: Held, by difference: Int) {
         let key = held.record.key
         let bucket = Self.bucket(of: key)
-        digests[bucket] ^= held.record.digest
+        digests[bucket] ^= held.begin.digest(of: held.record)
         let bytes = difference * (key.packed.count + 16)
         keyBytes[bucket] += bytes
         if held.subject.evacuatedZone != nil { evacuationCount += difference }

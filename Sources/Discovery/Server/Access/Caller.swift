@@ -23,6 +23,9 @@ struct Caller {
     /// Whether it may drain any instance.
     var isOperator: Bool { isAdmin || isNode || IPAddress(address)?.isLoopback == true }
 
+    /// The name of the principal, unless the caller is an operator.
+    var team: String? { isOperator ? nil : principal?.name }
+
     /// As the audit log names it.
     var name: String { isNode ? "a node or its operator" : principal?.name ?? "others" }
 }

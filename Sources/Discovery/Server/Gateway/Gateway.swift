@@ -219,7 +219,9 @@ final class Gateway {
             batch.places[RequestID(ticket.rawValue)] = try context.backlogs[backlog].enter(
                 from: request.source, percentMax: loop.sourcePercentMax)
         }
-        if policy.access == .write { operation.attribute(to: Array(request.remoteAddress.utf8)) }
+        if policy.access == .write {
+            operation.attribute(to: Array(request.remoteAddress.utf8), team: caller?.team)
+        }
         guard case .query(let query) = operation, query.wait != nil else { return }
         entered.waitStart = loop.monotonicNanoseconds
         if case .apps(let apps, _) = query.scope, apps.count > 1 {

@@ -8,6 +8,7 @@ enum RecordWriter {
         out.append(Field.version, fixed64: record.version)
         out.append(Field.silence, duration: record.leastSilence)
         out.append(Field.origin, text: record.origin)
+        if record.isAgeEstimated { out.append(Field.isAgeEstimated, varint: 1) }
         switch record.kind {
         case .instance(let state):
             out.append(Field.instance) { out in

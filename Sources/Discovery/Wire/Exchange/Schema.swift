@@ -118,6 +118,7 @@ enum Schema {
         case drain = 8
         case critical = 9
         case order = 10
+        case isAgeEstimated = 11
     }
 
     enum Critical: UInt8, ProtobufField {

@@ -105,8 +105,11 @@ extension PeerJSON.HeldInstance {
         else { return nil }
         let state = Record.State(
             content: content, status: status, registered: registered, upSince: up)
+        // A node has sent the register with the mark, so only a later renewal is the client's.
+        let isEcho = renewed == registered && content.value(for: DrainMark.key) != nil
         return Record(
-            key: key, version: dirty, kind: .instance(state), silence: now.map(silence) ?? 0)
+            key: key, version: dirty, kind: .instance(state),
+            silence: isEcho ? Record.noHeartbeat : now.map(silence) ?? 0)
     }
 
     private var key: InstanceKey? {

@@ -1,0 +1,75 @@
+import DiscoveryCore
+import Testing
+
+/// What drains and evacuations have in common.
+struct WithdrawalTests {
+    enum Way: CaseIterable { case drain, evacuation }
+
+    private let cluster = TestCluster()
+
+    /// Takes x0 out for an hour.
+    private func withdraw(by way: Way, at node: TestNode) {
+        _ = way == .drain ? node.draining("x0") : node.steering(.zone("x"), .forAnHour)
+        cluster.wait(Duration.second)
+    }
+
+    @Test(arguments: Way.allCases, [120, 20, -20] as [Int64])
+    func `a start with a wrong clock does not move the end`(way: Way, minutes: Int64) throws {
+        cluster.current = ["d1", "d2"]
+        let first = cluster.start("d1", seeds: ["d2"]) { $0.hasStore = true }
+        let peer = cluster.start("d2", seeds: ["d1"])
+        for (host, zone) in [("x0", "x"), ("y0", "y")] {
+            _ = peer.register(host, zone: zone, metadata: [("discovery.lease", "permanent")])
+        }
+        withdraw(by: way, at: peer)
+        for _ in 0..<4 { first.send { _, _ in .saved(isEmpty: false) } }
+        let stored = try #require(first.saves.last { $0.rows.contains { $0.record?.state == nil } })
+        cluster.kill("d1")
+        cluster.wait(30 * Duration.minute)
+        let next = cluster.start(
+            "d1", seeds: ["d2"], skew: minutes * Duration.minute, stored: stored)
+        for _ in 0..<30 {
+            #expect([next, peer].map { $0.hostsInTraffic() } == [["y0"], ["y0"]])
+            cluster.wait(Duration.minute)
+        }
+        #expect([next, peer].map { $0.hostsInTraffic().count } == [2, 2])
+    }
+
+    @Test func `an estimate that is passed on corrects nobody`() {
+        cluster.current = ["d1", "d2", "d3"]
+        var order = Record(
+            key: TrafficOrder.Subject.zone("x").key, version: 1, kind: .ordered(.forAnHour))
+        order.isAgeEstimated = true
+        let right = cluster.start("d1", seeds: ["d2", "d3"])
+        right.hear([order])
+        for other in ["d2", "d3"] { cluster.cut("d1", other) }
+        order.silence = 2 * Duration.hour
+        cluster.start("d2").hear([order])
+        let learner = cluster.start("d3", seeds: ["d2"])
+        cluster.cuts = []
+        cluster.wait(2 * Duration.minute)
+        #expect(right.orderNames.count == 1 && learner.orderNames.isEmpty)
+    }
+
+    @Test(arguments: Way.allCases)
+    func `a Go node's echo of a withdrawn instance is no heartbeat`(way: Way) throws {
+        let go = cluster.record("go", isGo: true)
+        let node = cluster.start("d1", seeds: ["go"])
+        node.fill(["x": 1, "y": 1])
+        cluster.wait(Duration.second)
+        let other = TestNode(id: 9, at: node.now)
+        other.hear(go.records)
+        cluster.wait(70 * Duration.second)
+        other.wait(70 * Duration.second)
+        withdraw(by: way, at: node)
+        let sent = try #require(go.records.last { $0.key == key("x0", zone: "x") })
+        let state = try #require(sent.state)
+        #expect(state.withdrawnFor == 0 && sent.silence > Duration.minute)
+        let echo = Registration(
+            key: sent.key, content: state.contentForGoNodes, status: state.statusForGoNodes,
+            sender: .ownZone, version: sent.version)
+        other.send { id, _ in .requested(id, .register(echo)) }
+        other.wait(30 * Duration.second)
+        #expect(other.node.isLapsed(sent.key))
+    }
+}
