@@ -42,7 +42,9 @@ extension Bench {
     private static let knownNanosecondsMax = 1e9
     private static let renewalNanosecondsMax = 100e6
 
-    func crash() throws -> [Row] { try [singleCrashes()] + massCrash() }
+    func crash() throws -> [Row] {
+        try (isSelected("kill -9") ? [singleCrashes()] : []) + massCrashes()
+    }
 
     private func singleCrashes() throws -> Row {
         let cluster = try Cluster(launcher)
@@ -73,8 +75,25 @@ extension Bench {
             verdict: tail <= Self.knownNanosecondsMax ? .reached : .missed)
     }
 
+    private func massCrashes() throws -> [Row] {
+        let runs = try (0..<options.starts).map { _ in try massCrash() }
+        let (count, times) = (options.waiters, runs.map(\.known))
+        let worst = runs.map(\.worstRenewal).max() ?? 0
+        return [
+            Row(
+                what: "\(count) of \(2 * count) instances crash at once, until all nodes know",
+                reach: "<= 1 s",
+                measured: "median \(duration(median(times))), "
+                    + "at most \(duration(times.max() ?? 0))",
+                verdict: median(times) <= Self.knownNanosecondsMax ? .reached : .missed),
+            Row(
+                what: "worst renewal meanwhile", reach: "<= 100 ms", measured: duration(worst),
+                verdict: worst <= Self.renewalNanosecondsMax ? .reached : .missed),
+        ]
+    }
+
     /// All that crash are clients of one node, which is the worst case.
-    private func massCrash() throws -> [Row] {
+    private func massCrash() throws -> (known: Double, worstRenewal: Double) {
         let cluster = try Cluster(launcher)
         let (node, count) = (cluster.nodes[0], options.waiters)
         let dying = Fleet(app: "dying", host: "host", perApp: 20)
@@ -104,16 +123,7 @@ extension Bench {
         let known = Double(now() - start)
         try verify(living, holds: 20, in: node)
         try cluster.stop()
-        return [
-            Row(
-                what: "\(count) of \(2 * count) instances crash at once, until all nodes know",
-                reach: "<= 1 s", measured: duration(known),
-                verdict: known <= Self.knownNanosecondsMax ? .reached : .missed),
-            Row(
-                what: "worst renewal meanwhile", reach: "<= 100 ms",
-                measured: "\(duration(Double(worst))) of \(renewals)",
-                verdict: Double(worst) <= Self.renewalNanosecondsMax ? .reached : .missed),
-        ]
+        return (known, Double(worst))
     }
 
     private func openProbes(_ node: Server) throws -> Int {
