@@ -13,6 +13,7 @@ from history import EDGE, Effect, Fault, History, Link
 from network import Network, command
 from operators import Operators
 from plan import Plan
+from pods import Pods
 from processes import Launcher, Node
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
@@ -44,6 +45,8 @@ class Stage:
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.wait_for(self.strangers)
+        self.pods = Pods(self.launcher, self.clock)
+        self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
         for instance in self.plan.instances:
             self.providers[instance.name] = Provider(instance, self.network, self.clock)
@@ -100,13 +103,16 @@ class Stage:
         for reader in self.readers:
             clock.spawn(reader.follow)
             clock.spawn(reader.read_in_turn)
+        self.pods.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         for moment in sorted(each for each in moments if each < plan.seconds):
             clock.sleep(moment - clock.now())
             self.step(moment)
+            self.pods.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
         self.wait_for(self.operators.disobedient)
+        self.wait_for(self.pods.unsettled)
 
     def step(self, moment: float) -> None:
         self.require_running()

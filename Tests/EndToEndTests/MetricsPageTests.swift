@@ -31,7 +31,8 @@ extension SideBySideTests {
 
             let monitoring = ["alerts.yml", "grafana.json"].map { "config/monitoring/\($0)" }
             for page in try ManualPage.all() + monitoring.map(ManualPage.init) {
-                for (name, _) in names(in: page.text) {
+                // `KubernetesImportTests` holds the metrics of the importer.
+                for (name, _) in names(in: page.text) where !name.hasPrefix("discovery_import_") {
                     let sample = Metrics.Sample(name: name, labels: [:], value: 0)
                     #expect(
                         metrics.types[name] != nil || metrics.family(of: sample) != nil,

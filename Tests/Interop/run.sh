@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")"
 tools=${INTEROP_TOOLS:?the folder of install.sh}
 export PYTHONPATH="$tools/site-packages" PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
-export PATH="$PATH:/usr/sbin:$tools/conda/bin:$PYTHONPATH/bin"
+export PATH="$PATH:/usr/sbin:$tools/conda/bin:$PYTHONPATH/bin:$tools/debian/usr/bin"
 [ "$(id -u)" = 0 ] || root=--map-root-user
 exec unshare ${root:+"$root"} --net sh -ec '
     ip link set lo up

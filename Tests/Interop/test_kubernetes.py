@@ -1,15 +1,13 @@
 """config/kubernetes: its pods as network namespaces, and its objects at a real API server."""
-import json
 import re
-import ssl
 import subprocess
 import urllib.error
-import urllib.request
 
 import pytest
 import yaml
 
-from support import DISCOVERY, ROOT, Host, eventually, free_port, get, instances, needs, register
+from control_plane import ControlPlane
+from support import DISCOVERY, ROOT, Host, eventually, get, instances, needs, register
 
 BASE = ROOT / "config/kubernetes"
 
@@ -120,38 +118,7 @@ def test_every_port_for_clients_is_served_admitted_and_documented():
 
 @needs("kube-apiserver", "kustomize", "etcd")
 def test_an_api_server_accepts_the_base(programs, tmp_path):
-    store, peers, port = f"http://127.0.0.1:{free_port()}", free_port(), free_port()
-    programs.start(
-        "etcd", "--data-dir", tmp_path / "etcd", "--listen-client-urls", store,
-        "--advertise-client-urls", store, "--listen-peer-urls", f"http://127.0.0.1:{peers}")
-    key, tokens = tmp_path / "key", tmp_path / "tokens"
-    subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True)
-    tokens.write_text("secret,admin,1,system:masters\n")
-    programs.start(
-        "kube-apiserver", f"--etcd-servers={store}", f"--secure-port={port}",
-        "--bind-address=127.0.0.1", "--advertise-address=10.77.0.1", f"--cert-dir={tmp_path}",
-        f"--token-auth-file={tokens}", f"--service-account-key-file={key}",
-        f"--service-account-signing-key-file={key}", "--service-account-issuer=https://test",
-        "--service-cluster-ip-range=10.78.0.0/24")
-    opener = urllib.request.build_opener(
-        urllib.request.ProxyHandler({}),
-        urllib.request.HTTPSHandler(context=ssl._create_unverified_context()))
-
-    def call(path, body=None):
-        request = urllib.request.Request(
-            f"https://127.0.0.1:{port}{path}", body and json.dumps(body).encode(),
-            {"Authorization": "Bearer secret", "Content-Type": "application/json"})
-        return opener.open(request, timeout=10)
-
-    def create(item):
-        group = "api" if item["apiVersion"] == "v1" else "apis"
-        kinds = (item["kind"].lower() + "s").replace("ys", "ies")
-        path = f"/{group}/{item['apiVersion']}/namespaces/test/{kinds}?fieldValidation=Strict"
-        return call(path, item)
-
-    eventually(lambda: call("/readyz"), seconds=90)
-    labels = {"pod-security.kubernetes.io/warn": "restricted"}
-    call("/api/v1/namespaces", {"metadata": {"name": "test", "labels": labels}})
+    create = ControlPlane(programs, tmp_path, "test").create
     built = subprocess.run(["kustomize", "build", BASE], check=True, capture_output=True).stdout
     items = list(yaml.safe_load_all(built))
     assert len(items) == 6

@@ -107,8 +107,9 @@ def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
 
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])
 def test_the_required_parameters_are_needed_and_enough(api, media_type):
-    values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy"}
-    api.call("register", 0, {**INSTANCE, "hostname": "host-2"})
+    values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy", "source": "s"}
+    imported = {"hostname": "host-2", "metadata": '{"discovery.source":"s"}'}
+    api.call("register", 0, {**INSTANCE, **imported})
     # What an order needs depends on its kind.
     routes = [route for path in api.file["paths"]
               if (route := path.removeprefix("/discovery/")) not in ("schedule", "evacuate")]

@@ -77,7 +77,7 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, soak
+        streams, evacuation, pods, soak
 }
 
 extension Bench {
@@ -106,6 +106,7 @@ extension Bench {
         case .catalogs: return try catalogs()
         case .streams: return try streams()
         case .evacuation: return try evacuation()
+        case .pods: return try importing()
         case .soak: return try soak()
         case .store: return try store()
         case .rights: return try rights()

@@ -256,3 +256,18 @@ groups:
           summary: >-
             {{ $value }} apps have too few instances in {{ $labels.zone }}, and send requests to
             other zones
+      - alert: DiscoveryImportStale
+        expr: >-
+          min by (source) (discovery_import_age_seconds) > 150 or (max by (source)
+          (max_over_time(discovery_import_age_seconds[1d])) unless on (source)
+          discovery_import_age_seconds)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.source }}: the importer is cut off or gone, so its pods are stale"
+      - alert: DiscoveryImportIncomplete
+        expr: discovery_import_pods_spared + discovery_import_pods_refused > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.source }}: {{ $value }} pods are wrong; see the importer's log"

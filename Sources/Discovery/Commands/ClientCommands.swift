@@ -17,7 +17,7 @@ package enum ClientCommands {
             name: "Writing",
             subcommands: [
                 RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
-                DrainCommand.self, UndrainCommand.self, ImportCommand.self,
+                DrainCommand.self, UndrainCommand.self, ImportCommand.self, KubernetesCommand.self,
             ]),
         CommandGroup(name: "Traffic", subcommands: [ScheduleCommand.self, EvacuateCommand.self]),
         CommandGroup(

@@ -67,11 +67,22 @@ final class RegistryConnection: Sendable {
         group.join()
     }
 
+    /// Asks this one of `nodes` first from now on.
+    func prefer(_ node: Endpoint) {
+        failover.withLock { $0.order = [node] + $0.order.filter { $0 != node } }
+    }
+
     /// Throws if no node answers, but never because of the code in an answer.
     func get(
         _ route: Route, _ fields: [(String, String)], seconds: Int = 10
     ) throws(CommandFailure) -> Answer {
-        try ask(.get, route, seconds) { _ in fields }
+        try get(path: route.path, fields, seconds: seconds)
+    }
+
+    func get(path: String, _ fields: [(String, String)], seconds: Int) throws(CommandFailure)
+        -> Answer
+    {
+        try ask(.get, path, seconds) { _ in fields }
     }
 
     /// Like `get`, with fields for each node, because timestamps are valid at one node only.
@@ -79,17 +90,17 @@ final class RegistryConnection: Sendable {
     func poll(
         seconds: Int, hold: Int?, fields: (Endpoint) -> [(String, String)]
     ) throws(CommandFailure) -> Answer {
-        try ask(.get, .polls, seconds, hold: hold, fields: fields)
+        try ask(.get, Route.polls.path, seconds, hold: hold, fields: fields)
     }
 
     func post(
         _ route: Route, _ fields: [(String, String)], seconds: Int = 10
     ) throws(CommandFailure) -> Answer {
-        try ask(.post, route, seconds) { _ in fields }
+        try ask(.post, route.path, seconds) { _ in fields }
     }
 
     private func ask(
-        _ method: Method, _ route: Route, _ seconds: Int, hold: Int? = nil,
+        _ method: Method, _ path: String, _ seconds: Int, hold: Int? = nil,
         fields: (Endpoint) -> [(String, String)]
     ) throws(CommandFailure) -> Answer {
         var failures: [String] = []
@@ -98,7 +109,7 @@ final class RegistryConnection: Sendable {
         for node in failover.withLock({ $0.order }) {
             let form = FormText.join(fields(node))
             var call = OutgoingCall(
-                method, node.path + route.path, at: CallAddress(node, authorities),
+                method, node.path + path, at: CallAddress(node, authorities),
                 timeoutMilliseconds: seconds * 1000, replyBytesMax: RegistryConnection.replyBytesMax
             )
             switch method {

@@ -163,6 +163,11 @@ internal import Glibc
             let surplus = try reply.read(bytes)
             loop.statistics.callBytesReceived &+= bytes.count - surplus
             replyCount += bytes.count - surplus
+            if let call, call.onBody != nil, !reply.body.isEmpty {
+                let (status, piece) = (reply.status, reply.takeBody())
+                (replyCount, call.mayRetry) = (0, false)
+                loop.later { call.onBody?(status, piece) }
+            }
             if replyCount > Self.smallReplyBytes, loop.memory.isExhausted { throw .bodyTooLarge }
             // Bytes after the reply would be taken for the next one. And a server that answers
             // before it has the whole request will not read the rest.

@@ -7,6 +7,8 @@ package final class PendingCall {
     private(set) var completion: ((CallOutcome) -> Void)?
     /// Whether the call is sent again, on a new socket, if its connection ends without a reply.
     var mayRetry = false
+    /// Takes the status and each piece of the body as it arrives, which the reply then lacks.
+    package var onBody: ((_ status: Int, _ piece: [UInt8]) -> Void)?
     weak var connection: CallConnection?
 
     init(_ request: OutgoingCall, at now: UInt64, _ completion: @escaping (CallOutcome) -> Void) {
@@ -16,7 +18,7 @@ package final class PendingCall {
 
     /// Ends a call whose reply is not needed any more. The completion is not called.
     package func cancel() {
-        completion = nil
+        (completion, onBody) = (nil, nil)
         connection?.close()
     }
 }

@@ -18,6 +18,7 @@ struct Authorizer {
         case .node: !peers.isOpen
         case .writeApps: !peers.isOpen || rights.isOn
         case .drain: true
+        case .readOwnCatalog: rights.isOn
         case .readApps, .readCatalog, .readAll: rights.hidesApps
         }
     }
@@ -45,8 +46,10 @@ struct Authorizer {
             if caller.restricted != nil { try authorizeAliases(of: operation, caller) }
         case .drain: try authorizeDrain(operation.kind, of: operation.apps(in: batch).first, caller)
         case .readApps: try authorizeRead(operation, caller, &batch)
-        case .readCatalog:
-            guard rights.isEnforced, let readable = caller.restricted?.readable else { return }
+        case .readCatalog, .readOwnCatalog:
+            let readable =
+                right == .readCatalog ? caller.restricted?.readable : caller.restricted?.write
+            guard rights.isEnforced, let readable else { return }
             encoder = AnyEncoder(CatalogFilter(encoder: encoder, readable: readable))
         case .readAll:
             guard let principal = caller.restricted, principal.read != nil else { return }

@@ -14,6 +14,8 @@ struct Policy: Equatable {
         case readApps
         /// Nothing, but the caller sees only the apps that it may read.
         case readCatalog
+        /// The same with the apps that it may write.
+        case readOwnCatalog
         case readAll
     }
 
@@ -68,7 +70,7 @@ struct Policy: Equatable {
         case .register(let registration): if !registration.sender.isClient { right = .node }
         case .cancel(let cancellation): if !cancellation.sender.isClient { right = .node }
         case .set(let setting): if !setting.sender.isClient { right = .node }
-        case .query(let query): right = Right(query.scope)
+        case .query(let query): right = Right(query)
         case .exchange(let exchange, _): backlog = Backlog(exchange)
         case .orders(let app): if app != nil { right = .readApps }
         case .drain, .steer, .nodes, .drains, .why, .inspect: break
@@ -85,11 +87,11 @@ struct Policy: Equatable {
 }
 
 extension Policy.Right {
-    fileprivate init(_ scope: Query.Scope) {
+    fileprivate init(_ query: Query) {
         self =
-            switch scope {
+            switch query.scope {
             case .apps: .readApps
-            case .catalog, .changes: .readCatalog
+            case .catalog, .changes: query.isOfOwnApps ? .readOwnCatalog : .readCatalog
             case .allCatalogs, .everything: .readAll
             }
     }

@@ -1,0 +1,110 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+internal import Dispatch
+internal import Synchronization
+
+/// The instances of one importer at the nodes.
+struct ImportedPods: Sendable {
+    /// A write that a node has answered.
+    typealias Written = (write: Reconciler.Write, refusal: Refusal?)
+    typealias Refusal = (code: Int, message: String)
+
+    let registry: RegistryConnection
+    let env: String
+    /// The value of `Imports.sourceKey`.
+    let source: String
+
+    /// A node answers a write when its peers have it, so many are under way.
+    private static let writesAtOnce = 32
+    private static let callSeconds = 5
+
+    /// Nil while no node gives lists, as after an empty start.
+    func read() throws(CommandFailure) -> [Pod.Key: Pod]? {
+        guard let items = try get([], seconds: 30)?["instances"].items else { return nil }
+        let pods = items.lazy.map {
+            (
+                Pod.Key(
+                    app: $0["appid"].text, zone: $0["zone"].text, hostname: $0["hostname"].text),
+                Pod($0)
+            )
+        }
+        return Dictionary(pods) { $1 }
+    }
+
+    /// Nil as for `read`.
+    func digest() throws(CommandFailure) -> UInt64? {
+        try get([("digest_only", "true")], seconds: Self.callSeconds)
+            .flatMap { UInt64($0["digest"].text, radix: 16) }
+    }
+
+    private func get(_ more: [(String, String)], seconds: Int) throws(CommandFailure) -> JSONTree? {
+        do {
+            let answer = try registry.get(
+                path: Imports.path, [("env", env), ("source", source)] + more, seconds: seconds)
+            return answer.code == -500 ? nil : try answer.checked("").data
+        } catch {
+            guard case .refused(404, _) = error else { throw error }
+            throw .refused(code: 404, message: "the importer needs a node of release 1.2 or later")
+        }
+    }
+
+    /// Pods that take traffic go first, so that no app is empty in between. Throws if no node
+    /// answers a write, which may or may not have taken effect.
+    func write(_ writes: [Reconciler.Write]) throws(CommandFailure) -> [Written] {
+        try writeAtOnce(writes.filter { $0.pod?.status == .up })
+            + writeAtOnce(writes.filter { $0.pod?.status != .up })
+    }
+
+    private func writeAtOnce(_ writes: [Reconciler.Write]) throws(CommandFailure) -> [Written] {
+        let state = Mutex((waiting: writes, written: [Written](), failure: CommandFailure?.none))
+        // An ACL refuses all pods of an app alike, and they must not hold up the others.
+        let forbidden = Mutex<[String: Refusal]>([:])
+        let group = DispatchGroup()
+        for _ in 0..<min(writes.count, Self.writesAtOnce) {
+            // The global queue would run only as many blocked calls as there are cores.
+            DispatchQueue(label: "discovery.import").async(group: group) {
+                do throws(CommandFailure) {
+                    while let write = state.withLock({ $0.waiting.popLast() }) {
+                        var refusal = forbidden.withLock { $0[write.key.app] }
+                        if refusal == nil { refusal = try send(write) }
+                        if refusal?.code == -403 {
+                            forbidden.withLock { $0[write.key.app] = refusal }
+                        }
+                        state.withLock { $0.written.append((write, refusal)) }
+                    }
+                } catch {
+                    state.withLock { ($0.waiting, $0.failure) = ([], error) }
+                }
+            }
+        }
+        group.wait()
+        let (_, written, failure) = state.withLock { $0 }
+        if let failure { throw failure }
+        return written
+    }
+
+    private func send(_ write: Reconciler.Write) throws(CommandFailure) -> Refusal? {
+        let key = write.key
+        var fields = [
+            ("env", env), ("appid", key.app), ("zone", key.zone), ("hostname", key.hostname),
+        ]
+        if let pod = write.pod {
+            // With leases, a dead importer would put all other apps under self-preservation.
+            let entries =
+                [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
+                + pod.namedPorts.map { ($0.key, $0.number) }
+            let metadata = JSONTree.object(entries.map { .init(name: $0, value: .text($1)) })
+            fields += [("status", "\(pod.status.rawValue)"), ("metadata", metadata.json)]
+            fields += pod.addresses.map { ("addrs", $0) }
+        }
+        do {
+            let answer = try registry.post(
+                write.pod == nil ? .cancel : .register, fields, seconds: Self.callSeconds)
+            return [0, -404].contains(answer.code) ? nil : (answer.code, answer.message)
+        } catch {
+            // One pod that is too large for a request must not stop the others.
+            guard case .refused(let code, let message) = error else { throw error }
+            return (code, message)
+        }
+    }
+}

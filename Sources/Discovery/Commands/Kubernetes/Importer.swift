@@ -1,0 +1,103 @@
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+import Glibc
+
+/// Keeps the registry in step with Kubernetes, in rounds: read the registry, list, then watch.
+///
+/// Every failure ends the round. So each write follows from a complete, fresh list or an event,
+/// and an importer that is cut off neither removes a live pod nor brings back a dead one.
+struct Importer {
+    let api: KubernetesAPI
+    let pods: ImportedPods
+    let naming: PodNaming
+    let lag: LagWatch
+    let metrics: ImportMetrics
+    var reconciler: Reconciler
+    var log = ImportLog()
+    var backoff = Backoff()
+
+    private static let roundLength = 5 * Duration.minute
+    /// How often the node's digest is compared, which finds lost writes and a healed partition.
+    private static let checkInterval = 2 * Duration.second
+
+    private var now: Int64 { Int64(clamping: Clocks.monotonic) }
+
+    mutating func run() -> Never {
+        var random = SystemRandomNumberGenerator()
+        while true {
+            do {
+                try round()
+                noteProgress()
+            } catch {
+                log.noteFailure(error)
+                usleep(UInt32(backoff.pause(using: &random) / .microseconds(1)))
+            }
+        }
+    }
+
+    private mutating func round() throws(CommandFailure) {
+        defer { reconciler.endRound() }
+        // A node that gives no lists yet still takes registers, and is sent every pod.
+        let givesLists = try pods.digest() != nil
+        reconciler.beginRound(from: givesLists ? try pods.read() ?? [:] : [:])
+        let began = now
+        let version = try api.list { apply($0, isDeleted: false) }
+        reconciler.finishList(at: now)
+        // However often the nodes differ, lists take no more than a fifth of the time.
+        let earliestEnd = now + max(Self.checkInterval, 4 * (now - began))
+        var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
+        var (watch, heard) = (try api.watch(from: version), now)
+        while true {
+            if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
+            if end <= now { return }
+            if nextCheck <= now {
+                if let node = lag.takeLagging() { pods.registry.prefer(node) }
+                let digest = try pods.digest()
+                guard digest == reconciler.digest || digest == nil && !givesLists else { return }
+                nextCheck = now + Self.checkInterval
+                noteProgress()
+            }
+            let wait = min(nextCheck, reconciler.nextDue ?? .max) - now
+            do {
+                if try watch.read(within: wait, { apply($0, isDeleted: $1) }) { heard = now }
+            } catch {
+                reconciler.finishWatch()
+                _ = try write(heard: heard)
+                throw error
+            }
+        }
+    }
+
+    private mutating func noteProgress() {
+        backoff.reset()
+        log.noteSuccess()
+    }
+
+    private mutating func apply(_ object: JSONTree, isDeleted: Bool) {
+        var slice = EndpointSlice(object, naming)
+        if isDeleted { slice.members = [] }
+        if let problem = slice.problem { log.reportOnce(problem) }
+        reconciler.apply(slice, at: now)
+    }
+
+    /// Returns after how long a new round is to repeat the refused writes; nil if there are none.
+    private mutating func write(heard: Int64) throws(CommandFailure) -> Int64? {
+        var retry: Int64?
+        for (write, refusal) in try pods.write(reconciler.takeWrites(at: now)) {
+            reconciler.note(write, isDone: refusal == nil)
+            guard let (code, message) = refusal else { continue }
+            log.reportOnce(
+                "\(write.key.app): \(CommandFailure.refused(code: code, message: message))")
+            retry = min(retry ?? .max, code <= -500 ? Self.checkInterval : Duration.minute)
+        }
+        if !reconciler.spared.isEmpty {
+            log.reportOnce(
+                "most pods are gone at once, so \(reconciler.spared.count) stay registered. "
+                    + "If that is no mistake, give --allow-mass-cancel")
+        }
+        lag.expect(reconciler.digest)
+        metrics.update(reconciler, heard: heard)
+        return retry
+    }
+}

@@ -1,0 +1,147 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// Lists and watches the EndpointSlices that have the label. The caller waits.
+struct KubernetesAPI {
+    let address: CallAddress
+    /// The path of the slices, of all namespaces or of one.
+    let path: String
+    /// Read for each request, because tokens rotate.
+    let tokenFile: String?
+    let loop: LoopHandle
+
+    /// A page of full slices takes some 10 MB while it is parsed.
+    private static let pageSize = 50
+    /// The server ends a watch after this, and sends a bookmark just before.
+    private static let watchSeconds = 60
+    private static let callSeconds = watchSeconds + 10
+    private static let valuesMax = 2_000_000
+
+    /// Returns the version to watch from. Throws unless all pages have come.
+    func list(_ visit: (JSONTree) -> Void) throws(CommandFailure) -> String {
+        var next = ""
+        while true {
+            let stream = try get(
+                [("limit", "\(Self.pageSize)"), ("continue", next)], bytesMax: 1 << 25)
+            var body: [UInt8] = []
+            while let lines = try Self.lines(of: stream, within: Duration.minute) {
+                body += lines.joined()
+            }
+            let page = try Self.parse(body)
+            let version = page["metadata"]["resourceVersion"].text
+            // Anything else would pass for an empty list.
+            guard page["kind"].text == "EndpointSliceList", !version.isEmpty else {
+                throw Self.failure("the response is no list of EndpointSlices; check --api")
+            }
+            for item in page["items"].items { visit(item) }
+            next = page["metadata"]["continue"].text
+            if next.isEmpty { return version }
+        }
+    }
+
+    /// One request after the other, each from the version of the last event.
+    struct Watch {
+        fileprivate let api: KubernetesAPI
+        fileprivate var version: String
+        fileprivate var stream: LineStream
+        fileprivate var isSilent = true
+
+        /// Visits the slices that have changed. Returns whether the server was heard, if only by a
+        /// bookmark. After an error only a new list is right.
+        mutating func read(
+            within nanoseconds: Int64, _ visit: (JSONTree, _ isDeleted: Bool) -> Void
+        )
+            throws(CommandFailure) -> Bool
+        {
+            guard let lines = try lines(of: stream, within: nanoseconds) else {
+                // A server is silent about a version from the future, as after a restore of etcd.
+                if isSilent { throw failure("a watch has ended without a bookmark") }
+                (stream, isSilent) = (try api.events(after: version), true)
+                return false
+            }
+            for line in lines {
+                let event = try parse(line)
+                let object = event["object"]
+                switch event["type"].text {
+                case "ADDED", "MODIFIED": visit(object, false)
+                case "DELETED": visit(object, true)
+                case "BOOKMARK": break
+                default:
+                    throw failure("the watch has failed: \(object["message"].text.prefix(400))")
+                }
+                (version, isSilent) = (
+                    object["metadata"]["resourceVersion"].textIfAny ?? version, false
+                )
+            }
+            return !lines.isEmpty
+        }
+    }
+
+    func watch(from version: String) throws(CommandFailure) -> Watch {
+        Watch(api: self, version: version, stream: try events(after: version))
+    }
+
+    private func events(after version: String) throws(CommandFailure) -> LineStream {
+        let query = [
+            ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version),
+            ("timeoutSeconds", "\(Self.watchSeconds)"),
+        ]
+        return try get(query, bytesMax: 1 << 40)
+    }
+
+    private func get(_ query: [(String, String)], bytesMax: Int) throws(CommandFailure)
+        -> LineStream
+    {
+        let query = FormText.join(
+            [("labelSelector", EndpointSlice.label)] + query.filter { !$1.isEmpty })
+        var call = OutgoingCall(
+            .get, "\(path)?\(query)", at: address, timeoutMilliseconds: Self.callSeconds * 1_000,
+            replyBytesMax: bytesMax)
+        call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-importer")]
+        if let token = try token() { call.headers.append(("Authorization", "Bearer \(token)")) }
+        return LineStream(call, on: loop)
+    }
+
+    func token() throws(CommandFailure) -> Substring? {
+        guard let tokenFile else { return nil }
+        let words: [Substring]
+        do {
+            words = try TextFile.read(tokenFile, bytesMax: 65_536).split(
+                whereSeparator: \.isWhitespace)
+        } catch {
+            throw .broken("\(tokenFile): cannot be read: \(error)")
+        }
+        guard words.count == 1, words[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            throw .broken("\(tokenFile): must have one token, and nothing else")
+        }
+        return words[0]
+    }
+
+    private static func lines(of stream: LineStream, within nanoseconds: Int64)
+        throws(CommandFailure) -> [[UInt8]]?
+    {
+        let lines: [[UInt8]]?
+        do { lines = try stream.next(within: nanoseconds) } catch { throw failure("\(error)") }
+        if lines == [] || stream.status == 200 { return lines }
+        var cause = "HTTP status \(stream.status)"
+        if case .success(let status) = Result(catching: { try parse(Array((lines ?? []).joined())) }
+        ) {
+            cause += ": \(status["message"].text.prefix(400))"
+        }
+        throw failure(cause)
+    }
+
+    private static func parse(_ text: [UInt8]) throws(CommandFailure) -> JSONTree {
+        do {
+            return try JSONTree.read(text.span, "the response", valuesMax: valuesMax)
+        } catch {
+            throw failure(error.message)
+        }
+    }
+
+    private static func failure(_ cause: String) -> CommandFailure {
+        .unreachable("the API server: \(cause)")
+    }
+}

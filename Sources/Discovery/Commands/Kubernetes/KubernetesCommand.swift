@@ -1,0 +1,217 @@
+internal import ArgumentParser
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+struct KubernetesCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "kubernetes", abstract: "Import the pods of a Kubernetes cluster.",
+        subcommands: [KubernetesImportCommand.self])
+}
+
+/// `discovery kubernetes import`: the flags of an `Importer`.
+struct KubernetesImportCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Keep the pods of labelled Services registered.",
+        discussion: """
+            Use this command so that pods need not register themselves. The pods of each Service \
+            with the label discovery.app=APPID become permanent instances of that app. Callers \
+            must be able to reach their addresses. The command runs until it is stopped, and the \
+            instances stay then.
+
+            EXAMPLE
+              $ kubectl label service hello discovery.app=demo.hello
+              $ discovery kubernetes import --cluster east --env prod --zone sh001
+
+            \(CommandFailure.exitCodes)
+            """)
+
+    @Option(
+        help: ArgumentHelp(
+            "Name of this Kubernetes cluster, which no other may have.", valueName: "name"))
+    var cluster: String
+
+    @Option(help: ArgumentHelp("Import only this namespace. Default: all.", valueName: "name"))
+    var namespace: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Zone of the pods in a zone of Kubernetes, like us-east-1a=sh001. May be repeated.",
+            valueName: "from=to"))
+    var zoneMap: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Zone of all other pods. Default: the environment variable ZONE, else their zone in \
+            Kubernetes, else "default".
+            """, valueName: "name"))
+    var zone: String?
+
+    @OptionGroup var api: KubernetesOptions
+
+    @Option(help: ArgumentHelp("Address to serve metrics on.", valueName: "host:port"))
+    var metrics: String?
+
+    @Flag(help: "Cancel pods that are gone even if they outnumber those that remain.")
+    var allowMassCancel = false
+
+    @Flag(help: "Cancel all that this --cluster and --namespace have imported, and end.")
+    var prune = false
+
+    @OptionGroup var env: EnvOptions
+
+    @OptionGroup var nodes: NodeOptions
+
+    private var zonePairs: [[String]] {
+        zoneMap.flatMap { $0.split(separator: ",") }.map { pair in
+            pair.split(separator: "=").map {
+                $0.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            }
+        }
+    }
+
+    func validate() throws {
+        // Dots would make the hostnames of two pods equal.
+        for case (let flag, let name?) in [
+            ("--cluster", Optional(cluster)), ("--namespace", namespace),
+        ]
+        where !(1...63).contains(name.count)
+            || !name.allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") })
+        {
+            throw ValidationError(
+                Message.wrong(
+                    flag, JSONTree.text(name).found,
+                    mustBe: "1 to 63 small letters, digits and hyphens."))
+        }
+        guard zonePairs.allSatisfy({ $0.count == 2 && !$0.contains("") }),
+            Set(zonePairs.map(\.first)).count == zonePairs.count
+        else {
+            throw ValidationError("--zone-map must be like us-east-1a=sh001, once for each zone.")
+        }
+        if zone == "" { throw ValidationError("--zone must not be empty.") }
+        try NameArgument.check(
+            [("--env", env.env), ("--zone", zone)] + zonePairs.map { ("--zone-map", $0[1]) })
+    }
+
+    func carryOut() throws(CommandFailure) {
+        Termination.begin()
+        let registry = try nodes.connect()
+        let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
+        let pods = ImportedPods(
+            registry: registry, env: try env.value(at: registry), source: source)
+        if prune { return try cancelAll(pods) }
+        let figures = ImportMetrics(source: source)
+        let group = try startLoop(serving: figures)
+        let naming = PodNaming(
+            cluster: cluster, zones: Dictionary(zonePairs.map { ($0[0], $0[1]) }) { $1 },
+            otherZone: zone ?? Environment["ZONE"])
+        var importer = Importer(
+            api: try api.connect(namespace: namespace, on: group.handles[0]), pods: pods,
+            naming: naming,
+            lag: try LagWatch(pods), metrics: figures,
+            reconciler: Reconciler(allowsMassCancel: allowMassCancel))
+        StandardStream.error.write(line: Message.shown("importing \(source) into env \(pods.env)"))
+        withExtendedLifetime(group) { importer.run() }
+    }
+
+    private func startLoop(serving figures: ImportMetrics) throws(CommandFailure) -> LoopGroup {
+        let place = metrics.flatMap { Endpoint($0) }
+        if let metrics, place == nil {
+            throw .broken(
+                Message.wrong(
+                    "--metrics", JSONTree.text(metrics).found,
+                    mustBe: "an address like 0.0.0.0:7173"))
+        }
+        let listeners = place.map { [ListenerConfiguration(host: $0.host, port: $0.port)] } ?? []
+        var limits = HTTPLimits()
+        limits.connectionsMax = 64
+        do throws(LoopError) {
+            let group = try LoopGroup.start(
+                LoopGroup.makeHandles(count: 1),
+                LoopConfiguration(listeners: listeners, limits: limits)
+            ) {
+                ImportMetrics.Page(figures, on: $0)
+            }
+            if let place {
+                StandardStream.error.write(
+                    line: "metrics on \(Endpoint(host: place.host, port: group.ports[0]))")
+            }
+            return group
+        } catch {
+            throw .broken("\(error)")
+        }
+    }
+
+    private func cancelAll(_ pods: ImportedPods) throws(CommandFailure) {
+        guard let held = try pods.read() else {
+            throw .refused(
+                code: -500, message: "the nodes have just started; try again in a minute")
+        }
+        if held.isEmpty { throw .nothing("env \(pods.env) has no instance of \(pods.source)") }
+        let refusals = try pods.write(held.keys.map { .init(key: $0, pod: nil) }).compactMap(
+            \.refusal)
+        try CommandOutput.write(
+            line: "cancelled \(held.count - refusals.count) of \(held.count) instances")
+        if let (code, message) = refusals.first { throw .refused(code: code, message: message) }
+    }
+}
+
+/// How to reach the API server. A pod needs none of these.
+struct KubernetesOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Address of the API server. Default: that of the pod's own cluster.", valueName: "url"))
+    var api: String?
+
+    @Option(
+        name: .customLong("api-ca"),
+        help: ArgumentHelp("PEM file with the API server's authority.", valueName: "file"))
+    var authority: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "File with a token for the API server. It is read for each request.", valueName: "file")
+    )
+    var apiTokenFile: String?
+
+    private static let account = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+    func connect(namespace: String?, on loop: LoopHandle) throws(CommandFailure) -> KubernetesAPI {
+        let server = try server()
+        // The pod's own token goes to no other server.
+        let own = api == nil ? Self.account : nil
+        var authorities: TrustedAuthorities?
+        do {
+            if server.isSecure {
+                authorities = try TrustedAuthorities(file: authority ?? own.map { "\($0)/ca.crt" })
+            }
+        } catch {
+            throw .broken("--api-ca: \(error)")
+        }
+        let scope = namespace.map { "/namespaces/\($0)" } ?? ""
+        let connected = KubernetesAPI(
+            address: CallAddress(server, authorities),
+            path: "\(server.path)/apis/discovery.k8s.io/v1\(scope)/endpointslices",
+            tokenFile: apiTokenFile ?? own.map { "\($0)/token" }, loop: loop)
+        _ = try connected.token()
+        return connected
+    }
+
+    private func server() throws(CommandFailure) -> Endpoint {
+        if let api {
+            // Without a scheme the token would travel in the clear by accident.
+            guard api.contains("://"), let server = Endpoint(url: api), !server.isWildcard else {
+                throw .broken("--api must be an address like https://10.0.0.1:6443")
+            }
+            return server
+        }
+        guard let host = Environment["KUBERNETES_SERVICE_HOST"],
+            let port = Environment["KUBERNETES_SERVICE_PORT"].flatMap({ UInt16($0) })
+        else { throw .broken("this is no pod: give --api, --api-ca and --api-token-file") }
+        var server = Endpoint(host: host, port: port)
+        server.isSecure = true
+        return server
+    }
+}

@@ -1,0 +1,51 @@
+internal import DiscoveryShared
+internal import Dispatch
+import Glibc
+internal import Synchronization
+
+/// Finds a node that the importer's writes do not reach, because a partition cuts it off from the
+/// node in use. Each node has a thread, so one that hangs delays nothing.
+final class LagWatch: Sendable {
+    private struct State {
+        var expected: UInt64?
+        /// The longest waiting first.
+        var lagging: [Endpoint] = []
+    }
+
+    private static let intervalSeconds: UInt32 = 2
+
+    private let state = Mutex(State())
+
+    /// Runs until the process ends.
+    init(_ pods: ImportedPods) throws(CommandFailure) {
+        for node in pods.registry.nodes where pods.registry.nodes.count > 1 {
+            let there = ImportedPods(
+                registry: try RegistryConnection([node]), env: pods.env, source: pods.source)
+            DispatchQueue(label: "discovery.lag").async { self.follow(node, there) }
+        }
+    }
+
+    func expect(_ digest: UInt64) { state.withLock { $0.expected = digest } }
+
+    func takeLagging() -> Endpoint? {
+        state.withLock { $0.lagging.isEmpty ? nil : $0.lagging.removeFirst() }
+    }
+
+    /// A node that is catching up does not show the same wrong digest twice.
+    private func follow(_ node: Endpoint, _ pods: ImportedPods) {
+        var wrong: UInt64?
+        while true {
+            sleep(Self.intervalSeconds)
+            let digest: UInt64?
+            do { digest = try pods.digest() } catch { digest = nil }
+            state.withLock { state in
+                let last = exchange(&wrong, with: digest == state.expected ? nil : digest)
+                if wrong == nil || wrong != last {
+                    state.lagging.removeAll { $0 == node }
+                } else if !state.lagging.contains(node) {
+                    state.lagging.append(node)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
+internal import DiscoveryWire
+
+/// The instances of one source as their importer has written them, without drains and health. They
+/// come from a catalog, so the caller needs no right to other apps.
+struct ImportedQuery: ResponseEncoder {
+    fileprivate let source: ImportedList.Source
+    fileprivate let isDigestOnly: Bool
+
+    static var route: HTTPRoute {
+        HTTPRoute(
+            "imported", [.get], Imports.path, .query, encoder: BilibiliEncoder.shared(for: .plain)
+        ) {
+            request, _, _ throws(Rejection) in
+            let parameters = Parameters(queryOf: request)
+            let (env, name) = (try parameters.name("env"), try parameters.name("source"))
+            if env.isEmpty || name.isEmpty { throw Rejection("env and source are required") }
+            let query = ImportedQuery(
+                source: .init(env: env, name: name),
+                isDigestOnly: parameters.text("digest_only") == "true")
+            // Any team can put this source on its own instances.
+            var read = Query(.catalog(env: env))
+            read.isOfOwnApps = true
+            return .operation(.query(read), AnyEncoder(query))
+        }
+    }
+
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
+        guard case .catalog(let view) = outcome else {
+            return try BilibiliEncoder.shared(for: .plain).base.encode(outcome, into: &body)
+        }
+        return try body.respond(from: ImportedList.self, source, of: view) {
+            list, body throws(MemoryShortage) in
+            body.bytes.append(#"{"code":0,"message":"0","ttl":1,"data":{"digest":""#)
+            body.bytes += String(list.digest, radix: 16).utf8
+            body.bytes.append(#"","instances":["#)
+            if !isDigestOnly { try list.instances.append(to: &body) }
+            body.bytes.append("]}}")
+            return ResponseHead(status: 200, contentType: ResponseHead.json, code: .outcome(0))
+        }
+    }
+}
+
+private struct ImportedList: MaterializedList {
+    struct Source: ListForm {
+        let env: [UInt8]
+        let name: [UInt8]
+
+        var byteCount: Int { env.count + name.count }
+    }
+
+    private let source: Source
+    var instances = EncodedList<ListedKey>()
+    private(set) var digest: UInt64 = 0
+
+    init(_ source: Source) { self.source = source }
+
+    var byteCount: Int { instances.byteCount }
+
+    mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
+        throws(MemoryShortage)
+    {
+        for change in diff.changes {
+            let (old, new) = (own(change.old), own(change.new))
+            if old == nil, new == nil { continue }
+            for case let instance? in [old, new] {
+                let texts = Self.names(of: instance.key) + instance.content.unpacked.addrs
+                digest ^= Imports.digest(texts, instance.ownStatus)
+            }
+            try instances.set(ListedKey(change.key), to: new.map(Self.json) ?? [], in: memory)
+        }
+    }
+
+    private func own(_ instance: Instance?) -> Instance? {
+        instance?.content.value(for: Imports.sourceKey) == source.name[...] ? instance : nil
+    }
+
+    private static func names(of key: InstanceKey) -> [[UInt8]] {
+        [key.appid, key.zone, key.hostname].map { Array(key.packed[$0.range]) }
+    }
+
+    private static func json(of instance: Instance) -> [UInt8] {
+        let content = instance.content.unpacked
+        var out = Array(#"{"status":\#(instance.ownStatus.rawValue)"#.utf8)
+        for (name, text) in zip(["appid", "zone", "hostname"], names(of: instance.key)) {
+            out += #","\#(name)":"#.utf8
+            out.append(quoted: text.span)
+        }
+        out.append(#","addrs":["#)
+        for (index, address) in content.addrs.enumerated() {
+            if index > 0 { out.append(",") }
+            out.append(quoted: address.span)
+        }
+        out.append(#"],"metadata":"#)
+        out.append(object: content.metadata)
+        out.append("}")
+        return out
+    }
+}

@@ -1,0 +1,14 @@
+package import DiscoveryCore
+
+/// What nodes and importers agree on.
+package enum Imports {
+    package static let path = "/discovery/imported"
+    /// The metadata key that names the importer which an instance belongs to.
+    package static let sourceKey = "discovery.source"
+
+    /// The exclusive or of these tells an importer whether a node has what it has written.
+    /// `texts`: appid, zone, hostname, and each address.
+    package static func digest(_ texts: [[UInt8]], _ status: InstanceStatus) -> UInt64 {
+        texts.reduce(UInt64(status.rawValue)) { ByteHash.join($0, ByteHash.common.wide($1.span)) }
+    }
+}

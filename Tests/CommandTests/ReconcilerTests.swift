@@ -1,0 +1,179 @@
+import DiscoveryCore
+import DiscoveryWire
+import TestSupport
+import Testing
+
+@testable import DiscoveryCommands
+
+/// A reconciler, and a registry that takes all its writes.
+private final class Rig {
+    var registry: [Pod.Key: Pod] = [:]
+    var reconciler = Reconciler(allowsMassCancel: false)
+    private var now: Int64 = 0
+
+    static func slice(_ text: String) throws -> EndpointSlice {
+        EndpointSlice(try JSONTree.read(text.utf8.span, "a slice"), PodNaming(cluster: "east"))
+    }
+
+    func apply(_ texts: String...) throws {
+        for text in texts { reconciler.apply(try Self.slice(text), at: now) }
+    }
+
+    func list(_ texts: [String]) throws {
+        reconciler.endRound()
+        reconciler.beginRound(from: registry)
+        for text in texts { try apply(text) }
+        reconciler.finishList(at: now)
+    }
+
+    /// Returns the number of writes.
+    @discardableResult
+    func write(after time: Int64 = Reconciler.grace) -> Int {
+        now += time
+        let writes = reconciler.takeWrites(at: now)
+        for write in writes {
+            registry[write.key] = write.pod
+            reconciler.note(write, isDone: true)
+        }
+        return writes.count
+    }
+}
+
+struct ReconcilerTests {
+    private typealias Text = SliceText
+    private let rig = Rig()
+
+    private func slice(_ numbers: Range<Int>, _ conditions: String = "", name: String = "s")
+        -> String
+    {
+        Text.slice(name, numbers.map { Text.pod("p\($0)", "10.0.0.\($0)", conditions) })
+    }
+
+    @Test(arguments: [
+        ("", true), (#""ready":false"#, false), (#""ready":true,"serving":true"#, true),
+        (SliceText.terminating, false), (#""ready":true,"serving":false"#, false),
+    ])
+    func `a pod is up if it serves and is not terminating`(conditions: String, isUp: Bool) throws {
+        #expect(try Rig.slice(slice(0..<1, conditions)).members.map(\.member.isUp) == [isUp])
+    }
+
+    @Test func `both families and all ports make one instance`() throws {
+        let ports = """
+            [{"name":"admin","port":70},{"name":"web","port":80,"appProtocol":"http"},
+            {"name":"all"},
+            {"name":"","port":53,"protocol":"UDP"},{"port":90,"appProtocol":"kubernetes.io/h2c"}]
+            """
+        try rig.apply(
+            Text.slice("six", [Text.pod("a", "fd00::1")]),
+            Text.slice("four", [Text.pod("a")], ports: ports),
+            Text.slice("old", [Text.pod("a", "10.0.0.9", Text.terminating)]))
+        #expect(rig.write() == 1)
+        let pod = try #require(
+            rig.registry[.init(app: "demo.app", zone: "east-a", hostname: "a.shop.east.k8s")])
+        #expect(
+            pod.addresses == [
+                "http://10.0.0.1:80", "udp://10.0.0.1:53", "admin://10.0.0.1:70",
+                "h2c://10.0.0.1:90",
+                "http://[fd00::1]:80",
+            ])
+        #expect(
+            pod.namedPorts.map { "\($0.key)=\($0.number)" } == [
+                "port.admin=70", "port.http=80", "port.web=80",
+            ])
+    }
+
+    @Test func `zones are mapped, and the longest names stay apart`() {
+        var naming = PodNaming(cluster: "east", zones: ["a": "sh001"])
+        #expect(["a", "b", ""].map(naming.zone) == ["sh001", "b", "default"])
+        naming.otherZone = "sh002"
+        #expect(["a", "b", ""].map(naming.zone) == ["sh001", "sh002", "sh002"])
+        let names = ["1", "2"].map {
+            naming.hostname(of: String(repeating: "p", count: 252) + $0, in: "n")
+        }
+        #expect(names[0] != names[1] && names[0].count <= 255)
+    }
+
+    @Test(arguments: [true, false])
+    func `a pod that moves to another slice is not cancelled`(isWatchCut: Bool) throws {
+        try rig.list([slice(0..<3)])
+        rig.write()
+        try rig.apply(slice(0..<2))
+        if isWatchCut { rig.reconciler.finishWatch() }
+        #expect(rig.write(after: Reconciler.grace - 1) == 0)
+        try rig.apply(slice(2..<3, name: "other"))
+        #expect(rig.write() == 0 && rig.registry.count == 3)
+    }
+
+    @Test func `labels that are lost one by one count together`() throws {
+        try rig.list((0..<20).map { slice($0..<$0 + 1, name: "s\($0)") })
+        for number in 0..<20 {
+            rig.write()
+            try rig.apply(slice(0..<0, name: "s\(number)"))
+        }
+        #expect(rig.write() == 0 && rig.registry.count == 10)
+    }
+
+    @Test func `a few pods may go during an outage of the API server`() throws {
+        try rig.list([slice(0..<3)])
+        rig.write()
+        try rig.list([slice(0..<1)])
+        #expect(rig.write() == 2)
+    }
+
+    /// The writes at the first node are newer, and would win at the healing.
+    @Test func `a node behind a partition is written to although it is right by chance`() throws {
+        try rig.list([slice(0..<3)])
+        rig.write()
+        let otherSide = rig.registry
+        try rig.apply(slice(1..<4))
+        #expect(rig.write() == 2)
+        rig.registry = otherSide
+        try rig.list([slice(0..<3)])
+        #expect(rig.write() == 2 && rig.registry == otherSide)
+    }
+
+    @Test func `most pods do not go at once, unless they were out or are replaced`() throws {
+        try rig.list([slice(0..<30)])
+        rig.write()
+        try rig.apply(slice(0..<14))
+        #expect(rig.write() == 0 && rig.reconciler.spared.count == 16)
+        try rig.apply(slice(0..<13))
+        #expect(rig.write() == 1)
+        try rig.list([])
+        #expect(rig.write() == 0 && rig.reconciler.spared.count == 29)
+        try rig.list([slice(100..<130)])
+        #expect(rig.write() == 59)
+        try rig.apply(slice(100..<130, Text.terminating), slice(0..<0))
+        #expect(rig.write() == 30 && rig.registry.isEmpty)
+    }
+
+    @Test func `after any events and lists the registry has what a new importer would write`()
+        throws
+    {
+        let seed = Seed("IMPORT_SEED")
+        var (random, slices) = (seed.generator, [Int: String]())
+        rig.reconciler = Reconciler(allowsMassCancel: true)
+        for _ in 0..<300 {
+            let number = Int(random.next() % 4)
+            let pods = (0..<random.next() % 5).map { _ in
+                Text.pod(
+                    "p\(random.next() % 6)", "10.0.0.\(random.next() % 2)",
+                    random.next() % 3 == 0 ? Text.terminating : "")
+            }
+            let text = Text.slice("s\(number)", pods, app: "app\(random.next() % 2)")
+            slices[number] = text
+            if random.next() % 5 == 0 {
+                try rig.list(Array(slices.values))
+            } else {
+                try rig.apply(text)
+            }
+            if random.next() % 3 == 0 { continue }
+            let fresh = Rig()
+            try fresh.list(Array(slices.values))
+            for each in [rig, fresh] { each.write() }
+            #expect(
+                rig.registry == fresh.registry && rig.reconciler.digest == fresh.reconciler.digest,
+                "\(seed)")
+        }
+    }
+}

@@ -1,0 +1,24 @@
+"""config/monitoring/alerts.yml, judged by Prometheus's own rule engine."""
+import subprocess
+
+import pytest
+import yaml
+
+from support import ROOT
+
+
+@pytest.mark.parametrize("alert, series, values, fires", [
+    ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "1+0x20", True),
+    ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "0+0x20", False),
+    ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "60+0x20", False),
+    ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "0+60x20", True),
+    ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "30 30", True)])
+def test_an_alert_after_a_quarter_of_an_hour(tmp_path, alert, series, values, fires):
+    (tmp_path / "test.yml").write_text(yaml.safe_dump({
+        "rule_files": [str(ROOT / "config/monitoring/alerts.yml")],
+        "tests": [{
+            "interval": "1m", "input_series": [{"series": series, "values": values}],
+            "promql_expr_test": [{
+                "expr": f'count(ALERTS{{alertstate="firing", alertname="{alert}"}})',
+                "eval_time": "15m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}]}]}))
+    subprocess.run(["promtool", "test", "rules", tmp_path / "test.yml"], check=True)

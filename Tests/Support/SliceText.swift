@@ -1,0 +1,22 @@
+/// EndpointSlices as an API server writes them.
+package enum SliceText {
+    package static let terminating = #""ready":false,"serving":true,"terminating":true"#
+
+    package static func pod(
+        _ name: String, _ ip: String = "10.0.0.1", _ conditions: String = #""ready":true"#,
+        zone: String = "east-a"
+    ) -> String {
+        #"{"addresses":["\#(ip)"],"conditions":{\#(conditions)},"zone":"\#(zone)","#
+            + #""targetRef":{"kind":"Pod","name":"\#(name)"}}"#
+    }
+
+    package static func slice(
+        _ name: String, _ pods: [String], app: String = "demo.app",
+        ports: String = #"[{"name":"http","port":80,"protocol":"TCP"}]"#
+    ) -> String {
+        let endpoints = pods.isEmpty ? "null" : "[\(pods.joined(separator: ","))]"
+        return #"{"metadata":{"name":"\#(name)","namespace":"shop","resourceVersion":"8","#
+            + #""labels":{"discovery.app":"\#(app)","kubernetes.io/service-name":"web"}},"#
+            + #""endpoints":\#(endpoints),"ports":\#(ports)}"#
+    }
+}
