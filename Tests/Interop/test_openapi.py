@@ -89,7 +89,7 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     api.schema.validate()
     source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
     routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
-    assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
+    assert set(api.file["paths"]) == {f"/discovery/{route}" for route in [*routes, "imported"]}
 
 
 def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
