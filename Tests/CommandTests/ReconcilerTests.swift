@@ -5,10 +5,11 @@ import Testing
 
 @testable import DiscoveryCommands
 
-/// A reconciler, and a registry that takes all its writes.
+/// A reconciler, and a registry that refuses only pods with too many addresses.
 private final class Rig {
     var registry: [Pod.Key: Pod] = [:]
     var reconciler = Reconciler(allowsMassCancel: false)
+    var addressesMax = 64
     private var now: Int64 = 0
 
     static func slice(_ text: String) throws -> EndpointSlice {
@@ -19,9 +20,9 @@ private final class Rig {
         for text in texts { reconciler.apply(try Self.slice(text), at: now) }
     }
 
-    func list(_ texts: [String]) throws {
+    func list(_ texts: [String], nodeGivesLists: Bool = true) throws {
         reconciler.endRound()
-        reconciler.beginRound(from: registry)
+        reconciler.beginRound(from: nodeGivesLists ? registry : nil)
         for text in texts { try apply(text) }
         reconciler.finishList(at: now)
     }
@@ -31,12 +32,18 @@ private final class Rig {
     func write(after time: Int64 = Reconciler.grace) -> Int {
         now += time
         let writes = reconciler.takeWrites(at: now)
-        for write in writes {
-            registry[write.key] = write.pod
-            reconciler.note(write, isDone: true)
+        for first in writes {
+            var next = Optional(first)
+            while let write = next {
+                let isDone = write.pod?.addresses.count ?? 0 <= addressesMax
+                if isDone { registry[write.key] = write.pod }
+                next = reconciler.note(write, isDone: isDone)
+            }
         }
         return writes.count
     }
+
+    func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
 }
 
 struct ReconcilerTests {
@@ -47,6 +54,18 @@ struct ReconcilerTests {
         -> String
     {
         Text.slice(name, numbers.map { Text.pod("p\($0)", "10.0.0.\($0)", conditions) })
+    }
+
+    private func service(_ app: String, _ count: Int) -> String {
+        Text.slice(app, (0..<count).map { Text.pod("p\($0)") }, app: app)
+    }
+
+    /// Leaves 30 pods of the app a spared, and 20 of b alive.
+    private func spareOneApp() throws {
+        try rig.list([service("a", 30), service("b", 20)])
+        rig.write()
+        try rig.apply(service("a", 0))
+        try #require(rig.write() == 0 && rig.reconciler.spared.count == 30)
     }
 
     @Test(arguments: [
@@ -145,6 +164,79 @@ struct ReconcilerTests {
         #expect(rig.write() == 59)
         try rig.apply(slice(100..<130, Text.terminating), slice(0..<0))
         #expect(rig.write() == 30 && rig.registry.isEmpty)
+    }
+
+    @Test func `a node that gives no lists is sent every pod, and no cancel by comparison`() throws
+    {
+        try spareOneApp()
+        try rig.list([service("b", 19)], nodeGivesLists: false)
+        #expect(rig.write() == 19 && rig.registry.count == 50 && rig.reconciler.spared.count == 30)
+        try rig.apply(service("b", 18))
+        #expect(rig.write() == 1)
+        try rig.list([service("b", 18)])
+        #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 18)
+    }
+
+    @Test func `the first comparison is distrusted, also after a round without lists`() throws {
+        try rig.list([service("a", 3)])
+        rig.write()
+        rig.reconciler = Reconciler(allowsMassCancel: false)
+        for nodeGivesLists in [false, true] {
+            try rig.list([], nodeGivesLists: nodeGivesLists)
+            #expect(rig.write() == 0)
+        }
+    }
+
+    /// The cancels would reach the nodes that still have the pods.
+    @Test(arguments: [true, false])
+    func `a node that has lost its pods lets no mass cancel through`(wereSpared: Bool) throws {
+        try rig.list([service("a", 30), service("b", 20)])
+        rig.write()
+        if wereSpared { try rig.apply(service("a", 0)) }
+        rig.write()
+        rig.registry = [:]
+        try rig.list([service("b", 20)])
+        #expect(rig.write() == 20 && rig.reconciler.spared.isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    func `spared pods keep no dead pod of another app`(isRestarted: Bool) throws {
+        try spareOneApp()
+        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
+        try rig.list([service("b", 19)])
+        #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 19)
+    }
+
+    @Test func `spared pods stay when another app grows`() throws {
+        try spareOneApp()
+        try rig.list([service("b", 40)])
+        #expect(rig.write() == 20 && rig.count(of: "a") == 30)
+    }
+
+    @Test func `a pod whose update is refused follows its status with the old addresses`() throws {
+        rig.addressesMax = 2
+        try rig.list([Text.slice("s", [Text.pod("a")], ports: Text.ports(2))])
+        rig.write()
+        let addresses = try #require(rig.registry.values.first).addresses
+        let steps: [(String, InstanceStatus)] = [
+            (Text.pod("a"), .up), (Text.pod("a", "10.0.0.1", Text.terminating), .waiting),
+            (Text.pod("a"), .up), (Text.pod("a", "10.0.0.2"), .waiting),
+        ]
+        for (text, status) in steps {
+            try rig.apply(Text.slice("s", [text], ports: Text.ports(3)))
+            rig.write()
+            let (key, pod) = try #require(rig.registry.first)
+            #expect(pod.status == status && pod.addresses == addresses)
+            #expect(rig.reconciler.refused == [key] && rig.reconciler.digest == pod.digest(as: key))
+        }
+    }
+
+    @Test func `a pod keeps the 32 best ports of a slice`() throws {
+        let ports = String(Text.ports(100).dropLast()) + #",{"name":"http","port":8080}]"#
+        let slice = try Rig.slice(Text.slice("s", [Text.pod("a")], ports: ports))
+        let kept = try #require(slice.members.first).member.ports.map { Int($0.number) }
+        #expect(kept == [8080] + Array(1...31))
+        #expect(slice.problem == "Service shop/web: only 32 of its ports are imported")
     }
 
     @Test func `after any events and lists the registry has what a new importer would write`()

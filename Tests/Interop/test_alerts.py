@@ -14,10 +14,22 @@ from support import ROOT
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "0+60x20", True),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "30 30", True)])
 def test_an_alert_after_a_quarter_of_an_hour(tmp_path, alert, series, values, fires):
+    judge(tmp_path, alert, {series: values}, fires)
+
+
+@pytest.mark.parametrize("spared, refused", [(0, 0), (3, 0), (0, 3)])
+def test_spared_or_refused_pods_make_an_import_incomplete(tmp_path, spared, refused):
+    judge(tmp_path, "DiscoveryImportIncomplete", {
+        'discovery_import_pods_spared{source="a"}': f"{spared}+0x20",
+        'discovery_import_pods_refused{source="a"}': f"{refused}+0x20"}, spared + refused > 0)
+
+
+def judge(tmp_path, alert, series, fires):
     (tmp_path / "test.yml").write_text(yaml.safe_dump({
         "rule_files": [str(ROOT / "config/monitoring/alerts.yml")],
         "tests": [{
-            "interval": "1m", "input_series": [{"series": series, "values": values}],
+            "interval": "1m",
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
             "promql_expr_test": [{
                 "expr": f'count(ALERTS{{alertstate="firing", alertname="{alert}"}})',
                 "eval_time": "15m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}]}]}))

@@ -10,6 +10,12 @@ package enum SliceText {
             + #""targetRef":{"kind":"Pod","name":"\#(name)"}}"#
     }
 
+    /// Ports numbered from 1, the highest first.
+    package static func ports(_ count: Int) -> String {
+        let items = (1...count).reversed().map { #"{"name":"rtp-\#($0)","port":\#($0)}"# }
+        return "[\(items.joined(separator: ","))]"
+    }
+
     package static func slice(
         _ name: String, _ pods: [String], app: String = "demo.app",
         ports: String = #"[{"name":"http","port":80,"protocol":"TCP"}]"#

@@ -167,6 +167,80 @@ extension SideBySideTests {
             stop(importer)
         }
 
+        @Test func `a protected node is not taken for an empty one`() throws {
+            let port = try ReservedPort()
+            let first = try NodeProcess(flags: ["--listen", port.address])
+            api.put("many", (0..<12).map { SliceText.pod("m\($0)") }, app: "many")
+            let importer = try start(first)
+            #expect(try importer.shows("pods", 15...15))
+            api.delete("many")
+            #expect(try importer.shows("pods_spared", 12...12))
+            _ = first.stop(SIGKILL)
+            let node = try NodeProcess("enableprotect = true\n", flags: ["--listen", port.address])
+            #expect(try eventually(within: 30) { try node.count(of: "register") >= 3 })
+            // The next comparison of digests comes after the cancels would have been due.
+            let reads = try node.count(of: "imported")
+            #expect(try eventually(within: 30) { try node.count(of: "imported") > reads })
+            #expect(try node.count(of: "cancel") == 0 && importer.shows("pods_spared", 12...12))
+            stop(importer)
+        }
+
+        @Test func `a pod that is too large stops nothing while a node is dead`() throws {
+            let (node, dead) = (try NodeProcess("limits.body_bytes_max = 1024"), try ReservedPort())
+            api.put("big", pods("x"), ports: 32)
+            let importer = try start(node, "--server", "127.0.0.1:\(node.port),\(dead.address)")
+            #expect(try importer.shows("pods_refused", 1...1) && node.lists("a", "b", "c"))
+            api.delete("two")
+            #expect(try node.lists("a", "b"))
+            stop(importer)
+            withExtendedLifetime(dead) {}
+        }
+
+        @Test func `a pod that terminates goes out although its update is refused`() throws {
+            let node = try NodeProcess("registry.addrs_max = 2")
+            api.put("two", pods("c"), ports: 2)
+            let importer = try start(node)
+            #expect(try node.lists("a", "b", "c"))
+            api.put("two", [SliceText.pod("c", "10.0.0.1", SliceText.terminating)], ports: 3)
+            #expect(try node.lists("a", "b") && importer.shows("pods_refused", 1...1))
+            stop(importer)
+        }
+
+        @Test func `a schedule shares the requests among pods`() throws {
+            let node = try NodeProcess()
+            api.put("two", [SliceText.pod("c", zone: "east-b")])
+            let importer = try start(node)
+            #expect(try node.lists("a", "b", "c"))
+            let rule = "env=dev&appid=demo.app&callers=sh001&shares=sh001=1,sh002=3&reason=x"
+            #expect(try node.post("/discovery/schedule", rule).code == 0)
+            let reply = try node.get("/discovery/balance?env=dev&appid=demo.app&zone=sh001")
+            var shares: [String: Int] = [:]
+            for row in try reply.json["data"]["instances"].list {
+                let (zone, weight) = (try row["zone"].string, try row["weight"].int)
+                shares[zone, default: 0] += Int(weight)
+            }
+            let own = try #require(shares["sh001"])
+            #expect(shares["sh002"] == 3 * own, "\(reply.text)")
+            stop(importer)
+        }
+
+        @Test func `an importer of one namespace asks for no other, and prunes only its own`()
+            throws
+        {
+            let node = try NodeProcess()
+            let foreign = [("metadata", #"{"discovery.source":"kubernetes/east/pay"}"#)]
+            #expect(try node.register("pay", foreign).code == 0)
+            let importer = try start(node, "--namespace", "shop", "--allow-mass-cancel")
+            #expect(try node.lists("a", "b", "c", "pay") && eventually { api.requests.count == 3 })
+            let path = "GET /apis/discovery.k8s.io/v1/namespaces/shop/endpointslices?"
+            #expect(api.requests.allSatisfy { $0.hasPrefix(path) })
+            stop(importer)
+            let prune = Self.command + ["--prune"]
+            #expect(try ClientCommandTests.run(prune, node).code == 1)
+            #expect(try ClientCommandTests.run(prune + ["--namespace", "shop"], node).code == 0)
+            #expect(try node.hostnames() == ["pay"])
+        }
+
         @Test func `a wrong label and a foreign app are reported once, and stop nothing else`()
             throws
         {

@@ -50,8 +50,10 @@ final class APIServer {
 
     var requests: [String] { shared.state.withLock { $0.requests } }
 
-    func put(_ name: String, _ pods: [String], app: String = "demo.app") {
-        let text = SliceText.slice(name, pods, app: app)
+    func put(_ name: String, _ pods: [String], app: String = "demo.app", ports: Int? = nil) {
+        let text =
+            ports.map { SliceText.slice(name, pods, app: app, ports: SliceText.ports($0)) }
+            ?? SliceText.slice(name, pods, app: app)
         shared.state.withLock {
             $0.slices[name] = text
             $0.events.append(#"{"type":"MODIFIED","object":\#(text)}"#)

@@ -45,11 +45,14 @@ struct EndpointSlice {
     }
 
     static let label = "discovery.app"
+    /// Memory grows with pods times ports. In two IP families, this many ports fill the default of
+    /// `registry.addrs_max`.
+    static let portsMax = 32
 
     /// With the namespace.
     let name: String
     var members: [(key: Pod.Key, member: Member)] = []
-    /// Why the Service is not imported.
+    /// Why the Service is not imported, or only in part.
     private(set) var problem: String?
 
     init(_ object: JSONTree, _ naming: PodNaming) {
@@ -57,10 +60,14 @@ struct EndpointSlice {
         let (namespace, labels) = (metadata["namespace"].text, metadata["labels"])
         name = "\(namespace)/\(metadata["name"].text)"
         let service = labels["kubernetes.io/service-name"].textIfAny.map { "\(namespace)/\($0)" }
-        let (app, ports) = (labels[Self.label].text, object["ports"].items.compactMap(Port.init))
+        let (app, all) = (labels[Self.label].text, object["ports"].items.compactMap(Port.init))
+        let ports = Array(all.sorted().prefix(Self.portsMax))
         if let cause = Self.obstacle(to: object, app: app, hasPort: !ports.isEmpty) {
             problem = "Service \(service ?? name) is not imported: \(cause)"
             return
+        }
+        if all.count > ports.count {
+            problem = "Service \(service ?? name): only \(ports.count) of its ports are imported"
         }
         for endpoint in endpoints {
             // Kubernetes gives further addresses no meaning.

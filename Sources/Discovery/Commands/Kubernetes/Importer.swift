@@ -38,9 +38,8 @@ struct Importer {
 
     private mutating func round() throws(CommandFailure) {
         defer { reconciler.endRound() }
-        // A node that gives no lists yet still takes registers, and is sent every pod.
-        let givesLists = try pods.digest() != nil
-        reconciler.beginRound(from: givesLists ? try pods.read() ?? [:] : [:])
+        // The digest has the shorter time-out, so it finds a node that responds.
+        reconciler.beginRound(from: try pods.digest() == nil ? nil : try pods.read())
         let began = now
         let version = try api.list { apply($0, isDeleted: false) }
         reconciler.finishList(at: now)
@@ -53,8 +52,9 @@ struct Importer {
             if end <= now { return }
             if nextCheck <= now {
                 if let node = lag.takeLagging() { pods.registry.prefer(node) }
-                let digest = try pods.digest()
-                guard digest == reconciler.digest || digest == nil && !givesLists else { return }
+                // A node that begins to give lists ends the round too, so that they are compared.
+                let expected = reconciler.knowsRegistry ? reconciler.digest : nil
+                guard try pods.digest() == expected else { return }
                 nextCheck = now + Self.checkInterval
                 noteProgress()
             }
@@ -84,12 +84,15 @@ struct Importer {
     /// Returns after how long a new round is to repeat the refused writes; nil if there are none.
     private mutating func write(heard: Int64) throws(CommandFailure) -> Int64? {
         var retry: Int64?
-        for (write, refusal) in try pods.write(reconciler.takeWrites(at: now)) {
-            reconciler.note(write, isDone: refusal == nil)
-            guard let (code, message) = refusal else { continue }
-            log.reportOnce(
-                "\(write.key.app): \(CommandFailure.refused(code: code, message: message))")
-            retry = min(retry ?? .max, code <= -500 ? Self.checkInterval : Duration.minute)
+        var writes = reconciler.takeWrites(at: now)
+        while !writes.isEmpty {
+            for (write, refusal) in try pods.write(exchange(&writes, with: [])) {
+                if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
+                guard let (code, message) = refusal else { continue }
+                log.reportOnce(
+                    "\(write.key.app): \(CommandFailure.refused(code: code, message: message))")
+                retry = min(retry ?? .max, code <= -500 ? Self.checkInterval : Duration.minute)
+            }
         }
         if !reconciler.spared.isEmpty {
             log.reportOnce(

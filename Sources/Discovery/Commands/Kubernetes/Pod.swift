@@ -18,7 +18,7 @@ struct Pod: Equatable {
         let number: String
     }
 
-    let status: InstanceStatus
+    private(set) var status: InstanceStatus
     let addresses: [String]
     /// Sorted by key.
     let namedPorts: [NamedPort]
@@ -47,6 +47,13 @@ struct Pod: Equatable {
         addresses = instance["addrs"].items.map(\.text)
         namedPorts = instance["metadata"].members.filter { $0.name.hasPrefix(NamedPort.prefix) }
             .map { NamedPort(key: $0.name, number: $0.value.text) }
+    }
+
+    /// This pod with the status of `newer`. It is not up if its first address is gone.
+    func withStatus(of newer: Pod) -> Pod {
+        var pod = self
+        pod.status = addresses.first.map(newer.addresses.contains) == true ? newer.status : .waiting
+        return pod
     }
 
     func digest(as key: Key) -> UInt64 {

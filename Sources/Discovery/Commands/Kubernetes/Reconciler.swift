@@ -31,7 +31,14 @@ struct Reconciler {
     /// Another node may hold a later write of these, which would win at a healing. So they
     /// are written even if the node in use is right.
     private var disputed: Set<Pod.Key> = []
+    /// The disputed pods that were up at the node used before. A node that has lost them does not
+    /// exempt them from the guard.
+    private var upElsewhere: Set<Pod.Key> = []
     private var hasListed = false
+    /// Whether a list has been compared with that of a node.
+    private var hasCompared = false
+    /// False in a round whose node gives no lists. `registered` is then what was last known.
+    private(set) var knowsRegistry = false
     /// The digest of `registered`; see `Imports.digest`.
     private(set) var digest: UInt64 = 0
     /// The pods that stay registered because too many have gone at once.
@@ -47,11 +54,15 @@ struct Reconciler {
     /// Forgets all slices, so that only a new list can lead to a write.
     mutating func endRound() { (slices, members, changed, departures) = ([:], [:], [], [:]) }
 
-    /// `held`: what the node in use has now.
-    mutating func beginRound(from held: [Pod.Key: Pod]) {
+    /// `held`: what the node in use has now. Nil if it gives no lists: it may have everything or
+    /// nothing, so it is sent every pod, and only events lead to cancels.
+    mutating func beginRound(from held: [Pod.Key: Pod]?) {
+        knowsRegistry = held != nil
+        guard let held else { return disputed.formUnion(registered.keys) }
         for key in [registered.keys, held.keys].joined()
         where hasListed && registered[key] != held[key] {
             disputed.insert(key)
+            if registered[key]?.status == .up { upElsewhere.insert(key) }
         }
         (registered, digest) = (held, held.reduce(0) { $0 ^ $1.value.digest(as: $1.key) })
     }
@@ -78,13 +89,19 @@ struct Reconciler {
 
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
+        (hasListed, refused) = (true, [])
+        guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
-            departures[key] = Departure(
-                due: now + Self.grace, wasUp: registered[key]?.status == .up, isByEvent: false)
+            let wasUp = registered[key]?.status == .up || upElsewhere.contains(key)
+            departures[key] = Departure(due: now + Self.grace, wasUp: wasUp, isByEvent: false)
         }
-        let isUnproven = !hasListed || !spared.isEmpty
-        (hasListed, spared, refused) = (true, [], [])
-        spareIfMostAreGone(isUnproven: isUnproven, at: now)
+        // Pods that are spared already are judged apart, or every later departure would join them.
+        let earlier = exchange(&spared, with: []).intersection(guardedDepartures)
+        cancelGuard?.expire(at: now)
+        spareAppsThatLoseMost(of: Array(earlier))
+        let new = guardedDepartures.filter { !earlier.contains($0) }
+        spareIfMostAreGone(new, isUnproven: !hasCompared)
+        hasCompared = true
     }
 
     /// Called when no more events will come. A live pod that left by an event waits for the next
@@ -100,12 +117,15 @@ struct Reconciler {
             members[key].map { Write(key: key, pod: Pod(merging: $0)) }
         }
         if nextDue ?? .max <= now {
-            spareIfMostAreGone(isUnproven: false, at: now)
+            cancelGuard?.expire(at: now)
+            // `finishList` has judged the other departures.
+            let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
+            spareIfMostAreGone(byEvent, isUnproven: false)
             for (key, departure) in departures where departure.due <= now {
                 departures[key] = nil
                 writes.append(Write(key: key, pod: nil))
                 if departure.wasUp, departure.isByEvent, registered[key] != nil {
-                    cancelGuard?.noteCancel(at: now)
+                    cancelGuard?.noteCancel(of: key.app, at: now)
                 }
             }
         }
@@ -115,26 +135,54 @@ struct Reconciler {
         return writes
     }
 
-    private mutating func spareIfMostAreGone(isUnproven: Bool, at now: Int64) {
-        let gone = departures.filter { $1.wasUp && registered[$0] != nil }.keys
-        let left = members.count - refused.count
-        guard
-            cancelGuard?.refuses(gone.count, leaving: left, isUnproven: isUnproven, at: now) == true
-        else { return }
-        for key in gone { departures[key] = nil }
-        spared.formUnion(gone)
+    /// The departures whose cancel would take a pod out of traffic.
+    private var guardedDepartures: [Pod.Key] {
+        departures.compactMap { key, departure in
+            departure.wasUp && (registered[key] != nil || upElsewhere.contains(key)) ? key : nil
+        }
     }
 
-    mutating func note(_ write: Write, isDone: Bool) {
-        disputed.remove(write.key)
+    private mutating func spareIfMostAreGone(_ gone: [Pod.Key], isUnproven: Bool) {
+        let left = members.count - refused.count
+        if cancelGuard?.refuses(gone.count, leaving: left, isUnproven: isUnproven) == true {
+            spareAppsThatLoseMost(of: gone)
+        }
+    }
+
+    /// An app that keeps at least half of its pods has no part in a mass cancel.
+    private mutating func spareAppsThatLoseMost(of gone: [Pod.Key]) {
+        guard !gone.isEmpty, var netLosses = cancelGuard?.cancelsByApp else { return }
+        for key in gone { netLosses[key.app, default: 0] += 1 }
+        for key in members.keys where !refused.contains(key) { netLosses[key.app]? -= 1 }
+        for key in gone where netLosses[key.app, default: 0] > 0 {
+            departures[key] = nil
+            // A pod that the node lacks is judged anew if a healing brings it back.
+            if registered[key] == nil { settle(key) } else { spared.insert(key) }
+        }
+    }
+
+    private mutating func settle(_ key: Pod.Key) {
+        disputed.remove(key)
+        upElsewhere.remove(key)
+    }
+
+    /// Returns the write that is to follow a refused update: the new status with the registered
+    /// addresses. Without it a pod that is not ready would stay up.
+    mutating func note(_ write: Write, isDone: Bool) -> Write? {
+        settle(write.key)
         guard isDone else {
             refused.insert(write.key)
-            return
+            guard let wanted = write.pod, let old = registered[write.key] else { return nil }
+            let fallback = old.withStatus(of: wanted)
+            if fallback == old || fallback == wanted { return nil }
+            disputed.insert(write.key)
+            return Write(key: write.key, pod: fallback)
         }
         for case let pod? in [registered[write.key], write.pod] {
             digest ^= pod.digest(as: write.key)
         }
         registered[write.key] = write.pod
+        return nil
     }
 }
 
@@ -145,15 +193,17 @@ private struct MassCancelGuard {
     /// Labels are lost one Service after the other.
     private static let window = Duration.minute
 
-    /// The times of the cancels in the window.
-    private var recent: ArraySlice<Int64> = []
+    /// The cancels in the window.
+    private var recent: ArraySlice<(app: String, time: Int64)> = []
 
-    mutating func noteCancel(at now: Int64) { recent.append(now) }
+    var cancelsByApp: [String: Int] { recent.reduce(into: [:]) { $0[$1.app, default: 0] += 1 } }
+
+    mutating func noteCancel(of app: String, at now: Int64) { recent.append((app, now)) }
+
+    mutating func expire(at now: Int64) { recent = recent.drop { $0.time < now - Self.window } }
 
     /// `isUnproven`: the list may be of the wrong cluster, so small numbers count too.
-    mutating func refuses(_ count: Int, leaving left: Int, isUnproven: Bool, at now: Int64) -> Bool
-    {
-        recent = recent.drop { $0 < now - Self.window }
-        return count + recent.count > left && (isUnproven || count + recent.count >= Self.countMin)
+    func refuses(_ count: Int, leaving left: Int, isUnproven: Bool) -> Bool {
+        count + recent.count > left && (isUnproven || count + recent.count >= Self.countMin)
     }
 }

@@ -26,6 +26,8 @@ final class RegistryConnection: Sendable {
     private let authorities: TrustedAuthorities?
     /// Enough for an answer about some three million instances.
     private static let replyBytesMax = 1 << 30
+    /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
+    private static let tooLarge = [413, 414, 431]
 
     /// `nodes`: the nodes that `get` and `post` ask. `page` needs none.
     init(_ nodes: [Endpoint]) throws(CommandFailure) {
@@ -125,8 +127,11 @@ final class RegistryConnection: Sendable {
                 if Failover<Endpoint>.isFinal(code: answer.code) { return answer }
                 refusal = answer
             } catch {
-                // The refusal may come from a proxy without a node behind it, so the next node is
-                // asked.
+                if case .refused(let status, _) = error, Self.tooLarge.contains(status) {
+                    throw error
+                }
+                // Another refusal may come from a proxy without a node behind it, so the next node
+                // is asked.
                 if case .refused = error { refusedByHTTP.append(error) }
                 failures.append("\(node): \(error)")
             }
@@ -137,7 +142,7 @@ final class RegistryConnection: Sendable {
         throw .unreachable(failures.joined(separator: "\n"))
     }
 
-    /// A page of text at the admin address of a node.
+    /// A page of text at the admin port of a node.
     func page(
         _ path: String, at address: Endpoint, method: Method = .get
     ) throws(CommandFailure) -> String {
@@ -145,7 +150,7 @@ final class RegistryConnection: Sendable {
         return String(decoding: body, as: UTF8.self)
     }
 
-    /// The body of a response at the admin address of a node.
+    /// The body of a response at the admin port of a node.
     func download(
         _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
     ) throws(CommandFailure) -> [UInt8] {
@@ -163,7 +168,7 @@ final class RegistryConnection: Sendable {
         case .success(let reply):
             throw .unreachable(
                 "\(address): answered with HTTP status \(reply.status); "
-                    + "give the admin address of a node that serves \(path)")
+                    + "give the admin port of a node that serves \(path)")
         }
     }
 
