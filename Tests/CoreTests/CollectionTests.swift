@@ -205,6 +205,20 @@ import Testing
         #expect(tombstones.keys.count == 1)
     }
 
+    /// Defect: many apps filled the table with one kind, and no shelf of theirs was the fullest.
+    @Test(arguments: [true, false])
+    func `tombstones of many apps leave half of the table to the other kind`(areLasting: Bool) {
+        var settings = NodeSettings()
+        settings.tombstonesMax = 100
+        var tombstones = Tombstones(settings: settings, hashSeed: 1)
+        for app in 0..<100 {
+            tombstones.bury(key("h", app: "app\(app)"), version: 1, isLasting: areLasting, at: 0)
+        }
+        let others = (0..<50).map { key("h\($0)") }
+        for other in others { tombstones.bury(other, version: 1, isLasting: !areLasting, at: 0) }
+        #expect(tombstones.count == 100 && Set(tombstones.keys).isSuperset(of: others))
+    }
+
     @Test func `tombstones that come and go leave nothing to clean up, and the oldest goes first`()
     {
         let seed = Seed("CORE_SEED")

@@ -1,10 +1,11 @@
 /// Remembers instances that are gone, so that a record that was on its way cannot bring them back.
 ///
 /// One table holds cancels, another one evictions. `Removals` has the rules for what may
-/// come back. A table is limited in age and number. The applications share 64 shelves: when the
-/// table is full, the fullest shelf drops its oldest tombstone. So an application whose instances
-/// come and go by the thousand displaces its own. 64 more shelves have the lasting tombstones, of
-/// permanent instances: no lease would end such an instance if an old store brought it back.
+/// come back. A table is limited in age and number. Apps are hashed to 64 shelves. 64 more have the
+/// lasting tombstones, of permanent instances: no lease would end such an instance if an old store
+/// brought it back. When the table is full, the fullest shelf of the fuller half drops its oldest
+/// tombstone. So an app whose instances come and go by the thousand displaces those of its shelf,
+/// and neither kind can push the other below half of the table.
 struct Tombstones {
     private struct Tombstone {
         /// Nil while the slot is vacant.
@@ -85,7 +86,7 @@ struct Tombstones {
         append(key, version: version, deadline: deadline, isLasting: isLasting)
         changes.append(key)
         nextDue = min(nextDue ?? deadline, deadline)
-        if count > countMax, let oldest = shelves.max(by: { $0.count < $1.count })?.first {
+        if count > countMax, let oldest = fullestShelf?.first {
             dropped += 1
             droppedUntil = max(droppedUntil, burial(of: oldest))
             changes.append(remove(oldest))
@@ -141,6 +142,14 @@ struct Tombstones {
 
     private func burial(of slot: UInt32) -> Instant {
         self[slot].deadline - (self[slot].isLasting ? Self.lastingLifetime : lifetime)
+    }
+
+    /// The fullest shelf of the fuller half. At a tie the lasting tombstones stay.
+    private var fullestShelf: Shelf? {
+        let half = shelves.count / 2
+        let lastingCount = shelves[half...].reduce(0) { $0 + $1.count }
+        let fuller = 2 * lastingCount > count ? shelves[half...] : shelves[..<half]
+        return fuller.max { $0.count < $1.count }
     }
 
     private func shelf(of key: InstanceKey, isLasting: Bool) -> Int {
