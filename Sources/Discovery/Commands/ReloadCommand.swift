@@ -12,7 +12,7 @@ struct ReloadCommand: ClientCommand {
             If one is wrong, nothing changes, and the command prints what is wrong. Otherwise the \
             command prints which changes are in effect, and which ones need a restart.
 
-            Certificates, rights and scheduler files need no reload: the node reads them again by \
+            Certificates, ACLs and scheduler files need no reload: the node reads them again by \
             itself.
 
             EXAMPLE
@@ -21,13 +21,13 @@ struct ReloadCommand: ClientCommand {
               in effect after a restart: registry.lease_seconds
 
             EXIT CODES
-              0 done   3 the node does not answer   4 a setting is wrong   64 wrong usage
+              0 done   3 the node does not respond   4 a setting is wrong   64 wrong usage
             """)
 
     @Option(
         help: ArgumentHelp(
             """
-            Admin address of the node. Default: the environment variable DISCOVERY_ADMIN, else \
+            Admin port of the node. Default: the environment variable DISCOVERY_ADMIN, else \
             127.0.0.1:7172.
             """, valueName: "host:port"))
     var admin: String?

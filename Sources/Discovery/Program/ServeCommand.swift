@@ -37,7 +37,7 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Address where clients and other nodes reach this node. Default: the address of \
+            Address where clients and peers reach this node. Default: the address of \
             --listen, or the first address of this machine if that is 0.0.0.0. Overrides \
             [cluster] advertise.
             """, valueName: "host:port"))

@@ -6,7 +6,7 @@ internal import DiscoveryShared
 /// `discovery token`: the commands for the tokens of clients.
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Make tokens that give clients their rights.",
+        commandName: "token", abstract: "Make tokens for ACLs.",
         subcommands: [NewTokenCommand.self])
 }
 
@@ -16,7 +16,7 @@ struct NewTokenCommand: ClientCommand {
         commandName: "new",
         abstract: "Make a token that lets clients write some apps, or read them.",
         discussion: """
-            Use this command when clients need a right ([auth] in the configuration). It \
+            Use this command when the nodes have ACLs ([auth] in the configuration). It \
             prints the token once, on stderr, and the lines for the file of auth.file on stdout. \
             The file holds no secret. Nodes read it again within a second.
 
@@ -49,7 +49,7 @@ struct NewTokenCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "First day (UTC) without these rights, like 2027-06-01.", valueName: "day"))
+            "First day (UTC) without this ACL, like 2027-06-01.", valueName: "day"))
     var expires: String?
 
     func carryOut() throws(CommandFailure) {

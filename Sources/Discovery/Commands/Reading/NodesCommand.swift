@@ -7,7 +7,7 @@ struct NodesCommand: ClientCommand {
         commandName: "nodes",
         abstract: "Show the nodes of a zone.",
         discussion: """
-            Use this command to check whether a node reaches the other nodes of its zone. To see \
+            Use this command to check whether a node reaches the peers of its zone. To see \
             the nodes of all zones, fetch the app infra.discovery.
 
             EXAMPLE

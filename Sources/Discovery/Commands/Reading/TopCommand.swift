@@ -11,8 +11,8 @@ struct TopCommand: ClientCommand {
             Use this command to see the load of the nodes, and whether they reach each other. \
             Rates are per second, measured over the last interval. Press Ctrl-C to stop.
 
-            The numbers come from the admin address of each node. Only programs on the same \
-            machine can reach that address, unless [admin] listen in the configuration file of \
+            The numbers come from the admin port of each node. Only programs on the same \
+            machine can reach that port, unless [admin] listen in the configuration file of \
             the node says otherwise.
 
             EXAMPLE
@@ -21,13 +21,13 @@ struct TopCommand: ClientCommand {
               $ discovery top --once
 
             EXIT CODES
-              0 done   3 no node answers   4 a setting is wrong   64 wrong usage
+              0 done   3 no node responds   4 a setting is wrong   64 wrong usage
             """)
 
     @Option(
         help: ArgumentHelp(
             """
-            Admin address of a node, or several separated by commas. Default: the environment \
+            Admin port of a node, or several separated by commas. Default: the environment \
             variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
             """, valueName: "host:port"))
     var admin: String?

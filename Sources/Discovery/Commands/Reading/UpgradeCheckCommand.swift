@@ -9,8 +9,8 @@ struct UpgradeCheckCommand: ClientCommand {
         abstract: "Say whether the next node may be restarted.",
         discussion: """
             Use this command between two restarts, when you upgrade the nodes of a cluster one \
-            after the other. It asks every node whether it answers reads, which nodes it knows, \
-            which others of its zone it reaches, and whether a node of any zone refuses its \
+            after the other. It asks every node whether it serves reads, which nodes it knows, \
+            which peers of its zone it reaches, and whether a node of any zone refuses its \
             messages. The next node may be restarted if all of them are healthy.
 
             A node that has been stopped is not registered, so give the size of the cluster with \
@@ -20,7 +20,7 @@ struct UpgradeCheckCommand: ClientCommand {
               $ discovery upgrade-check --count 5 && ssh node2 systemctl restart discovery
 
             EXIT CODES
-              0 a node may be restarted   1 wait   3 no node answers   4 a setting is wrong
+              0 a node may be restarted   1 wait   3 no node responds   4 a setting is wrong
               64 wrong usage
             """)
 

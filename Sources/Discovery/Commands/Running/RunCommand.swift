@@ -17,7 +17,7 @@ struct RunCommand: ClientCommand {
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
             status of the instance is set to waiting, so that consumers leave it. After --grace, \
             or at a second signal, the registration is cancelled and the program gets the signal. \
-            If the registry does not answer, this takes up to six seconds longer for each node, \
+            If the registry does not respond, this takes up to six seconds longer for each node, \
             plus six seconds.
 
             Ctrl-C reaches the program directly, so the registration is cancelled at once. \

@@ -10,13 +10,13 @@ struct BackupCommand: ClientCommand {
         commandName: "backup",
         abstract: "Copy all that a running node holds into a file.",
         discussion: """
-            The file has the instances, drains, orders, cancels, evictions and events of one \
+            The file has the instances, drains, orders, tombstones and events of one \
             moment. The node goes on serving, and needs no store for this. An existing file is \
             replaced when the new one is complete. discovery restore makes the file the store of \
             a node.
 
             A node may lack records if it started empty less than a lease ago, or cannot read its \
-            store. Its copy is taken only if no other node answers, and never replaces an \
+            store. Its copy is taken only if no other node responds, and never replaces an \
             existing file.
 
             EXAMPLE
@@ -32,7 +32,7 @@ struct BackupCommand: ClientCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Admin address of the node, or several separated by commas. The first one that answers \
+            Admin port of the node, or several separated by commas. The first one that responds \
             is used. Default: the environment variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
             """, valueName: "host:port"))
     var admin: String?

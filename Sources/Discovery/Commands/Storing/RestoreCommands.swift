@@ -9,12 +9,12 @@ struct RestoreCommand: ClientCommand {
         commandName: "restore",
         abstract: "Make a backup the store of a stopped node.",
         discussion: """
-            Stop the node, restore, and start it. The node passes the records on to the other \
-            nodes, where newer ones win. The former store stays in the folder under another name.
+            Stop the node, restore, and start it. The node passes the records on to its peers, \
+            where newer ones win. The former store stays in the folder under another name.
 
             The file is a backup, or the registry.db of a stopped node, of this release or an \
-            earlier one. If it is older than ten minutes, the node takes only its permanent \
-            instances: living providers register again by themselves.
+            earlier one. If it is older than ten minutes, the node restores everything but the \
+            instances with a lease: their providers register again by themselves.
 
             EXAMPLE
               $ discovery restore registry-backup.db --store /var/lib/discovery

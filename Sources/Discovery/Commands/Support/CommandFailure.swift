@@ -46,7 +46,7 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     static let exitCodes = """
         EXIT CODES
           0 done   1 no such app or instance   2 refused by the registry
-          3 no node answers   4 a file or setting is wrong   64 wrong usage
+          3 no node responds   4 a file or setting is wrong   64 wrong usage
         """
 }
 

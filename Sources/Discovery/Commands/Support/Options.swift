@@ -10,7 +10,7 @@ struct NodeOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Address of a registry node, or several separated by commas. The first one that \
-            answers is used. Behind a proxy a path may follow. For TLS write https://host:port; \
+            responds is used. Behind a proxy a path may follow. For TLS write https://host:port; \
             discovery help forward names the variables for it. Default: the environment variable \
             DISCOVERY_NODES, else 127.0.0.1:7171.
             """, valueName: "host:port"))

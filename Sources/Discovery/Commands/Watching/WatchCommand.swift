@@ -13,7 +13,7 @@ struct WatchCommand: ClientCommand {
         discussion: """
             Use this command to see changes as they happen. Each line has the time, then + for a \
             new instance, - for one that is gone, or ~ for one that changed. Press Ctrl-C to stop. \
-            While the registry does not answer, watch tries again and keeps the last known \
+            While the registry does not respond, watch tries again and keeps the last known \
             instances.
 
             With --template and --output, the instances are written to a file instead. Use this \

@@ -10,11 +10,11 @@ struct ExportCommand: ClientCommand {
         commandName: "export",
         abstract: "Print all instances, one JSON object per line.",
         discussion: """
-            Use this command for a backup, or to copy instances to another registry with \
-            discovery import. The output has the instances of all apps and envs, waiting ones too, \
-            but not the nodes of the registry (infra.discovery). Drains and health are left out: \
-            each instance has the status that its program gave it. One export can have about \
-            three million instances.
+            Use this command to copy instances to another registry with discovery import. For a \
+            backup, use discovery backup. The output has the instances of all apps and envs, \
+            waiting ones too, but not the nodes of the registry (infra.discovery). Drains and \
+            health are left out: each instance has the status that its program gave it. One \
+            export can have about three million instances.
 
             EXAMPLE
               $ discovery export --server 10.0.0.1:7171 > registry.ndjson
@@ -249,7 +249,7 @@ struct DiffCommand: ClientCommand {
 
             EXIT CODES
               0 no difference   1 the nodes differ   2 refused by a node
-              3 a node does not answer   4 an address is wrong   64 wrong usage
+              3 a node does not respond   4 an address is wrong   64 wrong usage
             """)
 
     @Argument(help: ArgumentHelp("Address of the first node.", valueName: "host:port"))

@@ -97,8 +97,9 @@ struct RegisterCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --permanent and --check: cancel the instance once it has failed for this long, "
-                + "or hide it while it is silent for longer.",
+            "With --permanent and --check: cancel the instance after evidence of failure for this "
+                + "long, from 5s to 720h. Silence for this long hides it, and cancels it only "
+                + "after protection_ceiling_seconds.",
             valueName: "time"))
     var removeAfter: String?
 

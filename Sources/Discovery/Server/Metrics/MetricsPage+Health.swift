@@ -31,7 +31,7 @@ extension MetricsPage {
             report.health.isInDoubt ? 1 : 0)
         for outcome in CheckOutcome.allCases {
             text.counter(
-                "discovery_check_runs_total", help: "Runs of TCP and HTTP checks, by result.",
+                "discovery_check_runs_total", help: "Runs of TCP, HTTP and gRPC checks, by result.",
                 labels: ["result": outcome.rawValue], UInt64(statistics.checks[outcome] ?? 0))
         }
         text.counter(

@@ -16,49 +16,50 @@ extension MetricsPage {
     private func writeState(_ peer: PeerReport, _ text: inout PrometheusText) {
         let labels: PrometheusText.Labels = ["peer": peer.address, "zone": peer.zone]
         text.gauge(
-            "discovery_peer_up", help: "1 while the other node answers.",
+            "discovery_peer_up", help: "1 while the peer responds and is not refusing.",
             labels: [
                 "peer": peer.address, "zone": peer.zone,
                 "kind": peer.kind.label,
             ], peer.isReachable ? 1 : 0)
         text.gauge(
             "discovery_peer_refusing",
-            help: "1 while the other node answers, but refuses every message of this node.",
+            help: "1 while the peer responds, but refuses every message of this node.",
             labels: labels, peer.isRefusing ? 1 : 0)
         if let version = peer.version {
             text.gauge(
                 "discovery_peer_exchange_version",
-                help: "The version of the exchange that is spoken with the other node.",
+                help: "The version of the exchange that is spoken with the peer.",
                 labels: labels, Int(version.rawValue))
         }
         text.gauge(
             "discovery_peer_target",
-            help: "1 if writes are sent to the other node: it is in this zone, or a contact.",
+            help: "1 if writes are sent to the peer: it is in this zone, or a relay.",
             labels: labels, peer.isTarget ? 1 : 0)
         text.gauge(
             "discovery_peer_lag_milliseconds",
-            help: "How long the oldest write for the other node has waited.",
+            help: "How long the oldest write for the peer has waited.",
             labels: labels, Int(peer.lag / Duration.millisecond))
         if let silence = peer.silence {
             text.gauge(
                 "discovery_peer_silence_milliseconds",
-                help: "Time since the last answer of the other node.",
+                help: "Time since the last response of the peer.",
                 labels: labels, Int(silence / Duration.millisecond))
         }
         for (kind, count) in [("write", peer.writesQueued), ("renewal", peer.renewalsQueued)] {
             text.gauge(
                 "discovery_peer_queue",
-                help: "Instances with a write or a renewal that waits for the other node.",
+                help: "Instances with a write or a renewal that waits for the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], count)
         }
         text.gauge(
             "discovery_peer_divergent",
-            help: "Instances that differed in the last comparison and were not copied here.",
+            help: "Instances that the last round of anti-entropy found different and did not copy "
+                + "here.",
             labels: labels,
             peer.statistics.divergent)
         text.gauge(
             "discovery_peer_skipped",
-            help: "Instances of the other node that break a rule or a limit here.",
+            help: "Instances of the peer that break a rule or a limit here.",
             labels: labels, peer.statistics.skipped)
     }
 
@@ -70,16 +71,16 @@ extension MetricsPage {
             ("write", statistics.writesSent), ("renewal", statistics.renewalsSent),
         ] {
             text.counter(
-                "discovery_peer_sent_total", help: "Writes and renewals sent to the other node.",
+                "discovery_peer_sent_total", help: "Writes and renewals sent to the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], UInt64(count))
         }
         for (name, help, count) in [
-            ("calls", "Messages to the other node.", statistics.calls),
-            ("calls_failed", "Messages without a valid answer in time.", statistics.callsFailed),
+            ("calls", "Messages to the peer.", statistics.calls),
+            ("calls_failed", "Messages without a valid response in time.", statistics.callsFailed),
             ("retries", "Writes that were sent again.", statistics.retries),
-            ("refused", "Writes that the other node refused.", statistics.refused),
-            ("repairs", "Instances that a comparison copied.", statistics.repairs),
-            ("comparisons", "Comparisons with the other node.", statistics.comparisons),
+            ("refused", "Writes, or whole messages, that the peer refused.", statistics.refused),
+            ("repairs", "Instances that anti-entropy or bootstrap copied.", statistics.repairs),
+            ("comparisons", "Rounds of anti-entropy with the peer.", statistics.comparisons),
             ("overflows", "Times that cluster.outbox_max was reached.", statistics.overflows),
         ] {
             text.counter(
@@ -94,17 +95,17 @@ extension MetricsPage {
             ("write", statistics.recordsReceived), ("renewal", statistics.renewalsReceived),
         ] {
             text.counter(
-                "discovery_received_total", help: "Writes and renewals received from other nodes.",
+                "discovery_received_total", help: "Writes and renewals received from peers.",
                 labels: ["kind": kind], UInt64(count))
         }
         for (name, help, count) in [
             (
                 "acknowledgements_missed",
-                "Writes answered before every reachable node of the zone had them.",
+                "Writes acknowledged before every reachable peer of the zone had them.",
                 statistics.acknowledgementsMissed
             ),
             (
-                "conflicts", "Writes to another node that already had a newer version.",
+                "conflicts", "Writes to a peer that already had a newer version.",
                 statistics.conflicts
             ),
             (
@@ -118,13 +119,13 @@ extension MetricsPage {
 
     func writeCalls(_ loop: LoopStatistics, index: Int, _ text: inout PrometheusText) {
         text.gauge(
-            "discovery_call_connections", help: "Open connections to other nodes.",
+            "discovery_call_connections", help: "Open connections to peers.",
             labels: ["loop": "\(index)"], loop.callConnections)
         for (direction, count) in [
             ("sent", loop.callBytesSent), ("received", loop.callBytesReceived),
         ] {
             text.counter(
-                "discovery_call_bytes_total", help: "Bytes sent to and received from other nodes.",
+                "discovery_call_bytes_total", help: "Bytes sent to and received from peers.",
                 labels: ["loop": "\(index)", "direction": direction], UInt64(count))
         }
         text.counter(

@@ -47,13 +47,13 @@ struct MetricsPage: Sendable {
             for (code, count) in row.responses {
                 text.counter(
                     "discovery_requests_total",
-                    help: "Answered requests, by route and code of the answer.",
+                    help: "Responses, by route and code.",
                     labels: ["route": row.name, "code": "\(code)"], count)
             }
             if row.times.count > 0 {
                 text.histogram(
                     "discovery_request_seconds",
-                    help: "Time from a request to its reply, without the time that a poll is held.",
+                    help: "Time from a request to its response, without the time a poll is held.",
                     labels: ["route": row.name], row.times)
             }
         }
@@ -66,15 +66,15 @@ struct MetricsPage: Sendable {
             help: "Time on the serial queue, which all event loops share.",
             nanoseconds: queue.busyTime)
         text.gauge(
-            "discovery_apps_known", help: "Applications with instances or held polls.",
+            "discovery_apps_known", help: "Apps with instances or held polls.",
             report.applications)
         text.gauge("discovery_pollers", help: "Polls that are held now.", report.waiters)
         text.gauge(
-            "discovery_tombstones", help: "Cancelled instances that are remembered.",
+            "discovery_tombstones", help: "Tombstones of cancelled instances.",
             report.tombstones)
         text.counter(
             "discovery_tombstones_dropped_total",
-            help: "Cancelled instances forgotten too early, because of registry.tombstones_max.",
+            help: "Tombstones dropped early, because of registry.tombstones_max.",
             UInt64(report.tombstonesDropped))
         text.gauge(
             "discovery_drains", help: "Instances that operators keep out of traffic.",
@@ -92,7 +92,8 @@ struct MetricsPage: Sendable {
         ] {
             text.gauge(
                 "discovery_protected",
-                help: "1 while the node pauses evictions, refuses reads, joins, or stops.",
+                help: "1 during self-preservation, startup protection, bootstrap (joining), "
+                    + "the refusals after an empty start, or a stop.",
                 labels: ["state": state], isSet ? 1 : 0)
         }
         writeHealth(report, &text)
@@ -115,7 +116,7 @@ struct MetricsPage: Sendable {
                     labels: ["env": env, "zone": zone, "status": status], number)
             }
             text.gauge(
-                "discovery_apps", help: "Applications with instances.",
+                "discovery_apps", help: "Apps with instances.",
                 labels: ["env": env, "zone": zone], count.apps)
         }
         text.gauge(
@@ -171,7 +172,7 @@ struct MetricsPage: Sendable {
                 UInt64(loop.turns))
             text.counter(
                 "discovery_slow_replies_total",
-                help: "Replies that could not be sent in one piece.", labels: label,
+                help: "Responses that could not be sent in one piece.", labels: label,
                 UInt64(loop.slowReplies))
             text.gauge(
                 "discovery_loop_lag_microseconds",
@@ -187,7 +188,7 @@ struct MetricsPage: Sendable {
                 UInt64(loop.connectionsRefused))
             text.counter(
                 "discovery_slow_readers_closed_total",
-                help: "Connections closed because their client read a reply too slowly.",
+                help: "Connections closed because their client read a response too slowly.",
                 labels: label, UInt64(loop.slowReadersClosed))
             for (reason, count) in [
                 ("connections", loop.connectionsGivenUp), ("memory", loop.connectionsOutOfMemory),
@@ -214,7 +215,7 @@ struct MetricsPage: Sendable {
             "discovery_schedules", help: "Scheduler files in effect.", figures.schedules)
         text.gauge(
             "discovery_schedules_digest",
-            help: "Checksum of the schedules in effect: equal on nodes with the same ones.",
+            help: "Checksum of the scheduler files in effect: equal on nodes with the same ones.",
             Int(figures.digest))
         text.gauge(
             "discovery_scheduler_problems",
@@ -243,7 +244,7 @@ struct MetricsPage: Sendable {
         text.counter(
             "discovery_auth_refusals_total",
             help:
-                "Requests without the right to write or read the app. With auth.mode = report they "
+                "Requests that the ACLs do not allow. With auth.mode = report they "
                 + "were carried out.",
             figures.refused)
         text.gauge(
@@ -253,7 +254,7 @@ struct MetricsPage: Sendable {
         guard let end = figures.nextEnd else { return }
         text.gauge(
             "discovery_auth_expires_seconds",
-            help: "When the next table of auth.file loses its rights, in seconds since 1970.",
+            help: "When the next ACL in auth.file expires, in seconds since 1970.",
             end.start)
     }
 
@@ -272,7 +273,7 @@ struct MetricsPage: Sendable {
     private func writeMemory(_ text: inout PrometheusText) {
         text.gauge(
             "discovery_memory_bytes",
-            help: "Memory that instances, answers and unfinished requests take.",
+            help: "Memory that instances, responses and unfinished requests take.",
             services.memory.bytes)
         text.gauge(
             "discovery_memory_max_bytes",
