@@ -55,6 +55,23 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(socket.receiveSome() == nil)
     }
 
+    @Test func `ALPN chooses HTTP 2 only for a client that offers no HTTP 1`() throws {
+        let server = try TestServer(certificate: try Self.makeCertificate())
+        for offer in [["h2"], ["grpc-exp", "h2"]] {
+            let socket = server.connect()
+            try #require(socket.startTLS(offering: offer) == "h2")
+            let client = HTTP2Client(socket)
+            let stream = client.open(HTTP2Client.head("/echo"))
+            client.send([1], on: stream)
+            #expect(client.next(on: stream) == .message([1]))
+        }
+        for offer in [["h2", "http/1.1"], ["http/1.1"], ["h3"]] {
+            let socket = server.connect()
+            try #require(socket.startTLS(offering: offer) == "")
+            #expect(socket.sendAndReceive(get)?.status == 200)
+        }
+    }
+
     @Test func `a large reply reaches a slow reader whole`() throws {
         let server = try TestServer(certificate: try Self.makeCertificate())
         let socket = try connect(server, receiveBufferBytes: 4096)

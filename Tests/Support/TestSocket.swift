@@ -74,6 +74,21 @@ import Glibc
         return unsafe SSL_connect(tls) == 1
     }
 
+    /// Shakes hands with these protocols in ALPN. Returns the server's choice, "" if it has made
+    /// none, or nil if the handshake has failed.
+    package func startTLS(offering protocols: [String]) -> String? {
+        let list = protocols.flatMap { [UInt8($0.utf8.count)] + $0.utf8 }
+        unsafe tls = SSL_new(OpaquePointer(bitPattern: Self.context))
+        unsafe SSL_set_fd(tls, descriptor)
+        unsafe SSL_set_alpn_protos(tls, list, UInt32(list.count))
+        guard startTLS() else { return nil }
+        var name: UnsafePointer<UInt8>?
+        var count: UInt32 = 0
+        unsafe SSL_get0_alpn_selected(tls, &name, &count)
+        let bytes = unsafe UnsafeBufferPointer(start: name, count: Int(count))
+        return unsafe String(decoding: bytes, as: UTF8.self)
+    }
+
     /// Sends the first message of a handshake. `startTLS` goes on from there.
     package func greet() {
         unsafe tls = SSL_new(OpaquePointer(bitPattern: Self.context))
