@@ -115,6 +115,20 @@ final class EchoHandler: GRPCStreamHandler {
         #expect(eventually { (1..<60_000).contains(memory.bytes) })
     }
 
+    @Test func `a stream goes on after a message that has filled its window exactly`() throws {
+        let server = try TestServer()
+        let client = HTTP2Client(server.connect(), window: 6)
+        let stream = client.open(head)
+        for byte: UInt8 in 1...3 {
+            client.send([byte], on: stream)
+            if byte > 1 { client.allow(6, on: stream) }
+            #expect(client.next(on: stream) == .message([byte]))
+        }
+        client.socket.send(Frame(.data, flags: Frame.endsStream, on: stream).bytes)
+        client.allow(1, on: stream)
+        #expect(client.next(on: stream) == .status(0, ""))
+    }
+
     enum Flood: CaseIterable { case resets, continuations, fields }
 
     @Test(arguments: Flood.allCases)

@@ -2,8 +2,9 @@
 package protocol GRPCStreamHandler: AnyObject {
     func received(_ message: Span<UInt8>)
 
-    /// Asked after `GRPCStream.resume`, and only while the client has room. So what waits for a
-    /// slow reader waits here, where a newer message can replace it. Must not call the stream.
+    /// Asked after `GRPCStream.resume` when the client has room, and after each sent message. So
+    /// what waits for a slow reader waits here, where a newer message can replace it. Must not call
+    /// the stream.
     func nextMessage() -> GRPCMessage?
 
     /// The stream has ended other than by `GRPCStream.finish`.
@@ -35,12 +36,17 @@ package final class GRPCStream {
         case ended
     }
 
+    /// Indirect, so that only a stream through a proxy has the memory for an address.
+    private enum Origin {
+        case connection
+        indirect case forwarded(TrustedProxies.Client)
+    }
+
     /// Set it in `LoopDelegate.opened`.
     package var handler: (any GRPCStreamHandler)?
-    private let id: Int32
     private var server: StreamServer?
     private let connection: Connection
-    private let forwarded: TrustedProxies.Client?
+    private let origin: Origin
     private var state = State.new
     private var deframer = GRPCDeframer()
     private var outgoing: UnsentOutput? {
@@ -56,6 +62,7 @@ package final class GRPCStream {
             server?.sendingCount += (outputDeadline == nil ? 0 : 1) - (oldValue == nil ? 0 : 1)
         }
     }
+    private let id: Int32
 
     /// This object, and the library's state of a stream.
     private static let ownBytes = 640
@@ -66,16 +73,24 @@ package final class GRPCStream {
 
     init(_ id: Int32, of server: StreamServer, _ head: GRPCHead) {
         (self.id, self.server, connection) = (id, server, server.connection)
-        forwarded = connection.proxies.flatMap { proxies in
+        let forwarded: TrustedProxies.Client? = connection.proxies.flatMap { proxies in
             let lines = head.fields.filter { $0.name == "x-forwarded-for" }
                 .map { "\($0.name): \($0.value)\r\n" }
             let text = Array(lines.joined().utf8)
             return proxies.client(in: text.span)
         }
+        origin = forwarded.map(Origin.forwarded) ?? .connection
         inputDeadline = server.deadline(after: \.bodySecondsMax)
         server.needsReview = true
         server.streamBytes += Self.ownBytes
     }
+
+    private var forwarded: TrustedProxies.Client? {
+        if case .forwarded(let client) = origin { client } else { nil }
+    }
+
+    /// The handler of some stream of the same connection, which may be this one.
+    package var siblingHandler: (any GRPCStreamHandler)? { server?.streams.first?.value.handler }
 
     /// Position of the listener in `LoopConfiguration.listeners`.
     package var listener: Int { connection.listener.position }

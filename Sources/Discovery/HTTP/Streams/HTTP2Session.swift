@@ -11,8 +11,8 @@ protocol HTTP2Delegate: AnyObject {
     func receivedEnd(on id: Int32)
     /// Both sides are done with the stream, or one has reset it.
     func closed(_ id: Int32)
-    /// Asked only while the other side has room for data on the stream, and twice for a frame:
-    /// for its length, then for its bytes. So it gives the same output until that is empty.
+    /// Asked while the other side has room for data on the stream: for a frame's length, for its
+    /// bytes, and whether another follows. So it gives the same output until that is empty.
     func body(of id: Int32) -> HTTP2Session.Body
 }
 
@@ -139,7 +139,13 @@ protocol HTTP2Delegate: AnyObject {
     }
 
     /// Ends a `Body.pause`.
-    func resume(_ id: Int32) { unsafe nghttp2_session_resume_data(session, id) }
+    func resume(_ id: Int32) {
+        if unsafe nghttp2_session_resume_data(session, id) == 0 { return }
+        // The library refuses a second provider while the stream has one, which then goes on.
+        var provider = unsafe Self.provider
+        let flags = UInt8(NGHTTP2_FLAG_END_STREAM.rawValue)
+        unsafe nghttp2_submit_data(session, flags, id, &provider)
+    }
 
     /// Tells the client to send the request again over HTTP/1.1.
     func requireHTTP1(of id: Int32) {
@@ -250,9 +256,14 @@ protocol HTTP2Delegate: AnyObject {
             let isFull = session.written.count >= HTTP2Session.outputBytesMax
             return isFull ? NGHTTP2_ERR_PAUSE.rawValue : 0
         }
-        // A stream that the server has ended would stay open until the client ends it too.
-        unsafe nghttp2_session_callbacks_set_on_frame_send_callback(callbacks) { raw, frame, _ in
-            guard let head = unsafe frame?.pointee.hd, HTTP2Session.endsStream(head),
+        unsafe nghttp2_session_callbacks_set_on_frame_send_callback(callbacks) {
+            raw, frame, context in
+            guard let head = unsafe frame?.pointee.hd else { return 0 }
+            if head.type == NGHTTP2_DATA.rawValue, head.length > 0 {
+                unsafe HTTP2Session.of(context).resumeIfDue(head.stream_id)
+            }
+            // A stream that the server has ended would stay open until the client ends it too.
+            guard HTTP2Session.endsStream(head),
                 unsafe nghttp2_session_check_server_session(raw) != 0,
                 unsafe nghttp2_session_get_stream_remote_close(raw, head.stream_id) == 0
             else { return 0 }
@@ -260,15 +271,26 @@ protocol HTTP2Delegate: AnyObject {
         }
     }
 
+    private func resumeIfDue(_ id: Int32) {
+        switch delegate?.body(of: id) ?? .pause {
+        case .bytes, .end: resume(id)
+        case .pause: break
+        }
+    }
+
     /// Data goes from the body to the output. Copied through the library's buffer, it would keep
-    /// 12 KB more of each connection resident.
+    /// 12 KB more of each connection resident. A provider ends with each output, because a deferred
+    /// one keeps 160 bytes for a quiet stream.
     private static var provider: nghttp2_data_provider {
         unsafe nghttp2_data_provider(source: nghttp2_data_source()) {
             raw, id, _, room, flags, _, context in
             switch unsafe HTTP2Session.of(context).delegate?.body(of: id) ?? .pause {
             case .bytes(let body):
                 unsafe flags?.pointee |= NGHTTP2_DATA_FLAG_NO_COPY.rawValue
-                return min(room, body.count)
+                if body.count > room { return room }
+                unsafe flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue
+                unsafe flags?.pointee |= NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue
+                return body.count
             case .pause: return Int(NGHTTP2_ERR_DEFERRED.rawValue)
             case .end(let trailers):
                 unsafe flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue

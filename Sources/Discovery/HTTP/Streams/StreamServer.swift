@@ -21,7 +21,7 @@ internal import Glibc
     var sendingCount = 0
     /// Whether a deadline may have begun that the timer does not cover.
     var needsReview = true
-    private var streams = CompactMap<Int32, GRPCStream>()
+    private(set) var streams = CompactMap<Int32, GRPCStream>()
     /// Set while the connection has no stream.
     private var idleDeadline: UInt64?
     /// Set while its socket takes no more.

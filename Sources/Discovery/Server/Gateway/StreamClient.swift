@@ -14,14 +14,14 @@ final class StreamClient: GRPCStreamHandler {
     let row: Int
     private(set) var consumer: [UInt8] = []
     private(set) var waits = CompactMap<Subscription.Name, StreamWait>()
-    private(set) var isOver = false
     private unowned let gateway: StreamGateway
     private var token: [UInt8]?
-    private var isNew = true
-    /// How many waits have a `rejection`.
-    private var refusedCount = 0
     /// Looking for names in a certificate takes longer than the rest of a query.
     private var certified: (among: Principals, names: Set<String>)?
+    /// How many waits have a `rejection`.
+    private var refusedCount: Int32 = 0
+    private var isNew = true
+    private(set) var isOver = false
 
     init(
         _ stream: GRPCStream, _ head: GRPCHead, _ exchange: any StreamExchange, row: Int,
@@ -52,7 +52,10 @@ final class StreamClient: GRPCStreamHandler {
 
     func introduce(by request: StreamRequest) {
         guard Swift.exchange(&isNew, with: false) else { return }
-        (token, consumer) = (token ?? request.token, request.consumer)
+        // gRPC opens a stream for each app, all under one name, whose memory they share.
+        let known = (stream.siblingHandler as? StreamClient)?.consumer ?? []
+        consumer = known == request.consumer ? known : request.consumer
+        token = token ?? request.token
         stream.handlerByteCount += (request.token?.count ?? 0) + consumer.count
     }
 
@@ -99,5 +102,7 @@ final class StreamClient: GRPCStreamHandler {
     }
 
     /// Why the stream is of no use; nil while one of its subscriptions is served, or may be.
-    var refusal: Rejection? { refusedCount == waits.count ? waits.first?.value.rejection : nil }
+    var refusal: Rejection? {
+        Int(refusedCount) == waits.count ? waits.first?.value.rejection : nil
+    }
 }
