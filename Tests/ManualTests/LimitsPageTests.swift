@@ -158,7 +158,7 @@ import Testing
             [
                 "streams": [StreamServer.streamsMax], "names": [DiscoveryRequest.namesMax],
                 "a head": [http.headBytesMax >> 10, HTTP2Session.fieldBytesMax >> 20],
-                "clusters": [ClusterQuota.costMax / ClusterQuota.cost(of: [UInt8]())],
+                "clusters": [ClusterQuota().clustersMax],
                 "a message": [GRPCStream.messageBytesMax >> 20, http.bodySecondsMax],
                 "time": [http.writeSecondsMax, http.idleSecondsMax],
             ])

@@ -1,54 +1,6 @@
 import TestSupport
 import Testing
 
-/// One stream of ADS.
-private struct ADS {
-    let client: HTTP2Client
-    let stream: Int
-    private let introduction: [UInt8]
-
-    init(
-        _ node: NodeProcess, _ introduction: [UInt8] = XDSMessages.node(),
-        headers: [(String, String)] = [], window: Int = 1 << 30
-    ) throws {
-        let socket = TestSocket()
-        guard socket.connect(port: node.port) == 0 else { throw Failure("no connection") }
-        (client, self.introduction) = (HTTP2Client(socket, window: window), introduction)
-        stream = client.open(HTTP2Client.head(XDSMessages.path) + headers)
-    }
-
-    func ask(_ type: String, _ names: [String], version: String = "", error: String? = nil) {
-        client.send(
-            XDSMessages.request(type, names, node: introduction, version: version, error: error),
-            on: stream)
-    }
-
-    var event: HTTP2Client.Event? { client.next(on: stream) }
-
-    func next(_ type: String) throws -> Proto {
-        let event = event
-        guard case .message(let bytes)? = event, Proto(bytes)[4].text == type else {
-            throw Failure("no \(type): \(String(describing: event))")
-        }
-        return Proto(bytes)
-    }
-
-    func names(_ type: String) throws -> [String] { try next(type).all(2).map { $0[2, 1].text } }
-
-    /// The name, and for each locality `PRIORITY ZONE/WEIGHT HOST:PORT/WEIGHT…`.
-    func endpoints() throws -> [String] {
-        let resource = try next(XDSMessages.endpoints)[2, 2]
-        return [resource[1].text]
-            + resource.all(2).map { group in
-                let members = group.all(2).map {
-                    " \($0[1, 1, 1, 2].text):\($0[1, 1, 1, 3].number)/\($0[4, 1].number)"
-                }
-                return "\(group[5].number) \(group[1, 2].text)/\(group[3, 1].number)"
-                    + members.joined()
-            }
-    }
-}
-
 extension NodeProcess {
     fileprivate func add(
         _ host: String, _ addrs: String, weight: Int = 10, _ more: [(String, String)] = []
@@ -310,6 +262,32 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains("too many apps for one stream") })
             ads.ask(XDS.endpoints, names)
             #expect(try ads.endpoints().count == 2)
+        }
+
+        @Test func `clusters_max is shared by prefix, among the apps that a client may read`()
+            throws
+        {
+            let rights = "read = [\"dev/demo.*\"]\n[others]\nwrite = [\"dev/m.*\"]\n"
+            let guarded = try GuardedNode(rights: rights, more: on + "envoy.clusters_max = 4")
+            let own = ["demo.a", "demo.b", "demo.c"]
+            let header = ["Discovery-Token: \(GuardedNode.token)"]
+            for app in own {
+                let form = Form.register("a", [("appid", app)])
+                #expect(try guarded.node.post("/discovery/register", form, header).code == 0)
+            }
+            for app in 0..<9 { try guarded.node.add("a", "http://h:1", [("appid", "m.\(app)")]) }
+            let limited = try ADS(
+                guarded.node, XDS.node(metadata: ["discovery.token": GuardedNode.token]))
+            limited.ask(XDS.cluster, [])
+            #expect(try limited.names(XDS.cluster) == own)
+
+            let open = try NodeProcess(on + "envoy.clusters_max = 4")
+            for app in own + (0..<9).map({ "m.\($0)" }) {
+                try open.add("a", "http://h:1", [("appid", app)])
+            }
+            let all = try ADS(open)
+            all.ask(XDS.cluster, [])
+            #expect(try all.names(XDS.cluster).map { $0.prefix(1) } == ["d", "d", "m", "m"])
         }
 
         @Test func `a right that is revoked ends an open stream`() throws {

@@ -1,5 +1,6 @@
 /// A dictionary whose first entry needs neither an allocation nor a hash. Most connections have one
-/// stream, and most streams one subscription.
+/// stream, and most streams one subscription. The table shrinks with its entries, because the
+/// memory budget counts only those.
 @usableFromInline
 package struct CompactMap<Key: Hashable, Value> {
     @usableFromInline package typealias Entry = (key: Key, value: Value)
@@ -27,8 +28,17 @@ package struct CompactMap<Key: Hashable, Value> {
                 inline = newValue.map { (key, $0) }
             } else {
                 others[key] = newValue
+                if 4 * others.count < others.capacity {
+                    others = Dictionary(uniqueKeysWithValues: others.map { ($0.key, $0.value) })
+                }
             }
         }
+    }
+
+    /// The map's own copy of an equal key, whose memory the caller can share.
+    @inlinable package func storedKey(_ key: Key) -> Key? {
+        if let inline, inline.key == key { return inline.key }
+        return others.index(forKey: key).map { others[$0].key }
     }
 
     @inlinable package mutating func removeValue(forKey key: Key) -> Value? {

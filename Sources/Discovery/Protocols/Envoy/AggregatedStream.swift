@@ -9,22 +9,22 @@ internal import DiscoveryWire
 /// fails at once instead of hanging. They wait until the node has served one name: a client backs
 /// off only from a stream that is refused before its first response.
 final class AggregatedStream: StreamExchange {
-    private typealias Name = Subscription.Name
+    typealias Name = Subscription.Name
 
     /// What the client wants under one name. `ResourceName.wildcard` has the list of clusters.
     private struct Resource {
-        var isWanted = ByKind(false)
         /// The newest response, until it is sent. That of the wildcard is kept.
         var response: Response?
         /// The hash of the last response, so that an equal one is not sent.
         var digest: UInt64?
+        var isWanted = ByKind(false)
         var isQueued = false
     }
 
     private struct Interest {
+        var names: [Name] = []
         /// Nil before the first request of the kind.
         var namesDigest: UInt64?
-        var names: [Name] = []
         var hasNamed = false
         /// Whether the client waits for a response.
         var isDue = false
@@ -36,17 +36,18 @@ final class AggregatedStream: StreamExchange {
         let isGRPC: Bool
     }
 
+    // The fields are in the order that needs the least padding.
     private let settings: Defaults
-    private var client: Client?
     private var resources = CompactMap<Name, Resource>()
-    private var interests = ByKind(Interest())
     /// The names whose endpoints are to be sent, oldest first.
-    private var queue: ArraySlice<Name> = []
-    private var isServed = false
+    private(set) var queue: ArraySlice<Name> = []
     /// The newest timestamp of the endpoints that were sent. It comes back on the next stream.
     private var version: Int64 = 0
-    private var nonce = 0
+    private var client: Client?
+    private var isServed = false
     private var batching = Batching.unused
+    private var nonce: UInt32 = 0
+    private var interests = ByKind(Interest())
 
     /// Each acknowledgement repeats all names, so a response for each of many apps costs their
     /// square. But Envoy rejects a whole response for one bad resource.
@@ -60,13 +61,27 @@ final class AggregatedStream: StreamExchange {
     final class Defaults {
         let zone: [UInt8]
         let env: [UInt8]
+        let quota: ClusterQuota
         let encoders = EncoderPool()
+        private var texts = InternPool<[UInt8]>()
+        private var lists = InternPool<[Name]>()
         fileprivate var typeURLs = ByKind([UInt8]())
         private var last = (version: Int64(-1), text: [UInt8]())
 
-        init(_ node: NodeSettings) {
+        init(_ node: NodeSettings, quota: ClusterQuota = ClusterQuota()) {
+            self.quota = quota
             (zone, env) = (Array(node.zone.utf8), Array(node.env.utf8))
             for kind in XDS.Kind.allCases { typeURLs[kind] = Array(kind.typeURL.utf8) }
+        }
+
+        fileprivate func shared(_ text: [UInt8]) -> [UInt8] {
+            texts.shared(text, byteCount: text.count)
+        }
+
+        /// Each stream of gRPC has one name. Longer lists are seldom equal.
+        fileprivate func list(of names: Set<Name>) -> [Name] {
+            guard names.count == 1, let name = names.first else { return Array(names) }
+            return lists.shared([name], byteCount: name.count)
         }
 
         /// The streams of a wake-up all get the same version.
@@ -102,7 +117,10 @@ final class AggregatedStream: StreamExchange {
         let isResumed = interests[kind].namesDigest == nil && request.version > 0
         let resumed = isResumed ? request.version : nil
         var names: Set<Name> = []
-        for range in request.names { names.insert(message.extracting(range).copied) }
+        for range in request.names {
+            let name = message.extracting(range).copied
+            names.insert(resources.storedKey(name) ?? settings.shared(name))
+        }
         interests[kind].namesDigest = request.namesDigest
         interests[kind].hasNamed = interests[kind].hasNamed || !names.isEmpty
         // No names mean all, unless the client has had some before.
@@ -126,16 +144,16 @@ final class AggregatedStream: StreamExchange {
         let id = String(decoding: node.id.prefix(PackedKey.fieldBytesMax), as: UTF8.self)
         (changes.token, changes.consumer) = (node.token, Array(Message.shown(id).utf8))
         let introduced = Client(
-            zone: node.zone.isEmpty ? settings.zone : node.zone,
-            env: node.env.isEmpty ? settings.env : node.env, isGRPC: node.isGRPC)
+            zone: node.zone.isEmpty ? settings.zone : settings.shared(node.zone),
+            env: node.env.isEmpty ? settings.env : settings.shared(node.env), isGRPC: node.isGRPC)
         client = introduced
         return introduced
     }
 
     /// Costs no more than the last request of the kind had names, however many the others have.
     private func remove(_ kind: XDS.Kind, except names: Set<Name>, _ changes: inout StreamRequest) {
-        for name in exchange(&interests[kind].names, with: Array(names)) where !names.contains(name)
-        {
+        let before = exchange(&interests[kind].names, with: settings.list(of: names))
+        for name in before where !names.contains(name) {
             guard var resource = resources[name] else { continue }
             resource.isWanted[kind] = false
             if kind == .endpoints { resource.isQueued = false }
@@ -143,7 +161,8 @@ final class AggregatedStream: StreamExchange {
             resources[name] = isWanted ? resource : nil
             if !isWanted { changes.ended.append(name) }
         }
-        if kind == .endpoints { queue.removeAll { !names.contains($0) } }
+        // A removal in place would keep the capacity, which the memory budget does not count.
+        if kind == .endpoints { queue = queue.filter { names.contains($0) }[...] }
     }
 
     /// `resumed`: the version of this kind that the client has from an earlier stream.
@@ -172,16 +191,16 @@ final class AggregatedStream: StreamExchange {
     private func target(of name: Name, for client: Client) throws(Rejection) -> Subscription.Target
     {
         if name == ResourceName.wildcard {
-            return (
-                .catalog(env: client.env), settings.encoders.shared(ClusterCatalog(env: client.env))
-            )
+            let catalog = ClusterCatalog(env: client.env, quota: settings.quota)
+            return (.catalog(env: client.env), settings.encoders.shared(catalog))
         }
         let resource = try ResourceName(name, env: client.env)
         let choice = EndpointChoice(
             zone: client.zone,
             scheme: resource.scheme.map { .only($0) } ?? (client.isGRPC ? .preferringGRPC : .any))
         let encoder = StreamedAssignment(name: name, choice: choice, hasDetails: !client.isGRPC)
-        return (.app(resource.app), settings.encoders.shared(encoder))
+        let app = AppKey(packed: settings.shared(resource.app.packed))
+        return (.app(app), settings.encoders.shared(encoder))
     }
 
     // MARK: Responses
@@ -268,7 +287,7 @@ final class AggregatedStream: StreamExchange {
     }
 
     private func head(_ kind: XDS.Kind, version: Int64) -> [UInt8] {
-        nonce += 1
+        nonce &+= 1
         var bytes: [UInt8] = []
         bytes.reserveCapacity(128)
         bytes.append(XDS.Response.version, bytes: settings.text(of: version))

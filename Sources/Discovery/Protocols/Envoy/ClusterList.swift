@@ -4,6 +4,7 @@ internal import DiscoveryProtocolKit
 /// Writes a cluster for each app of a catalog.
 struct ClusterCatalog: ResponseEncoder, ListForm {
     let env: [UInt8]
+    let quota: ClusterQuota
 
     var byteCount: Int { env.count }
 
@@ -33,12 +34,13 @@ private struct ClusterList: MaterializedList {
     }
 
     var clusters = EncodedList<Name>(separator: [])
+    private let quota: ClusterQuota
     private var names: Set<[UInt8]> = []
     /// The cost of `names`, by `ClusterQuota`.
     private var cost = 0
     private(set) var leftOut: Set<[UInt8]> = []
 
-    init(_ form: ClusterCatalog) {}
+    init(_ form: ClusterCatalog) { quota = form.quota }
 
     var byteCount: Int { clusters.byteCount + cost }
 
@@ -55,8 +57,7 @@ private struct ClusterList: MaterializedList {
         }
         if changed.isEmpty { return }
         names.formSymmetricDifference(changed)
-        let over =
-            cost > ClusterQuota.costMax ? names.subtracting(ClusterQuota.choose(from: names)) : []
+        let over = cost > quota.costMax ? names.subtracting(quota.choose(from: names)) : []
         for name in changed.union(exchange(&leftOut, with: over).symmetricDifference(over)) {
             var bytes: [UInt8] = []
             if names.contains(name), !over.contains(name) { bytes.append(cluster: name) }

@@ -1,16 +1,23 @@
-/// Bounds the clusters of a wildcard, because Envoy names them all in one request.
+/// Bounds the clusters of a wildcard: each is a subscription of every Envoy, and takes memory.
 ///
-/// Teams own prefixes of appids. So the room is shared among the branches of the names' prefix tree
-/// by max-min fairness, and a team with too many apps leaves the others at least half of it.
-enum ClusterQuota {
-    /// 10,000 names of a usual length.
-    static let costMax = 640_000
+/// Teams own prefixes of appids, but a protocol does not know which. So at each byte where the
+/// names part, the room is shared among the branches by max-min fairness. A branch that fits its
+/// share loses nothing; a larger one is cut, even if many small teams make it up.
+struct ClusterQuota: Hashable {
+    /// Envoy names all clusters in one request; see `DiscoveryRequest.namesMax`.
+    static let range = 1...10_000
+    /// The cost of a name of a usual length.
+    private static let costMin = 64
 
-    static func cost(of name: [UInt8]) -> Int { max(64, name.count + 3) }
+    var clustersMax = range.upperBound
 
-    static func choose(from names: Set<[UInt8]>) -> Set<[UInt8]> {
+    var costMax: Int { clustersMax * Self.costMin }
+
+    static func cost(of name: [UInt8]) -> Int { max(costMin, name.count + 3) }
+
+    func choose(from names: Set<[UInt8]>) -> Set<[UInt8]> {
         var chosen: Set<[UInt8]> = []
-        _ = choose(from: Array(names), depth: 0, room: costMax, into: &chosen)
+        _ = Self.choose(from: Array(names), depth: 0, room: costMax, into: &chosen)
         return chosen
     }
 

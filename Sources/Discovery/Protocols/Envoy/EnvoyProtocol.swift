@@ -8,6 +8,7 @@ internal import DiscoveryWire
 /// over REST, as a long poll (EDS).
 package struct EnvoyProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
+    private var quota = ClusterQuota()
 
     package var listen: Endpoint? { settings.listen }
 
@@ -16,6 +17,7 @@ package struct EnvoyProtocol: RegistryProtocol {
 
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("envoy", reading: &settings)
+        settings.integer("envoy.clusters_max", &quota.clustersMax, in: ClusterQuota.range)
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
@@ -29,7 +31,7 @@ package struct EnvoyProtocol: RegistryProtocol {
     }
 
     package func streamRoutes(in context: ProtocolContext) -> [StreamRoute] {
-        let defaults = AggregatedStream.Defaults(context.node)
+        let defaults = AggregatedStream.Defaults(context.node, quota: quota)
         let path =
             "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
         let route = StreamRoute("envoy/ads", path) { AggregatedStream(defaults) }
