@@ -9,6 +9,7 @@ struct Waiter {
     var includesUnchanged = false
     var isCompressed = false
     var endsWithList = false
+    var emptyIsChange = false
     /// The apps that the caller may not read, each with the number of subscriptions before it.
     var hidden: [(position: Int, key: AppKey)] = []
     /// When the waiter gets its response in any case.
@@ -78,6 +79,8 @@ struct Watchers<Topic: SlabIndex> {
     /// The hostname that each waiter's client gives; empty if none. A name stays until its index is
     /// used again: freeing thousands of them would delay a wake-up.
     private var hostnames: [[UInt8]] = []
+    /// The waits of one stream come in a row, and share the memory of this name.
+    private var lastHostname: [UInt8] = []
     private var vacantWaiters: [UInt32] = []
     private var subscriptions = PagedArray<Subscription>()
     private var vacantSubscriptions: [UInt32] = []
@@ -132,14 +135,15 @@ struct Watchers<Topic: SlabIndex> {
     mutating func park(
         _ waiter: Waiter, hostname: [UInt8], _ asked: [Subscription], at now: Instant
     ) {
+        if !lastHostname.holdsSame(as: hostname.span) { lastHostname = hostname }
         let index: UInt32
         if let vacant = vacantWaiters.popLast() {
             index = vacant
-            (waiters[Int(index)], hostnames[Int(index)]) = (waiter, hostname)
+            (waiters[Int(index)], hostnames[Int(index)]) = (waiter, lastHostname)
         } else {
             index = UInt32(waiters.count)
             waiters.append(waiter)
-            hostnames.append(hostname)
+            hostnames.append(lastHostname)
         }
         hiddenCount += waiter.hidden.count
         var last = noLink

@@ -128,7 +128,9 @@ final class StreamGateway {
         if let source = wait.client?.stream.source { line.add(wait, from: source, byteCount: 1) }
     }
 
-    private func pauses(in time: Int64) -> Int { max(1, Int(time / Int64(Self.pauseNanoseconds))) }
+    private func pauses(in time: Int64) -> Int32 {
+        max(1, Int32(clamping: time / Int64(Self.pauseNanoseconds)))
+    }
 
     private func pause(_ wait: StreamWait) {
         paused.append(wait)

@@ -8,21 +8,26 @@ final class StreamWait {
     static let byteCount = 512
 
     let name: Subscription.Name
-    let target: Result<Subscription.Target, Rejection>
     /// Nil once the subscription has ended.
     var client: StreamClient?
+    /// The encoder of the last query, which ACLs may have wrapped.
+    var encoder: AnyEncoder?
+    private var admission = Admission.granted
+    private var known: Int64
+    let target: Result<Subscription.Target, Rejection>
+    private var basis: Basis
+    /// How many queries in a row were refused for a limit.
+    var overloadCount: Int32 = 0
+    /// How many more pauses come before the next query.
+    var pausesLeft: Int32 = 0
     /// The number of the ticket that the node or `LargeResponses` has.
     var number: UInt32?
-    /// The encoder of that query, which ACLs may have wrapped.
-    var encoder: AnyEncoder?
-    /// Why the last query was refused.
-    var rejection: Rejection?
-    /// How many queries in a row were refused for a limit.
-    var overloadCount = 0
-    /// How many more pauses come before the next query.
-    var pausesLeft = 0
-    private var known: Int64
-    private var basis: Basis
+
+    /// Indirect, so that only a refused wait has the memory for a reason.
+    private enum Admission {
+        case granted
+        indirect case refused(Rejection)
+    }
 
     /// What `known` is the timestamp of.
     private enum Basis {
@@ -44,6 +49,12 @@ final class StreamWait {
         // A new stream gets every list again. The time tells an empty node to take none away.
         known = LatestTimestamp.justBefore(subscription.known)
         basis = known == 0 ? .nothing : isKnownShared ? .newestOfSeveral : .earlierList
+    }
+
+    /// Why the last query was refused.
+    var rejection: Rejection? {
+        get { if case .refused(let rejection) = admission { rejection } else { nil } }
+        set { admission = newValue.map(Admission.refused) ?? .granted }
     }
 
     private var isOfCatalog: Bool {
@@ -72,13 +83,14 @@ final class StreamWait {
         }
     }
 
-    /// Whether the client is to hear of the outcome. An empty list that may be older than its own
-    /// waits for a change or for a whole hold, as it does for a long poll.
+    /// Whether the client is to hear of the outcome. If the node has no instance of the app in any
+    /// status, a list that may be older than the client's waits for a change or for a whole hold.
     func isNews(_ outcome: Outcome) -> Bool {
         switch outcome {
         case .apps(let views, _):
             guard let view = views.first else { return false }
-            return basis != .newestOfSeveral || view.instanceCount > 0 || view.latest > known
+            return basis != .newestOfSeveral || view.latest > known
+                || view.zones.contains { !$0.blocks.isEmpty }
         case .catalog: return true
         default: return false
         }
