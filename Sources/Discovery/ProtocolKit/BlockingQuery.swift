@@ -50,26 +50,38 @@ package enum Watched: Hashable, Sendable {
 /// The version that each query was given last, so that an unchanged response keeps its index. One
 /// for a node. An entry that is forgotten costs the clients of that query one early response.
 package final class ListVersions: Sendable {
-    private static let generationSize = 32_768
+    private struct Generation {
+        /// The variant that was stored last is the last of its family.
+        var families: [Int: [(variant: Int, version: ListVersion)]] = [:]
+        var count = 0
+    }
 
-    private let generations = Mutex<(newer: [Int: ListVersion], older: [Int: ListVersion])>(
-        ([:], [:]))
+    private static let generationSize = 32_768
+    private static let familySizeMax = 64
+
+    private let generations = Mutex((newer: Generation(), older: Generation()))
 
     package init() {}
 
     /// Stores what `next` makes of the last version of the query, unless that is of a later view.
-    package func update(_ query: some Hashable, _ next: (ListVersion?) -> ListVersion)
-        -> ListVersion
-    {
-        let key = query.hashValue
+    /// `family`: what the query shares with those whose versions a client may mix up with its own.
+    package func update(
+        _ query: some Hashable, of family: some Hashable,
+        _ next: (_ last: ListVersion?, _ siblings: [ListVersion]) -> ListVersion
+    ) -> ListVersion {
+        let (variant, key) = (query.hashValue, family.hashValue)
         return generations.withLock { all in
-            let last = all.newer[key] ?? all.older[key]
-            let version = next(last)
+            let known = all.newer.families[key] ?? all.older.families[key] ?? []
+            let last = known.first { $0.variant == variant }?.version
+            let siblings = known.filter { $0.variant != variant }
+            let version = next(last, siblings.map(\.version))
             if let last, LatestTimestamp.isEarlier(version.latest, than: last.latest) {
                 return version
             }
-            if all.newer.count == Self.generationSize { all = ([:], all.newer) }
-            all.newer[key] = version
+            if all.newer.count >= Self.generationSize { all = (Generation(), all.newer) }
+            let kept = Array(siblings.suffix(Self.familySizeMax - 1)) + [(variant, version)]
+            let replaced = all.newer.families.updateValue(kept, forKey: key)
+            all.newer.count += kept.count - (replaced?.count ?? 0)
             return version
         }
     }

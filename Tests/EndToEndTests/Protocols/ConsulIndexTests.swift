@@ -112,6 +112,16 @@ extension SideBySideTests {
             #expect(try round(first) != first)
         }
 
+        /// Of 60 hashes among 500, two are equal by chance in 97 of 100 cases.
+        @Test func `no two data centres have the same hash in their index`() throws {
+            let (node, zones) = (try NodeProcess(Self.settings), (0..<60).map { "zone\($0)" })
+            for zone in zones { #expect(try node.register("a", [("zone", zone)]).code == 0) }
+            for query in ["health/service/demo.app", "catalog/service/demo.app", "catalog/nodes"] {
+                let hashes = try zones.map { try index(node.get("/v1/\(query)?dc=\($0)")) % 1_000 }
+                #expect(Set(hashes).count == zones.count)
+            }
+        }
+
         /// Traefik compares this list with the one before.
         @Test func `a service without a check changes the list of checks`() throws {
             let node = try NodeProcess(Self.settings)

@@ -15,7 +15,7 @@ struct ConsulIndex: Comparable {
 
     private var tick: Int64
     /// An even number if the response lists no service.
-    private let hash: Int64
+    private var hash: Int64
 
     init(_ value: Int64) { (tick, hash) = value.quotientAndRemainder(dividingBy: Self.hashCount) }
 
@@ -53,10 +53,16 @@ struct ConsulIndex: Comparable {
     static func < (one: ConsulIndex, other: ConsulIndex) -> Bool { one.value < other.value }
 
     /// On one node an unchanged response keeps its index, and a changed one gets a greater one.
-    static func version(latest: Int64, digest: UInt64, isBlank: Bool, after last: ListVersion?)
-        -> ListVersion
-    {
+    /// Its hash is none of `siblings`, the same query in other data centres, or a client that
+    /// passes one's index to the next would be held there.
+    static func version(
+        latest: Int64, digest: UInt64, isBlank: Bool, after last: ListVersion?,
+        beside siblings: [ListVersion]
+    ) -> ListVersion {
         var index = ConsulIndex(at: latest, digest: digest, isBlank: isBlank)
+        while siblings.contains(where: { index.hasSameHash(as: ConsulIndex($0.index)) }) {
+            index.hash = (index.hash + 2) % hashCount
+        }
         if let last, last.digest == digest {
             index = ConsulIndex(last.index)
         } else if let last, !LatestTimestamp.isEarlier(latest, than: last.latest) {

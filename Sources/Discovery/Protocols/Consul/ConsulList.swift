@@ -25,7 +25,7 @@ struct ConsulList: ResponseEncoder, ListForm {
     let kind: Kind
     let versions: ListVersions
     /// The data centre asked for, or else the node's.
-    let zone: [UInt8]
+    var zone: [UInt8]
     /// False if no data centre is named. Then schedules and the fallback to other zones apply.
     let isOnlyZone: Bool
     /// Whether the data centre has no node. It may have instances all the same.
@@ -78,10 +78,13 @@ struct ConsulList: ResponseEncoder, ListForm {
 
     /// `latest`, `audience`: those of the view.
     func head(_ summary: Summary, _ latest: Int64, _ audience: Int) -> ResponseHead {
-        // Equal lists of two data centres differ in their index; see `ConsulWait.grace`.
+        // With the zone in the digest, nodes mostly agree on the index of equal lists of two zones.
         let digest = ByteHash.join(summary.digest, isOnlyZone ? ByteHash.common.wide(zone.span) : 0)
-        let version = versions.update([hashValue, audience]) {
-            ConsulIndex.version(latest: latest, digest: digest, isBlank: summary.isBlank, after: $0)
+        var anyZone = self
+        (anyZone.zone, anyZone.isZoneUnknown, anyZone.agent) = ([], false, nil)
+        let version = versions.update(self, of: [anyZone.hashValue, audience]) {
+            ConsulIndex.version(
+                latest: latest, digest: digest, isBlank: summary.isBlank, after: $0, beside: $1)
         }
         return ResponseHead(consul: kind == .keys ? 404 : 200, version)
     }
