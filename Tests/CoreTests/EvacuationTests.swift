@@ -76,6 +76,21 @@ struct EvacuationTests {
         #expect(node.hostsInTraffic() == ["y0"])
     }
 
+    @Test func `the earlier evacuation holds also if its node's clock is ahead`() {
+        let cluster = TestCluster()
+        cluster.current = ["d1", "d2"]
+        let ahead = cluster.start("d1", seeds: ["d2"], skew: 2 * Duration.minute)
+        let right = cluster.start("d2", seeds: ["d1"])
+        right.fill(["x": 1, "y": 1])
+        for (node, zone) in [(ahead, "x"), (right, "y")] {
+            cluster.wait(5 * Duration.second)
+            _ = node.steering(.zone(zone), .forAnHour)
+        }
+        cluster.wait(Duration.second)
+        #expect(right.orderNames.count == 2)
+        #expect(ahead.hostsInTraffic() == ["y0"] && right.hostsInTraffic() == ["y0"])
+    }
+
     /// Defect: the first instances to come back all had status 2, and the app was empty.
     @Test func `an eviction of the last other instance shows no reader an empty app`() {
         _ = node.register("y", zone: "y")
@@ -175,6 +190,23 @@ struct EvacuationTests {
         #expect(node.orderNames.isEmpty && node.node.held(key("x0", zone: "x"))?.status == .waiting)
         _ = node.cancel("y0", zone: "y")
         #expect(node.node.held(key("x0", zone: "x"))?.status == .up)
+    }
+
+    @Test(arguments: ["d1", "d2", "x2"])
+    func `each order and its end take effect at all nodes within a second`(taker: String) {
+        let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["x1", "x2"]])
+        rig["d1"].fill(["x": 1, "y": 7])
+        rig.cluster.wait(5 * Duration.second)
+        let app = appKey("a.b")
+        for (subject, order, share) in [
+            (.spillOver(app), .percent(50), 50), (.rule(from: "x"), .shares(["y": 1]), 0),
+            (.schedule(app), .end, 100), (.zone("x"), .forAnHour, 0), (.zone("x"), .end, 100),
+            (.machine("x-0"), .forAnHour, 0), (.machine("x-0"), .end, 100),
+        ] as [(TrafficOrder.Subject, TrafficOrder, Int)] {
+            _ = rig[taker].steering(subject, order)
+            rig.cluster.wait(Duration.second)
+            #expect(rig.nodes.allSatisfy { $0.shares(from: "x")["x", default: 0] == share })
+        }
     }
 
     @Test func `an order that has waited for a paused node ends there in time`() {

@@ -59,6 +59,18 @@ struct SteeringTests {
         #expect((90...110).map(kept) == falling.reversed())
     }
 
+    @Test func `an app without a spill-over adds up no weights, and derives nothing`() {
+        func isSteered(_ name: String) -> Bool {
+            let held = node.node.registry.apps.first { $0.key == appKey(name) }
+            return held?.steered != nil || held?.zones.allSatisfy { $0.upWeight == nil } != true
+        }
+        for name in ["a.b", "other"] { node.fill(["x": 1, "y": 7], app: name) }
+        node.steer(.spillOver(app), .percent(50))
+        #expect(isSteered("a.b") && !isSteered("other"))
+        node.steer(.schedule(app), .end)
+        #expect(!isSteered("a.b"))
+    }
+
     @Test func `names that nobody knows are refused, unless the order is forced`() {
         node.fill(["x": 1])
         let typo = TrafficOrder.shares(["x": 1, "w": 1])

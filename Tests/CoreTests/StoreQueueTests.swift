@@ -230,6 +230,30 @@ import Testing
         #expect(test.hosts().count == 20)
     }
 
+    @Test func `starts with a clock that is days behind take nothing out of the store`() {
+        var last = StoredNode()
+        _ = last.node.register("a", metadata: [("discovery.lease", "permanent")])
+        last.node.steer(.rule(from: "sh001"), .shares(["sh001": 1]))
+        for days in [-2, 0, 2] as [Int64] {
+            last.wait(5 * Duration.second)
+            last = StoredNode(after: last, clockStep: days * Duration.day)
+            #expect(last.node.hosts() == ["a"] && last.node.orderNames.count == 1)
+        }
+    }
+
+    @Test func `rows from a clock that was days ahead are redated once a peer tells the time`() {
+        let (cluster, early) = (
+            TestCluster(), StoredNode(after: StoredNode(), away: 3 * Duration.day)
+        )
+        _ = early.node.register("a", metadata: [("discovery.lease", "permanent")])
+        early.wait(5 * Duration.second)
+        let peer = cluster.start("d2", seeds: ["d1"])
+        let stored = Transaction(time: early.time, rows: Array(early.rows.values))
+        let node = cluster.start("d1", seeds: ["d2"], stored: stored)
+        cluster.wait(Duration.minute)
+        #expect(node.hosts() == ["a"] && peer.hosts() == ["a"])
+    }
+
     @Test func `nothing is written before the store has been read`() {
         let node = TestNode { $0.hasStore = true }
         node.step(Batch())

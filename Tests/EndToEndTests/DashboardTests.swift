@@ -53,6 +53,8 @@ extension SideBySideTests {
                 #expect(try eventually { try browser.text.contains(words) }, "\(page)")
                 let text = try browser.text
                 #expect(["canary", "power", "127.0.0.1"].allSatisfy { text.contains($0) })
+                #expect(text.contains("it is cleared"))
+                #expect(text.contains(/power\s+127\.0\.0\.1\s+.*\d:\d\d/), "\(text)")
             }
             #expect(try browser.takeLog() == [])
         }

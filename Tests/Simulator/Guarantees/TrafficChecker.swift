@@ -43,6 +43,15 @@ final class TrafficChecker: Checker {
                 return "\(host.name) has evacuated all of \(Names.text(app))"
             }
             guard isSettled else { continue }
+            let isServed = able.contains { instance in
+                instance.status == .up && !own.read { $0.isLapsed(instance.key) }
+            }
+            let isAnyHeard = able.contains { instance in
+                own.read { $0.isHeardBeyondDoubt(instance.key) }
+            }
+            if isAnyHeard, !isServed {
+                return "\(host.name) has evacuated all of \(Names.text(app)) that renews"
+            }
             func isCovered(_ instance: Instance) -> Bool {
                 subjects.contains { $0.covers(instance.key) }
             }

@@ -156,6 +156,8 @@ struct Cluster {
     @inline(__always)
     mutating func takeClockError(at wall: WallTime) -> Int64? { clock.takeError(at: wall) }
 
+    mutating func noteStored(version: Int64) { clock.stored = max(clock.stored, WallTime(version)) }
+
     /// What this machine's clock shows at that time.
     func machineTime(at wall: WallTime) -> WallTime { wall - clock.correction }
 

@@ -15,6 +15,9 @@ struct ClusterClock {
     private(set) var isUnsettled = true
     /// The latest time of any step.
     private var latest = WallTime.min
+    /// The greatest version in the store. If that is far ahead, the clock was wrong then or is
+    /// wrong now, which only peers can tell.
+    var stored = WallTime.min
 
     init(errorMax: Int64) { self.errorMax = errorMax }
 
@@ -43,6 +46,7 @@ struct ClusterClock {
     /// By how much the time in use was ahead, if it has now gone back by more than `errorMax`.
     @inline(__always)
     mutating func takeError(at wall: WallTime) -> Int64? {
+        if !isUnsettled { latest = max(latest, exchange(&stored, with: .min)) }
         let error =
             latest > wall + errorMax ? latest - wall : nil
         latest = error == nil ? max(latest, wall) : wall

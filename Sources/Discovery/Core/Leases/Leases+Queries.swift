@@ -9,18 +9,10 @@ extension Leases {
         self[slot].state.rawValue >= State.lapsed.rawValue && !isPermanent(slot)
     }
 
-    /// The instances that only self-preservation keeps, if the app has another that is heard. They
-    /// justify no evacuation of that one. A node that is cut off hears none when the first lapses.
-    func presumedDead(in app: App) -> Set<Slot> {
-        guard lapsedCount > 0, areLapsesCertain || !app.spared.isEmpty else { return [] }
-        var (lapsed, isAnyHeard) = (Set<Slot>(), false)
-        for zone in app.zones {
-            for member in zone.members where member.instance.isUpUnlessEvacuated {
-                if isLapsed(member.slot) { lapsed.insert(member.slot) }
-                if !isOverdue(member.slot) { isAnyHeard = true }
-            }
-        }
-        return isAnyHeard ? lapsed : []
+    /// Whether the instance has not renewed since the entry was made.
+    static func isValid(_ lapse: Lapse, _ leases: [Lease], _ heartbeats: Heartbeats) -> Bool {
+        leases[Int(lapse.slot)].state.rawValue >= State.lapsed.rawValue
+            && heartbeats[lapse.slot].time == lapse.renewed
     }
 
     func isPermanent(_ slot: Slot) -> Bool { !permanents.isEmpty && permanents.contains(slot) }
@@ -36,6 +28,11 @@ extension Leases {
     }
 
     var isSelfPreserving: Bool { overall.isProtected || isAnyZoneProtected }
+
+    /// How long after a renewal the lease is looked at.
+    func firstLook(at slot: Slot) -> Int64 {
+        min(overdueAfter(of: slot), settings.overdueAfter)
+    }
 
     @inline(__always)
     func length(of slot: Slot) -> Int64 {

@@ -21,6 +21,8 @@ struct Leases {
         var claim = Claim.nothing
         /// Whether the instance has been in `newlyQuiet` since its last renewal.
         var isQuiet = false
+        /// See `presumedDead`. Only a renewal within the lease ends this.
+        var isPresumedDead = false
     }
 
     /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or
@@ -80,7 +82,7 @@ struct Leases {
     private(set) var newlyQuiet: [Slot] = []
     /// False while clients may not have had the time to renew: after a start, pause or healing.
     private(set) var areLapsesCertain = false
-    /// Instances whose lapse has begun, ended or become certain. Some may be gone.
+    /// Instances that may change who is presumed dead. Some may be gone.
     private(set) var changedLapses: [Slot] = []
 
     /// A quarter of a second keeps evictions well within a second of their due time.
@@ -171,24 +173,22 @@ struct Leases {
             isHere: heard.isHere, claim: old.claim)
     }
 
-    /// How long after a renewal the lease is looked at.
-    private func firstLook(at slot: Slot) -> Int64 {
-        min(overdueAfter(of: slot), settings.overdueAfter)
-    }
-
     /// The hot path: one store while the instance is fresh. `renewed` is before now if the client
     /// renewed at another node. A time before the last renewal changes nothing.
     mutating func renew(_ slot: Slot, at renewed: Instant, isHere: Bool = false) {
         let index = Int(slot)
         guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
-        if leases[index].state == .fresh, !leases[index].isQuiet { return }
+        let lease = leases[index]
+        if lease.state == .fresh, !lease.isQuiet, !lease.isPresumedDead { return }
+        if lapsedCount > 0 || lease.isPresumedDead { changedLapses.append(slot) }
+        if lastCheck - renewed < length(of: slot) { leases[index].isPresumedDead = false }
         // The wheel still has the end of the old lease. If the renewal comes late from another
         // node, the instance may be overdue again before that.
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
         leases[index].isQuiet = false
         if leases[index].state == .fresh { return }
-        if leases[index].state.rawValue >= State.lapsed.rawValue { countLapse(of: slot, by: -1) }
+        if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         leases[index].state = .fresh
         count(slot) { $0.overdue -= 1 }
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
@@ -219,6 +219,8 @@ struct Leases {
             unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
         }
     }
+
+    mutating func presumeDead(_ slot: Slot) { leases[Int(slot)].isPresumedDead = true }
 
     mutating func setClaim(_ claim: Claim, of slot: Slot) { leases[Int(slot)].claim = claim }
 
@@ -337,13 +339,6 @@ struct Leases {
         while let lapse = self[keyPath: queue].first, !Leases.isValid(lapse, leases, heartbeats) {
             _ = self[keyPath: queue].popFirst()
         }
-    }
-
-    /// Whether the instance has not renewed since the entry was made.
-    private static func isValid(_ lapse: Lapse, _ leases: [Lease], _ heartbeats: Heartbeats) -> Bool
-    {
-        leases[Int(lapse.slot)].state.rawValue >= State.lapsed.rawValue
-            && heartbeats[lapse.slot].time == lapse.renewed
     }
 
     private mutating func advance(_ slot: Slot, at now: Instant) {

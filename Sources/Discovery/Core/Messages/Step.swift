@@ -27,7 +27,7 @@ struct Step {
     /// By the cluster's clock.
     let wall: WallTime
     /// How far a version may be ahead of `wall`.
-    let skewMax: Int64
+    var skewMax: Int64
     var input = Provenance()
     var effects: [Effect] = []
     var journal = Journal()

@@ -158,6 +158,7 @@ extension Node {
         }
         if hasHealthWork { reissueCritical(in: app, in: &step) }
         if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
+        if leases.lapsedCount > 0, registry.apps[Int(app)].weighsZones { reviews.add(app) }
         noteChange(of: app)
     }
 

@@ -73,7 +73,13 @@ extension Node {
     package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
 
     package func isLapsed(_ key: InstanceKey) -> Bool {
-        registry.find(key).map(leases.isLapsed) ?? false
+        registry.find(key).map { leases.isLapsed($0) || leases[$0].isPresumedDead } ?? false
+    }
+
+    /// Whether the instance renews in time, while the node can tell which others do not.
+    package func isHeardBeyondDoubt(_ key: InstanceKey) -> Bool {
+        leases.areLapsesCertain && !isLapsed(key)
+            && registry.find(key).map(leases.isOverdue) == false
     }
 
     /// All instances of an app, in no particular order; nil if there are none.

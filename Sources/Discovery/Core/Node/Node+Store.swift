@@ -23,7 +23,9 @@ extension Node {
         let now = step.now
         store.restore(stored.events, into: &step.journal.events)
         step.input.isCatchUp = true
-        defer { step.input.isCatchUp = false }
+        // No row is refused for its version: this machine's clock may be the wrong one.
+        let skewMax = exchange(&step.skewMax, with: .max)
+        defer { (step.input.isCatchUp, step.skewMax) = (false, skewMax) }
         let away = step.wall - WallTime(stored.time)
         // A store that is read late adds only dead instances to a node that knows all living ones.
         let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
@@ -33,6 +35,7 @@ extension Node {
             let record = stored.record(
                 at: index, overdueAfter: settings.overdueAfter, wall: step.wall)
             guard let record else { continue }
+            cluster.noteStored(version: record.version)
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {
@@ -43,6 +46,9 @@ extension Node {
             } else if case .taken = merge(record, in: &step), record.state != nil {
                 restored += 1
             }
+        }
+        if !cluster.hasStarted, takesInstances, away >= 0 {
+            for app in registry.apps { leases.presumeDead(in: app, stoppedAt: now - away) }
         }
         // Before the start, what was restored need not be written. Later it must be, because the
         // transaction under way may hold older records of the same keys.

@@ -2,9 +2,15 @@
 extension Node {
     mutating func applyOrder(about subject: TrafficOrder.Subject, in step: inout Step) {
         guard let key = subject.app else { return reviews.addAll() }
-        if let app = registry.findApp(key.packed.span), registry.steer(app) {
-            publish(app, version: step.version, in: &step)
-        }
+        if let app = registry.findApp(key.packed.span) { _ = steer(app, in: &step) }
+    }
+
+    /// Derives the app's schedule anew. Returns the instances that are presumed dead.
+    private mutating func steer(_ app: AppIndex, in step: inout Step) -> Set<Slot> {
+        let dead = leases.presumedDead(in: registry.apps[Int(app)])
+        for slot in dead { leases.presumeDead(slot) }
+        if registry.steer(app, without: dead) { publish(app, version: step.version, in: &step) }
+        return dead
     }
 
     /// Called when an app has changed while an evacuation is in force. As long as it is not spared
@@ -18,10 +24,13 @@ extension Node {
         }
     }
 
-    /// A lease that lapses, or is renewed after that, may decide whether its app is spared.
+    /// A lease that lapses, or is renewed late, may decide whether its app is spared or spills.
     mutating func noteLapses() {
-        for slot in leases.takeChangedLapses() where registry.traffic.isEvacuating {
-            if registry.slots[Int(slot)].instance != nil { reviews.add(registry.app(of: slot)) }
+        for slot in leases.takeChangedLapses() where registry.slots[Int(slot)].instance != nil {
+            let app = registry.app(of: slot)
+            if registry.traffic.isEvacuating || registry.apps[Int(app)].weighsZones {
+                reviews.add(app)
+            }
         }
     }
 
@@ -45,10 +54,9 @@ extension Node {
         work -= TrafficReviews.appWork
         if registry.isVacant(app) { return }
         let count = max(commitsMin, work / TrafficReviews.commitWork)
-        if registry.steer(app) { publish(app, version: step.version, in: &step) }
+        let dead = steer(app, in: &step)
         let spared = registry.traffic.orders.evacuations.spared(
-            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones,
-            without: leases.presumedDead(in: registry.apps[Int(app)]))
+            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones, without: dead)
         registry.spare(app, from: spared)
         let changes = outdated(in: app)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork

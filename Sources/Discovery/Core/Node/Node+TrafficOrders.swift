@@ -91,7 +91,9 @@ extension Node {
         let known = subject.app.map(orders.held(of:)) ?? orders.rivals(of: subject)
         let version = step.nextVersion(after: known.map(\.record.version).max())
         var order = request.order
-        order.since = orders[subject.key].flatMap { $0.isOn ? $0.order.since : nil } ?? version
+        order.since =
+            orders[subject.key].flatMap { $0.isOn ? $0.order.since : nil }
+            ?? (subject.evacuatedZone == nil ? version : orders.evacuations.nextSince(at: version))
         return Record(key: subject.key, version: version, kind: .ordered(order), origin: own.origin)
     }
 

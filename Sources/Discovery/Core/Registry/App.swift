@@ -76,6 +76,11 @@ struct App {
         }
     }
 
+    /// Leaves just these instances out of `zoneWeights`.
+    mutating func discount(_ slots: Set<Slot>) {
+        for index in zones.indices { zones[index].discount(slots) }
+    }
+
     /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.
     func isPresent(in zone: [UInt8]?) -> Bool {
         guard let zone else { return instanceCount > 0 }

@@ -11,23 +11,23 @@ struct TrafficPreview {
             let evacuations = traffic.orders.evacuations
             spared = evacuations.spared(app.key, in: app.zones, without: dead)
             var (weights, count) = ([Int64](repeating: 0, count: app.zones.count), 0)
-            var (zone, seen) = (0, 0)
+            var (zone, seen, living) = (0, 0, weights)
             evacuations.forEachMember(of: app.key, in: app.zones, spared: spared) { member, order in
                 while seen == app.zones[zone].count { (zone, seen) = (zone + 1, 0) }
                 seen += 1
                 if order != nil { return count += 1 }
                 if member.instance.isUpUnlessEvacuated {
                     weights[zone] += member.instance.boundedWeight
+                    if !dead.contains(member.slot) { living[zone] += member.instance.boundedWeight }
                 }
             }
             evacuatedCount = count
-            zones = zip(app.zones, weights).filter { $1 > 0 }.map {
-                ZoneWeight(name: $0.name, weight: $1)
-            }
+            let used = weights.indices.filter { weights[$0] > 0 }
+            zones = used.map { ZoneWeight(name: app.zones[$0].name, weight: weights[$0]) }
+            let steered = used.map { ZoneWeight(name: app.zones[$0].name, weight: living[$0]) }
             schedule =
-                traffic.steering(of: app.key).map { [zones] in
-                    $0.schedule(for: zones, ScheduleFormat())
-                } ?? traffic.files[app.key]
+                traffic.steering(of: app.key).map { $0.schedule(for: steered, ScheduleFormat()) }
+                ?? traffic.files[app.key]
         }
 
         /// In thousandths.

@@ -51,6 +51,13 @@ struct Evacuations {
         if zone.whole != nil || !zone.machines.isEmpty { zones[name] = zone }
     }
 
+    /// The rank of an evacuation that begins at `version`: after all that are known, whatever the
+    /// clocks of their nodes showed.
+    func nextSince(at version: Int64) -> Int64 {
+        let all = zones.values.flatMap { $0.machines.values + [$0.whole].compactMap(\.self) }
+        return all.reduce(version) { max($0, $1.since.addingSaturated(1)) }
+    }
+
     /// The zones in which the machine is evacuated.
     func zones(ofMachine host: [UInt8]) -> Set<[UInt8]> {
         Set(zones.filter { $0.value.machines[Self.hash(of: host)] != nil }.keys)

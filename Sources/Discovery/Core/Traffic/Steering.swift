@@ -22,7 +22,7 @@ package struct ScheduleFormat: Sendable {
 /// A zone of an app that has instances which take traffic.
 struct ZoneWeight: Equatable {
     let name: [UInt8]
-    /// The sum of their weights; above 0.
+    /// The sum of their weights; 0 only if all are presumed dead.
     let weight: Int64
 }
 
@@ -67,9 +67,10 @@ struct Steering: Equatable {
     func keptParts(of zones: [ZoneWeight]) -> [[UInt8]: Int64] {
         guard spillOver > 0, (2...TrafficOrder.zonesMax).contains(zones.count) else { return [:] }
         let mark = zones.reduce(Int128(0)) { $0 + Int128($1.weight) } * Int128(spillOver)
+        let count = zones.count { $0.weight > 0 }
         var parts: [[UInt8]: Int64] = [:]
-        for zone in zones {
-            let own = Int128(zone.weight) * Int128(100 * Self.whole) * Int128(zones.count)
+        for zone in zones where count > 0 {
+            let own = Int128(zone.weight) * Int128(100 * Self.whole) * Int128(count)
             let part = (own + mark - 1) / mark
             if part < Int128(Self.whole) { parts[zone.name] = Int64(part) }
         }
@@ -104,7 +105,7 @@ struct Steering: Equatable {
         let parts = open.map { zone -> (kept: Int128, spilledPerWeight: Int128) in
             let share = Int128(shares.first { $0.zone == zone.name }?.weight ?? 0)
             let fraction = ((share << 40) / total) << 40
-            guard open.count > 1, let keeps = kept[zone.name] else {
+            guard sum > Int128(zone.weight), let keeps = kept[zone.name] else {
                 return (fraction * Int128(whole), 0)
             }
             let spilled = fraction * Int128(whole - keeps)

@@ -7,6 +7,10 @@ struct ZoneGroup: Sendable {
         let instance: Instance
         /// Where the registry keeps the instance.
         let slot: Slot
+        var isDiscounted = false
+
+        /// What the member adds to the weight of its zone for a spill-over.
+        var weight: Int64 { instance.status == .up && !isDiscounted ? instance.boundedWeight : 0 }
     }
 
     /// Copying a block of this size takes some microseconds.
@@ -23,7 +27,7 @@ struct ZoneGroup: Sendable {
     var isListed = true
     private var upCount = 0
     private var waitingCount = 0
-    /// The sum of the weights of the members that are up; nil unless `weigh` has asked for it.
+    /// The sum of the `weight` of the members; nil unless `weigh` has asked for it.
     private(set) var upWeight: Int64?
 
     init(name: [UInt8]) { self.name = name }
@@ -38,49 +42,65 @@ struct ZoneGroup: Sendable {
 
     mutating func weigh(_ isOn: Bool) {
         if isOn == (upWeight != nil) { return }
-        let up = members.lazy.map(\.instance).filter { $0.status == .up }
-        upWeight = isOn ? up.reduce(0) { $0 + $1.boundedWeight } : nil
+        upWeight = isOn ? members.reduce(0) { $0 + $1.weight } : nil
+    }
+
+    /// Leaves just these members out of `upWeight`.
+    mutating func discount(_ slots: Set<Slot>) {
+        for block in blocks.indices {
+            for index in blocks[block].indices {
+                let old = blocks[block][index]
+                if old.isDiscounted == slots.contains(old.slot) { continue }
+                blocks[block][index].isDiscounted.toggle()
+                let difference = blocks[block][index].weight - old.weight
+                upWeight? += difference
+            }
+        }
     }
 
     /// No member may have the hostname yet.
     mutating func insert(_ instance: Instance, slot: Slot) {
         if blocks.isEmpty { blocks = [[]] }
         let (block, index) = position(of: instance.key)
-        blocks[block].insert(Member(instance: instance, slot: slot), at: index)
+        let member = Member(instance: instance, slot: slot)
+        blocks[block].insert(member, at: index)
         if blocks[block].count > Self.blockSizeMax {
             let (full, half) = (blocks[block], Self.blockSizeMax / 2)
             blocks.replaceSubrange(
                 block...block, with: [Array(full[..<half]), Array(full[half...])])
         }
-        count(instance, by: 1)
+        count(member, by: 1)
     }
 
     mutating func replace(_ old: Instance, by new: Instance) {
         let (block, index) = position(of: old.key)
-        blocks[block][index] = Member(instance: new, slot: blocks[block][index].slot)
-        count(old, by: -1)
-        count(new, by: 1)
+        let held = blocks[block][index]
+        let member = Member(instance: new, slot: held.slot, isDiscounted: held.isDiscounted)
+        blocks[block][index] = member
+        count(held, by: -1)
+        count(member, by: 1)
     }
 
     mutating func remove(_ instance: Instance) {
         let (block, index) = position(of: instance.key)
-        blocks[block].remove(at: index)
+        let member = blocks[block].remove(at: index)
         if blocks[block].isEmpty {
             blocks.remove(at: block)
         } else if blocks[block].count < blocks[block].capacity / 4 {
             // An array keeps its memory when it shrinks. `map` makes one that fits.
             blocks[block] = blocks[block].map { $0 }
         }
-        count(instance, by: -1)
+        count(member, by: -1)
     }
 
-    private mutating func count(_ instance: Instance, by difference: Int) {
+    private mutating func count(_ member: Member, by difference: Int) {
+        let instance = member.instance
         content ^= instance.contentHash
         byteCount += difference * instance.byteCount
         switch instance.status {
         case .up:
             upCount += difference
-            upWeight? += Int64(difference) * instance.boundedWeight
+            upWeight? += Int64(difference) * member.weight
         case .waiting: waitingCount += difference
         }
     }
