@@ -122,6 +122,37 @@ class Instance:
         return f"{ip_of(self.machine)}:{port}"
 
 
+@dataclass(frozen=True)
+class Lever:
+    """A traffic order that is given and ended in turn, and an app that only it concerns."""
+
+    app: str
+    # The weight of the app's one instance in each zone. These zones have no nodes.
+    weights: dict[str, int]
+    route: str
+    # The parameters that the order shares with its end, and the others.
+    subject: dict[str, str]
+    terms: dict[str, str]
+    # A zone of callers, and the shares of their requests with the order and without it.
+    callers: str
+    on: dict[str, float]
+    off: dict[str, float]
+
+
+LEVERS = (
+    Lever("evacuated-zone", {"c": 10, "d": 10}, "evacuate", {"zone": "c"},
+          {"seconds": "3600", "reason": "chaos"}, "c", on={"d": 1}, off={"c": 1}),
+    # Without `callers`, the end clears the whole schedule.
+    Lever("cleared-schedule", {"d": 10, "e": 10}, "schedule",
+          {"env": ENV, "appid": "cleared-schedule"}, {"callers": "d", "shares": "d=1,e=3"},
+          "d", on={"d": 0.25, "e": 0.75}, off={"d": 1}),
+    # The mark is 20, so d keeps half.
+    Lever("spill-over", {"d": 10, "e": 70}, "schedule",
+          {"env": ENV, "appid": "spill-over", "spill_over": "50"}, {},
+          "d", on={"d": 0.5, "e": 0.5}, off={"d": 1}),
+)
+
+
 def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
     """Each zone gets two of every kind, and three that never pass."""
     instances: list[Instance] = []

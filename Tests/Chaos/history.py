@@ -1,5 +1,6 @@
 """What happened in a round, in seconds since its start. It is all that the judges see."""
 import enum
+import math
 from dataclasses import dataclass, field
 
 from cast import Instance, State
@@ -73,6 +74,16 @@ class Order:
     acknowledged: float
 
 
+@dataclass(frozen=True)
+class Turn:
+    """The order of a lever, or its end. `node` has stored it; empty while none has."""
+
+    is_on: bool
+    ordered: float
+    node: str = ""
+    acknowledged: float = math.inf
+
+
 class Reply(enum.Enum):
     ACCEPTED = enum.auto()
     REFUSED = enum.auto()
@@ -103,6 +114,18 @@ class Reading:
     addresses: frozenset[str]
 
 
+@dataclass(frozen=True)
+class Shares:
+    """Where the callers of a lever's app were sent at some moment from `begin` to `end`."""
+
+    node: str
+    app: str
+    begin: float
+    end: float
+    by_zone: dict[str, float]
+    protocol: str = "balance"
+
+
 @dataclass
 class History:
     instances: tuple[Instance, ...]
@@ -114,6 +137,9 @@ class History:
     # From when to when the machine was too busy to run the harness or a node.
     stalls: list[tuple[float, float]] = field(default_factory=list)
     orders: list[Order] = field(default_factory=list)
+    # By the app of a lever.
+    turns: dict[str, list[Turn]] = field(default_factory=dict)
+    shares: list[Shares] = field(default_factory=list)
 
     def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
         return [each for each in self.faults if each.subject == subject and each.effect in effects]

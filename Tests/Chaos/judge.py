@@ -1,10 +1,11 @@
 """Holds the readings of a history against the promises. It has no effects and reads no clock."""
+import itertools
 from collections import Counter
 from dataclasses import dataclass, field
 
-from cast import NODES
-from history import History, Reading
-from promises import Guarantee, Promises
+from cast import LEVERS, NODES
+from history import History, Reading, Shares
+from promises import Guarantee, Promises, steered
 from spans import between
 from truth import Cluster, Life
 
@@ -12,10 +13,11 @@ from truth import Cluster, Life
 @dataclass(frozen=True)
 class Violation:
     guarantee: Guarantee
+    # Or the app of a lever.
     instance: str
     node: str
     complaint: str
-    readings: tuple[Reading, ...]
+    readings: tuple[Reading | Shares, ...]
 
 
 @dataclass
@@ -23,6 +25,20 @@ class Verdict:
     # One judgement is one reading, held against one demand about one instance.
     judgements: Counter[Guarantee] = field(default_factory=Counter)
     violations: list[Violation] = field(default_factory=list)
+
+
+def judge_shares(cluster: Cluster, verdict: Verdict) -> None:
+    for lever, node in itertools.product(LEVERS, NODES):
+        readings = [each for each in cluster.history.shares
+                    if (each.app, each.node) == (lever.app, node)]
+        for is_on, when in steered(cluster, lever, node):
+            judged = [each for each in readings if when.covers(between(each.begin, each.end))]
+            verdict.judgements[Guarantee.ORDERS] += len(judged)
+            wanted = lever.on if is_on else lever.off
+            if wrong := tuple(each for each in judged if each.by_zone != wanted):
+                complaint = f"does not follow {'its order' if is_on else 'the end of its order'}"
+                verdict.violations.append(
+                    Violation(Guarantee.ORDERS, lever.app, node, complaint, wrong))
 
 
 def judge(history: History) -> Verdict:
@@ -45,5 +61,6 @@ def judge(history: History) -> Verdict:
                 if wrong:
                     verdict.violations.append(
                         Violation(demand.guarantee, instance.name, node, demand.complaint, wrong))
+    judge_shares(cluster, verdict)
     verdict.violations.sort(key=lambda violation: violation.readings[0].end)
     return verdict

@@ -46,6 +46,9 @@ def explain(stage: Stage, history: History, outcome: Outcome) -> None:
     # One story for each kind of complaint: that of its first violation.
     firsts = {each.complaint: each.instance for each in reversed(violations)}
     for name in dict.fromkeys(firsts.values()):
+        if name in history.turns:
+            show(name, report.story_of_shares(history, name))
+            continue
         instance = stage.providers[name].instance
         show(f"{name} on {instance.machine}, remove_after {instance.remove_after}",
              report.story(history, instance, stage.events(name)))

@@ -1,7 +1,9 @@
 """Operators who give traffic orders, each at the next node that takes it."""
+import itertools
 import json
 import threading
 import urllib.parse
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from cast import ENV, NODES, Instance, ip_of
@@ -19,15 +21,15 @@ class Operators:
         self.network, self.clock, self.history = network, clock, history
         # One order at a time, so that "the last" means something.
         self.lock = threading.Lock()
-        self.turn = 0
+        self.nodes = (NODES[step % len(NODES)] for step in itertools.count(2, 2))
         self.last_weight = 0
 
     def evacuate(self, instance: Instance, begins: bool) -> None:
-        terms = {"seconds": 3600, "reason": "chaos"} if begins else {"revoke": "true"}
+        subject = {"machine": ip_of(instance.machine), "zone": instance.zone}
+        terms = {"seconds": "3600", "reason": "chaos"} if begins else {"revoke": "true"}
         ordered = self.clock.now()
         with self.lock:
-            node = self.give(
-                "evacuate", machine=ip_of(instance.machine), zone=instance.zone, **terms)
+            node = self.give("evacuate", {**subject, **terms}, self.nodes)
         if node:
             self.history.orders.append(
                 Order(instance.name, node, begins, ordered, self.clock.now()))
@@ -35,15 +37,14 @@ class Operators:
     def schedule(self) -> None:
         with self.lock:
             self.last_weight += 1
-            self.give("schedule", env=ENV, appid=SCHEDULED_APP, callers="a",
-                      shares=f"a={self.last_weight}")
+            self.give("schedule", {"env": ENV, "appid": SCHEDULED_APP, "callers": "a",
+                                   "shares": f"a={self.last_weight}"}, self.nodes)
 
-    def give(self, route: str, **form: object) -> str | None:
+    def give(self, route: str, form: Mapping[str, str], nodes: Iterator[str]) -> str | None:
         """The node that has stored the order. On its own machine nobody needs a token."""
         path = f"/discovery/{route}?{urllib.parse.urlencode({**form, 'force': 'true'})}"
         while not self.clock.ended.is_set():
-            self.turn += 2
-            node = NODES[self.turn % len(NODES)]
+            node = next(nodes)
             try:
                 with self.network.on(node):
                     reply = Connection(node, 3, over_loopback=True).json("POST", path)
@@ -53,27 +54,26 @@ class Operators:
                 raise RuntimeError(f"an order is refused: {json.dumps(reply)}")
             if reply["code"] == 0 and reply["data"]["stored"]:
                 return node
-            # An earlier try has ended the evacuation, although its node could not store that.
-            if reply["code"] == -404 and self.is_none_evacuated():
+            # An earlier try has ended the order, although its node could not store that.
+            if reply["code"] == -404 and self.is_gone(form):
                 return node
             self.clock.sleep(0.1)
         return None
 
-    def is_none_evacuated(self) -> bool:
-        lists = [self.orders(node) for node in NODES]
-        return all(each is not None and not any("machine" in order for order in each)
-                   for each in lists)
+    def is_gone(self, form: Mapping[str, str]) -> bool:
+        return all(self.orders(node, form) == [] for node in NODES)
 
-    def orders(self, node: str) -> list[dict[str, Any]] | None:
-        """None if the node does not answer."""
+    def orders(self, node: str, form: Mapping[str, str]) -> list[dict[str, Any]] | None:
+        """The orders about the form's app, zone or machine. None if the node does not answer."""
         try:
             reply = Connection(node, 1).json("GET", "/discovery/orders")
         except (OSError, Refused):
             return None
-        return list(reply["data"]["orders"])
+        return [order for order in reply["data"]["orders"]
+                if all(order.get(key) == form.get(key) for key in ("appid", "zone", "machine"))]
 
     def disobedient(self) -> list[str]:
         """The nodes that lack the last schedule."""
         wanted = [{"a": self.last_weight}] if self.last_weight else []
         return [f"{node} has not the last schedule" for node in NODES if wanted != [
-            order["shares"] for order in self.orders(node) or [] if "shares" in order]]
+            order["shares"] for order in self.orders(node, {"appid": SCHEDULED_APP}) or []]]

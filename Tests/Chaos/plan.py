@@ -4,8 +4,8 @@ import random
 from collections.abc import Iterable, Sequence
 
 from cast import (
-    CONSUL_REMOVE_AFTER, HOSTS, MACHINES, NODES, ZONES, Instance, State, draw_instances, within,
-    zone_of)
+    CONSUL_REMOVE_AFTER, HOSTS, LEVERS, MACHINES, NODES, ZONES, Instance, State, draw_instances,
+    within, zone_of)
 from history import Effect, Fault, Link
 
 # Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
@@ -57,6 +57,7 @@ class Plan:
             moment = self.draw.uniform(*self.episodes[0])
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
         self.faults.sort(key=lambda fault: fault.begin)
+        self.turns = {lever.app: self.draw_turns() for lever in LEVERS}
 
     def add_episodes(self, begin: float, end: float) -> None:
         draw = self.draw
@@ -124,6 +125,12 @@ class Plan:
         for begin, end in self.episodes:
             for moment in (self.draw.uniform(begin, end) for _ in range(2)):
                 self.faults.append(Fault(moment, moment, Effect.SCHEDULE, "a rule"))
+
+    def draw_turns(self) -> list[float]:
+        """When a lever's order is given and ended: first in the calm, and then in each episode."""
+        return sorted([self.draw.uniform(1, 3)] + [
+            self.draw.uniform(*episode)
+            for episode in self.episodes for _ in range(self.draw.choice([1, 1, 2]))])
 
     def add_family(self, family: str, begin: float, end: float) -> None:
         draw = self.draw

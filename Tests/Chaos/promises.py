@@ -3,10 +3,10 @@ import enum
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, State
-from history import EDGE, KEEPING_OUT, Reply
+from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, Lever, State
+from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
-from truth import Life, during
+from truth import STORE_RETRY, Cluster, Life, during
 
 # Seconds. Every deadline has this much added for a busy machine.
 SLACK = 2
@@ -40,6 +40,21 @@ class Demand:
     wanted: bool
     addresses: frozenset[str]
     complaint: str
+
+
+def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, Spans]]:
+    """When the node must follow the lever's order, or its end: once spread, until the next."""
+    history = cluster.history
+    turns = history.turns.get(lever.app, [])
+    # A node that restarts serves what it has stored.
+    forgetful = cluster.killed[node] & during(
+        history.faults_of(node, Effect.FULL_DISK)).extended(STORE_RETRY)
+    for index, turn in enumerate(turns):
+        if turn.node:
+            last = onward(turn.acknowledged) & ~union(
+                onward(later.ordered) for later in turns[index + 1:])
+            spread = (last & cluster.whole & ~cluster.stalled).lasted(BACK_AFTER_HEALING)
+            yield turn.is_on, (last & ~forgetful).since(spread)
 
 
 class Promises:

@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 
 from cast import HOSTS, NODES, Instance, ip_of
-from history import Effect, Fault, History, Reading
+from history import Effect, Fault, History, Reading, Shares
 from judge import Violation
 from promises import Guarantee
 
@@ -24,6 +24,9 @@ def describe(fault: Fault) -> str:
 
 def timeline(history: History) -> list[str]:
     lines = [(fault.begin, describe(fault)) for fault in history.faults]
+    lines += [(each.ordered, f"{each.ordered:6.1f} -{each.acknowledged:6.1f}  "
+               f"{'give' if each.is_on else 'end'} {app} at {each.node or 'no node'}")
+              for app, turns in history.turns.items() for each in turns]
     stalls: list[tuple[float, float]] = []
     for begin, end in sorted(history.stalls):
         if stalls and begin <= stalls[-1][1] + 1:
@@ -35,7 +38,7 @@ def timeline(history: History) -> list[str]:
 
 def complaints(violations: list[Violation]) -> Iterator[str]:
     """One line for all nodes that make the same mistake."""
-    alike: dict[str, list[Reading]] = defaultdict(list)
+    alike: dict[str, list[Reading | Shares]] = defaultdict(list)
     for each in violations:
         alike[f"{each.guarantee.value}: {each.instance} {each.complaint}"] += each.readings
     for complaint, readings in alike.items():
@@ -66,6 +69,16 @@ def story(history: History, instance: Instance, told: list[Event]) -> list[str]:
                 before = listed
     return [f"{time:6.1f}  {with_names(text)}" for time, text in sorted(events)
             if time <= history.seconds]
+
+
+def story_of_shares(history: History, app: str) -> list[str]:
+    """Each change of the shares at a node. The timeline has the orders."""
+    events: list[Event] = []
+    for node in NODES:
+        readings = (each for each in history.shares if (each.app, each.node) == (app, node))
+        events += [(next(run).end, f"{node} shares {shares}")
+                   for shares, run in itertools.groupby(readings, lambda each: each.by_zone)]
+    return [f"{time:6.1f}  {text}" for time, text in sorted(events)]
 
 
 def summary(rounds: int, judgements: Counter[Guarantee], violations: int) -> str:

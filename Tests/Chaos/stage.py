@@ -7,6 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+import ads
 from cast import MACHINES, NODES, ZONES, State, ip_of, within
 from clock import Clock
 from history import EDGE, Effect, Fault, History, Link
@@ -17,6 +18,7 @@ from pods import Pods
 from processes import Launcher, Node
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
+from steering import Steering
 from web import Connection, Refused
 
 # For the set-up, and for the last lists. Only a very busy machine needs more than a few.
@@ -32,7 +34,9 @@ class Stage:
         self.launcher = Launcher(program, self.network, folder)
         self.history = History(plan.instances, plan.seconds)
         self.readers = [Reader(node, self.clock, self.history) for node in NODES]
+        self.streams = [ads.StreamReader(each) for each in self.readers if ads.is_available()]
         self.operators = Operators(self.network, self.clock, self.history)
+        self.steering = Steering(self.operators, plan.turns)
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.links: frozenset[Link] = frozenset()
@@ -48,10 +52,12 @@ class Stage:
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
+        self.wait_for(self.steering.register)
         for instance in self.plan.instances:
             self.providers[instance.name] = Provider(instance, self.network, self.clock)
             self.providers[instance.name].start(self.launcher, clients, self.history)
         self.wait_for(self.unlisted)
+        self.wait_for(self.steering.unsettled)
 
     def strangers(self) -> list[str]:
         return [f"{each.node} misses a peer" for each in self.readers if len(NODES) != sum(
@@ -103,6 +109,9 @@ class Stage:
         for reader in self.readers:
             clock.spawn(reader.follow)
             clock.spawn(reader.read_in_turn)
+        for stream in self.streams:
+            clock.spawn(stream.follow)
+        self.steering.play()
         self.pods.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         for moment in sorted(each for each in moments if each < plan.seconds):
@@ -112,6 +121,7 @@ class Stage:
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
         self.wait_for(self.operators.disobedient)
+        self.wait_for(self.steering.unsettled)
         self.wait_for(self.pods.unsettled)
 
     def step(self, moment: float) -> None:
@@ -204,14 +214,16 @@ class Stage:
         return History(
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
-            list(history.orders))
+            list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
+            list(history.shares))
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""
         recent = {(each.node, each.protocol) for each in self.history.readings
                   if each.end > self.plan.seconds - 5}
+        protocols = (*PROTOCOLS, ads.PROTOCOL) if self.streams else PROTOCOLS
         return [f"{reader.node} gives no list by {protocol}: {reader.errors.get(protocol)}"
-                for reader in self.readers for protocol in PROTOCOLS
+                for reader in self.readers for protocol in protocols
                 if (reader.node, protocol) not in recent]
 
     def events(self, name: str) -> list[tuple[float, str]]:

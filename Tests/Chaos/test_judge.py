@@ -2,8 +2,9 @@
 import unittest
 from collections.abc import Callable
 
-from cast import KINDS, NODES, ZONES, Instance, State
-from history import Beat, Effect, Fault, History, Order, Reading, Reply, Write
+import ads
+from cast import KINDS, LEVERS, NODES, ZONES, Instance, State
+from history import Beat, Effect, Fault, History, Order, Reading, Reply, Shares, Turn, Write
 from judge import judge
 from plan import Plan, both_ways, calls
 from promises import Guarantee
@@ -34,6 +35,20 @@ def broken(history: History, lists: Lists) -> set[Guarantee]:
 
 def missing(begin: float, end: float, *nodes: str) -> Lists:
     return lambda node, time: None if begin <= time < end and node in (nodes or NODES) else PORT
+
+
+def misled(history: History, is_on: Callable[[str, float], bool]) -> set[str]:
+    """The nodes that are blamed if they follow the orders of all levers just then."""
+    history.shares = [
+        Shares(node, lever.app, time, time, lever.on if is_on(node, time) else lever.off)
+        for time in range(60) for node in NODES for lever in LEVERS]
+    history.readings = [
+        Reading(node, "poll", time, time, (), frozenset()) for time in range(60) for node in NODES]
+    return {each.node for each in judge(history).violations}
+
+
+def turned(turns: list[Turn], *faults: Fault) -> History:
+    return History((), 60, list(faults), turns={lever.app: turns for lever in LEVERS})
 
 
 class Judges(unittest.TestCase):
@@ -106,6 +121,26 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history, missing(25, 45)), {Guarantee.ORDERS})
         self.assertEqual(broken(history, missing(25, 60)), {Guarantee.NO_LOSS})
 
+    def test_a_traffic_order_and_its_end_reach_every_node(self) -> None:
+        history = turned([Turn(True, 2, "a2", 2.1), Turn(False, 25, "a1", 27)], ALONE)
+        self.assertEqual(misled(history, lambda _, time: 9 < time < 42), set())
+        self.assertEqual(misled(history, lambda _, time: 12 < time < 25), set(NODES))
+        self.assertEqual(misled(history, lambda node, time: time < 25 or node == "b1"), {"b1"})
+        self.assertEqual(misled(history, lambda _, time: time < 25 or time == 55), set(NODES))
+
+    def test_a_traffic_order_outlasts_a_partition_and_a_restart(self) -> None:
+        def lost(node: str, time: float) -> bool:
+            return node != "a1" or not 26 <= time < 36
+
+        history = turned([Turn(True, 2, "a2", 2.1)], ALONE, Fault(22, 25, Effect.KILL, "a1"))
+        self.assertEqual(misled(history, lost), {"a1"})
+        history.faults.append(Fault(1, 24, Effect.FULL_DISK, "a1"))
+        self.assertEqual(misled(history, lost), set())
+
+    def test_a_traffic_order_without_a_reply_leaves_the_shares_open(self) -> None:
+        history = turned([Turn(True, 2, "a2", 2.1), Turn(False, 25)])
+        self.assertEqual(misled(history, lambda node, time: time < 25 or node == "b1"), set())
+
     def test_a_stall_is_not_the_fault_of_a_node(self) -> None:
         history = history_of()
         self.assertEqual(broken(history, missing(22, 26)), {Guarantee.NO_LOSS})
@@ -119,6 +154,12 @@ class Parts(unittest.TestCase):
         self.assertEqual(spans.lasted(2), between(3, 5))
         self.assertEqual(spans.extended(2), between(1, 10))
         self.assertEqual(spans.since(between(2, 2) | between(4, 6)), between(2, 5))
+
+    def test_the_addresses_of_an_ads_response(self) -> None:
+        message = ads.field(ads.HOST, b"10.78.0.15") + bytes([ads.PORT << 3, 0xA0, 0x9C, 0x01])
+        for number in reversed(ads.TO_SOCKETS):
+            message = ads.field(9, b"other") + ads.field(number, message)
+        self.assertEqual(ads.addresses_in(message), {"10.78.0.15:20000"})
 
     def test_a_seed_gives_one_plan(self) -> None:
         for seed in range(10):

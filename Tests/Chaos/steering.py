@@ -1,0 +1,83 @@
+"""Gives and ends the orders of `LEVERS`, and reads at every node where the requests go."""
+import contextlib
+import dataclasses
+import itertools
+import json
+from collections import Counter
+from functools import partial
+
+from cast import LEVERS, NODES, Lever
+from history import Shares, Turn
+from operators import Operators
+from readers import PATIENCE
+from web import Connection, Refused
+
+# Seconds between two reads of a node.
+PAUSE = 0.4
+
+
+def shares_at(connection: Connection, lever: Lever) -> dict[str, float]:
+    balance = connection.native("GET", "balance", appid=lever.app, zone=lever.callers)
+    weights: Counter[str] = Counter()
+    for instance in balance["instances"]:
+        weights[instance["zone"]] += instance["weight"]
+    return {zone: weight / balance["total_weight"] for zone, weight in weights.items()}
+
+
+class Steering:
+    def __init__(self, operators: Operators, turns: dict[str, list[float]]) -> None:
+        self.operators, self.turns = operators, turns
+        self.clock, self.history = operators.clock, operators.history
+
+    def register(self) -> list[str]:
+        """Instances that never renew do not count for self-preservation."""
+        connection = Connection(NODES[0], PATIENCE)
+        for lever in LEVERS:
+            for zone, weight in lever.weights.items():
+                connection.native(
+                    "POST", "register", appid=lever.app, zone=zone, hostname=lever.app, status=1,
+                    addrs=f"http://{lever.app}.{zone}.invalid:80",
+                    metadata=json.dumps({"discovery.lease": "1h", "weight": str(weight)}))
+        return []
+
+    def play(self) -> None:
+        for index, lever in enumerate(LEVERS):
+            self.clock.spawn(partial(self.steer, lever, index))
+        for node in NODES:
+            self.clock.spawn(partial(self.read, node))
+
+    def steer(self, lever: Lever, first: int) -> None:
+        """Each order goes to another node than the one before, which may not have heard of it."""
+        nodes = (NODES[step % len(NODES)] for step in itertools.count(first, 2))
+        turns = self.history.turns.setdefault(lever.app, [])
+        for moment, is_on in zip(self.turns[lever.app], itertools.cycle([True, False])):
+            self.clock.sleep(moment - self.clock.now())
+            turns.append(Turn(is_on, self.clock.now()))
+            terms = lever.terms if is_on else {"revoke": "true"}
+            node = self.operators.give(lever.route, {**lever.subject, **terms}, nodes)
+            if node is None:
+                return
+            turns[-1] = dataclasses.replace(turns[-1], node=node, acknowledged=self.clock.now())
+
+    def read(self, node: str) -> None:
+        connection = Connection(node, PATIENCE)
+        for lever in itertools.cycle(LEVERS):
+            if not self.clock.sleep(PAUSE):
+                return
+            begin = self.clock.now()
+            with contextlib.suppress(OSError, Refused):
+                shares = shares_at(connection, lever)
+                self.history.shares.append(Shares(node, lever.app, begin, self.clock.now(), shares))
+
+    def unsettled(self) -> list[str]:
+        """The nodes that do not follow the last order. No stall excuses that."""
+        left = []
+        for lever in LEVERS:
+            turns = self.history.turns.get(lever.app, [])
+            if self.clock.has_started and (
+                    len(turns) < len(self.turns[lever.app]) or not turns[-1].node):
+                left.append(f"no node takes an order about {lever.app}")
+            wanted = lever.on if turns and turns[-1].is_on else lever.off
+            left += [f"{node} shares {lever.app} as {shares}, not as {wanted}" for node in NODES
+                     if (shares := shares_at(Connection(node, 1), lever)) != wanted]
+        return left
