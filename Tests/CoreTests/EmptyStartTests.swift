@@ -63,23 +63,6 @@ import Testing
         #expect(test.take(own)?.view?.hosts == [])
     }
 
-    /// Defect: a client from another node kept a drained last instance until the first lease ended.
-    @Test(arguments: [false, true])
-    func `an app with no instance up is empty, unless the node has lost records`(hasLost: Bool) {
-        if hasLost { _ = test.renew("unknown") }
-        _ = test.register("h1")
-        let older = test.latest()
-        _ = test.register("h1", status: .waiting)
-        let newer = older + Duration.second
-        let behind = test.poll([("a.b", older)], .emptyIsChange)
-        #expect(test.take(behind)?.view?.hosts == (hasLost ? nil : []))
-        let ahead = test.poll([("a.b", newer)], .emptyIsChange)
-        let others = [test.poll([("lacking", newer)], .emptyIsChange), test.poll([("a.b", newer)])]
-        test.wait(30 * Duration.second)
-        #expect(test.take(ahead)?.view?.hosts == (hasLost ? nil : []))
-        #expect(others.map { test.take($0)?.code } == [-304, -304])
-    }
-
     enum Sign: CaseIterable { case renewal, hostHeartbeat, idHeartbeat, poll, catalogWait, delta }
 
     @Test(arguments: Sign.allCases)

@@ -20,19 +20,13 @@ extension SideBySideTests {
             withExtendedLifetime(providers) {}
         }
 
-        /// Defect: the client kept the drained instance for 35 to 95 s. A node with a peer is
-        /// complete at once, and one without is not.
-        @Test(arguments: [false, true])
-        func `a client with several apps moves, and loses only a drained last instance`(
-            hasPeer: Bool
-        ) throws {
-            let peer = hasPeer ? try NodeProcess() : nil
-            let address = [("addrs", "grpc://10.0.0.1:1")]
-            if let peer { #expect(try peer.register("a", address).code == 0) }
-            let seeds = peer.map { "nodes = [\"127.0.0.1:\($0.port)\"]" } ?? ""
-            let node = try NodeProcess(on + seeds)
-            if !hasPeer { #expect(try node.register("a", address).code == 0) }
-            try #require(try eventually { try node.upHosts == ["a"] })
+        /// Defect: the client kept the drained instance for 35 s. A lease makes the node complete.
+        @Test func `a client with several apps moves, and loses only a drained last instance`()
+            throws
+        {
+            let node = try NodeProcess(on + "registry.lease_seconds = 1")
+            let lasting = ("metadata", #"{"discovery.lease":"permanent"}"#)
+            #expect(try node.register("a", [("addrs", "grpc://127.0.0.2:1"), lasting]).code == 0)
             let latestOfAnotherApp = try node.latest() + 60_000_000_000
             let order = Form.key("a", [("seconds", "60"), ("reason", "test"), ("force", "true")])
             #expect(try node.post("/discovery/drain", order).code == 0)
@@ -40,7 +34,6 @@ extension SideBySideTests {
             ads.ask(XDS.endpoints, ["demo.app", "lacking"], version: "\(latestOfAnotherApp)")
             #expect(try ads.endpoints() == ["demo.app"])
             #expect(ads.client.next(on: ads.stream, within: 200) == nil)
-            withExtendedLifetime(peer) {}
         }
     }
 }

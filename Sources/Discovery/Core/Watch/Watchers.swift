@@ -9,7 +9,6 @@ struct Waiter {
     var includesUnchanged = false
     var isCompressed = false
     var endsWithList = false
-    var emptyIsChange = false
     /// The apps that the caller may not read, each with the number of subscriptions before it.
     var hidden: [(position: Int, key: AppKey)] = []
     /// When the waiter gets its response in any case.

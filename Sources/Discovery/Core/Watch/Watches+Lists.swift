@@ -43,18 +43,6 @@ extension Watches {
             && LatestTimestamp.differ(held.latest(in: zone), latest)
     }
 
-    /// Whether a list counts even if it is empty, at a node that may not be complete yet. Instances
-    /// that are out of traffic show that the node knows the app, unless clients have shown that it
-    /// has lost records.
-    @inline(__always)
-    func vouchesForList(
-        of app: AppIndex, in zone: [UInt8]?, to waiter: Waiter, _ registry: borrowing Registry,
-        at now: Instant
-    ) -> Bool {
-        guard waiter.emptyIsChange, !readiness.withholdsEmpty(at: now) else { return false }
-        return registry.apps[Int(app)].isPresent(in: zone)
-    }
-
     @inline(__always)
     mutating func charge(
         _ view: AppView, of app: AppIndex, for waiter: Waiter, _ registry: borrowing Registry,

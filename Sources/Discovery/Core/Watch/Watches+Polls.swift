@@ -34,9 +34,7 @@ extension Watches {
             request: id, zone: batch.zone(of: filter), statuses: filter.statuses,
             includesUnchanged: wait.options.contains(.includesUnchanged),
             isCompressed: wait.options.contains(.isCompressed),
-            endsWithList: wait.options.contains(.endsWithList),
-            emptyIsChange: wait.options.contains(.emptyIsChange),
-            deadline: now.addingSaturated(hold))
+            endsWithList: wait.options.contains(.endsWithList), deadline: now.addingSaturated(hold))
         for index in apps {
             let asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
@@ -161,8 +159,7 @@ extension Watches {
         }
         let (held, zone) = (registry.apps[Int(app)], polled.zone(of: waiter))
         return LatestTimestamp.isNews(held.latest(in: zone), to: polled.latest)
-            && (countsEmpty || held.count(in: zone, waiter.statuses) > 0
-                || vouchesForList(of: app, in: zone, to: waiter, registry, at: now))
+            && (countsEmpty || held.count(in: zone, waiter.statuses) > 0)
     }
 
     private mutating func park(

@@ -144,10 +144,7 @@ extension Watches {
         let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
         // The wake-up for the last change may not have run yet. Also, two lists may share a hash:
         // only a client with exactly the present timestamp is sure to have the present list.
-        if isLast,
-            registry.apps[Int(app)].count(in: zone, waiter.statuses) > 0
-                || vouchesForList(of: app, in: zone, to: waiter, registry, at: now)
-        {
+        if isLast, registry.apps[Int(app)].count(in: zone, waiter.statuses) > 0 {
             return registry.apps[Int(app)].latest(in: zone) != subscription.latest
         }
         return hasEmptied(app, since: subscription.latest, zone, waiter.statuses, registry, at: now)
