@@ -94,9 +94,8 @@ extension CheckScheduler {
             agreement.isConfirmed
         else { return }
         conclude(agreement, of: index, isDoubted: false, in: &step)
-        guard entry.isOwned, !doubt.isOn(in: entry.zone),
-            let majority = roster.majoritySince(in: entry.zone)
-        else { return }
+        guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
+        // Also in doubt: a register from the machine's address shows that the path works.
         if entry.key.isOfMachine {
             // A partition may put off the conclusion, or hide a short end of the silence. The last
             // heartbeat is the same at all nodes.
@@ -105,7 +104,7 @@ extension CheckScheduler {
             let length = check.kind == .ttl ? unheard - check.ttl : now - silence.since
             request(.reviewMachine(entry.slot, silentSince: step.wall - length))
         }
-        guard silence.isHidden,
+        guard silence.isHidden, !doubt.isOn(in: entry.zone),
             now - max(silence.since, majority, heartbeats.listeningSince) >= ceiling
         else { return }
         let seconds = Int((now - silence.since) / Duration.second)
