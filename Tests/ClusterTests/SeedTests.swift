@@ -21,6 +21,16 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    @Test func `two releases do not fight over an evacuation at Go nodes`() {
+        let result = Runner.run(Options(seed: 648))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
+    @Test func `a doubt of the network keeps no new machine out`() {
+        let result = Runner.run(Options(seed: 1676))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `a file that an evacuation trims gets another timestamp`() {
         var options = Options(seed: 5016)
         options.add(.traffic)

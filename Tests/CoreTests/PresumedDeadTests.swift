@@ -37,15 +37,36 @@ struct PresumedDeadTests {
         renew("x", seconds: 20)
         renew(seconds: 70)
         #expect(!node.hostsInTraffic().contains("x0"))
-        _ = node.renew("x0", zone: "x")
+        renew("x", seconds: 40)
+        #expect(node.hostsInTraffic().contains("x0"))
+    }
+
+    @Test(arguments: [80, 200])
+    func `the first instance to renew after a healing puts no other out`(seconds: Int) {
+        node.steer(.spillOver(appKey("a.b")), .percent(50))
+        node.steer(.zone("x"), .forAnHour)
+        renew(seconds: seconds)
+        renew("x", seconds: 30)
+        #expect(node.shares(from: "y") == ["y": 100] && node.hostsInTraffic().count == 20)
+    }
+
+    private func pause(seconds: Int64) {
+        node.now.wall += seconds * Duration.second
+        node.now.monotonic += seconds * Duration.second
+    }
+
+    @Test func `an evacuation just after a pause spares an app whose others had died before`() {
+        renew("x", seconds: 100)
+        pause(seconds: 40)
+        renew("x", seconds: 10)
+        node.steer(.zone("x"), .forAnHour)
         #expect(node.hostsInTraffic().contains("x0"))
     }
 
     @Test(arguments: [40, 70, 200] as [Int64])
     func `an app stays spared after a pause`(seconds: Int64) {
         spare()
-        node.now.wall += seconds * Duration.second
-        node.now.monotonic += seconds * Duration.second
+        pause(seconds: seconds)
         for _ in 0..<12 {
             renew(seconds: 10)
             #expect(node.hostsInTraffic().contains("x0"))

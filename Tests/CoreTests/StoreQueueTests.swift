@@ -239,15 +239,23 @@ import Testing
             last = StoredNode(after: last, clockStep: days * Duration.day)
             #expect(last.node.hosts() == ["a"] && last.node.orderNames.count == 1)
         }
+        last = StoredNode(after: last, clockStep: -2 * Duration.day)
+        last.node.steer(.schedule(appKey("a.b")), .end)
+        #expect(last.node.orderNames == [])
     }
 
-    @Test func `rows from a clock that was days ahead are redated once a peer tells the time`() {
-        let (cluster, early) = (
-            TestCluster(), StoredNode(after: StoredNode(), away: 3 * Duration.day)
-        )
-        _ = early.node.register("a", metadata: [("discovery.lease", "permanent")])
+    @Test func `rows from a clock that was days ahead reach peers, and undo no later write`() {
+        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day)
+        for host in ["a", "b"] {
+            _ = early.node.register(host, metadata: [("discovery.lease", "permanent")])
+        }
         early.wait(5 * Duration.second)
+        let cluster = TestCluster()
         let peer = cluster.start("d2", seeds: ["d1"])
+        _ = peer.registering("b")
+        cluster.wait(5 * Duration.second)
+        _ = peer.cancelling("b")
+        cluster.wait(Duration.minute)
         let stored = Transaction(time: early.time, rows: Array(early.rows.values))
         let node = cluster.start("d1", seeds: ["d2"], stored: stored)
         cluster.wait(Duration.minute)

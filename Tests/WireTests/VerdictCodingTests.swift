@@ -51,7 +51,10 @@ import Testing
         let records = [plain, state].map {
             Record(key: cancel.key, version: 3, kind: .instance($0))
         }
-        for (record, inFormat1) in [(records[1], records[0]), (lasting, cancel)] {
+        var dead = records[0]
+        dead.isPresumedDead = true
+        let pairs = [(records[1], records[0]), (lasting, cancel), (dead, records[0])]
+        for (record, inFormat1) in pairs {
             let bytes = StoredRecord.bytes(of: record, in: format)
             let read = try StoredRecord.record(bytes, in: format, WireLimits())
             #expect(read == (format == .v1 ? inFormat1 : record))

@@ -43,21 +43,17 @@ final class TrafficChecker: Checker {
                 return "\(host.name) has evacuated all of \(Names.text(app))"
             }
             guard isSettled else { continue }
-            let isServed = able.contains { instance in
-                instance.status == .up && !own.read { $0.isLapsed(instance.key) }
+            let living = able.filter { instance in
+                !own.read { $0.isLapsed(instance.key) || $0.isPresumedDead(instance.key) }
             }
-            let isAnyHeard = able.contains { instance in
-                own.read { $0.isHeardBeyondDoubt(instance.key) }
-            }
-            if isAnyHeard, !isServed {
+            let hasWitness = able.contains { instance in own.read { $0.isWitness(instance.key) } }
+            if hasWitness, !living.contains(where: { $0.status == .up }) {
                 return "\(host.name) has evacuated all of \(Names.text(app)) that renews"
             }
             func isCovered(_ instance: Instance) -> Bool {
                 subjects.contains { $0.covers(instance.key) }
             }
-            let hasRefuge = able.contains { instance in
-                !isCovered(instance) && !own.read { $0.isLapsed(instance.key) }
-            }
+            let hasRefuge = living.contains { !isCovered($0) }
             for instance in all {
                 let isOut = instance.evacuation != nil
                 if isOut ? isCovered(instance) : !(isCovered(instance) && hasRefuge) { continue }

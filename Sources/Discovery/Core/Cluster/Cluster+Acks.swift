@@ -31,11 +31,18 @@ extension Cluster {
         return send(report, to: able, for: id, in: &step)
     }
 
-    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
+    /// Whether a node of an earlier release takes the marks of evacuations away from Go nodes.
+    var undoesEvacuations: Bool {
+        others.lazy.map { peers[$0] }.contains {
+            $0.isMember && $0.lacksTrafficOrders && !$0.gaps.contains(.exchange)
+        }
+    }
+
+    /// Go nodes are told of an evacuation instance by instance.
     func addresses(unableToFollow subject: TrafficOrder.Subject) -> [String] {
-        let lacking = others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
-        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
-        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
+        if subject.evacuatedZone != nil, !undoesEvacuations { return [] }
+        return others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
+            .map(\.address)
     }
 
     private mutating func send(

@@ -46,7 +46,11 @@ struct ClusterClock {
     /// By how much the time in use was ahead, if it has now gone back by more than `errorMax`.
     @inline(__always)
     mutating func takeError(at wall: WallTime) -> Int64? {
-        if !isUnsettled { latest = max(latest, exchange(&stored, with: .min)) }
+        if !isUnsettled, case let newest = exchange(&stored, with: .min), newest > wall + errorMax {
+            // Nobody knows when these rows were written. Dated a year back, they undo nothing.
+            latest = wall
+            return (newest - wall).addingSaturated(365 * Duration.day)
+        }
         let error =
             latest > wall + errorMax ? latest - wall : nil
         latest = error == nil ? max(latest, wall) : wall

@@ -21,9 +21,12 @@ struct LegacyPeers {
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
     private var repeats = Queue<(key: InstanceKey, due: Instant)>()
+    /// Evacuated instances that are overruled once the last node of an earlier release has gone.
+    private var postponed: Set<Slot> = []
 
     @inline(__always)
     var nextDue: Instant? { repeats.isEmpty ? nil : repeats.first?.due }
+    var hasPostponed: Bool { !postponed.isEmpty }
     var hasEmptyApps: Bool { !emptyApps.isEmpty }
 
     // MARK: Projecting
@@ -138,6 +141,10 @@ struct LegacyPeers {
     mutating func nextRepeat(at now: Instant) -> InstanceKey? {
         nextDue ?? .max <= now ? repeats.popFirst()?.key : nil
     }
+
+    mutating func postponeOverruling(of slot: Slot) { postponed.insert(slot) }
+
+    mutating func takePostponed() -> [Slot] { exchange(&postponed, with: []).sorted() }
 
     mutating func forgetDrain(of key: InstanceKey) { drainsShown[key] = nil }
 

@@ -4,44 +4,6 @@
 /// (renewals were missed), then `lapsed` (evicted unless many are late), then `expired` (evicted
 /// however many are late). One with an `Exemption` is counted nowhere, and evicted when it lapses.
 struct Leases {
-    enum State: UInt8 {
-        case none, fresh, overdue, lapsed, expired
-    }
-
-    /// What a new instance may still take over from a silent one; see `SuccessorDetector`.
-    enum Claim: UInt8 {
-        case nothing, address, addressOrPlace
-    }
-
-    struct Lease {
-        var zone: UInt16 = 0
-        var state = State.none
-        var hasRenewed = false
-        var exemption: Exemption?
-        var claim = Claim.nothing
-        /// Whether the instance has been in `newlyQuiet` since its last renewal.
-        var isQuiet = false
-        /// See `presumedDead`. Only a renewal within the lease ends this.
-        var isPresumedDead = false
-    }
-
-    /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or
-    /// is gone: then the slot's heartbeat has another time.
-    struct Lapse {
-        let slot: Slot
-        let renewed: Instant
-    }
-
-    struct Zone {
-        /// Instances, exempt ones among them.
-        var count = 0
-        var guardState = SelfPreservation.State()
-        /// The instances that may be evicted, in the order in which their leases ended.
-        var lapsed = Queue<Lapse>()
-        /// The zone is in `troubled`.
-        var isTroubled = false
-    }
-
     let settings: NodeSettings
     private(set) var heartbeats: Heartbeats
     /// Sorted where its order would matter.
@@ -84,6 +46,8 @@ struct Leases {
     private(set) var areLapsesCertain = false
     /// Instances that may change who is presumed dead. Some may be gone.
     private(set) var changedLapses: [Slot] = []
+    /// The instances that are `justBack`, and until when.
+    private var returns = Queue<(slot: Slot, end: Instant)>()
 
     /// A quarter of a second keeps evictions well within a second of their due time.
     private static let tick = 250 * Duration.millisecond
@@ -179,19 +143,39 @@ struct Leases {
         let index = Int(slot)
         guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
-        let lease = leases[index]
-        if lease.state == .fresh, !lease.isQuiet, !lease.isPresumedDead { return }
-        if lapsedCount > 0 || lease.isPresumedDead { changedLapses.append(slot) }
-        if lastCheck - renewed < length(of: slot) { leases[index].isPresumedDead = false }
+        if leases[index].state != .fresh || leases[index].standing == .presumedDead {
+            noteReturn(of: slot, at: renewed)
+        } else if !leases[index].isQuiet {
+            return
+        }
         // The wheel still has the end of the old lease. If the renewal comes late from another
         // node, the instance may be overdue again before that.
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
         leases[index].isQuiet = false
         if leases[index].state == .fresh { return }
-        if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
+        if leases[index].state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         leases[index].state = .fresh
         count(slot) { $0.overdue -= 1 }
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
+    }
+
+    private mutating func noteReturn(of slot: Slot, at renewed: Instant) {
+        // `lastCheck` is about now. A peer may tell of a heartbeat that is itself a lease old.
+        guard lastCheck - renewed < length(of: slot) else { return }
+        if leases[Int(slot)].standing == .presumedDead { changedLapses.append(slot) }
+        // After a start or a pause all come back, and no lapse is certain for longer than this.
+        let end = max(renewed, lastCheck) + renewalGrace
+        leases[Int(slot)].standing = end < evictsFrom ? .usual : .justBack
+        if end >= evictsFrom { returns.append((slot, end)) }
+    }
+
+    private mutating func endReturns(at now: Instant) {
+        while let (slot, end) = returns.first, end <= now {
+            _ = returns.popFirst()
+            guard leases[Int(slot)].standing == .justBack else { continue }
+            leases[Int(slot)].standing = .usual
+            if lapsedCount > 0 { changedLapses.append(slot) }
+        }
     }
 
     /// Renews one TTL check, and no lease. Returns whether the heartbeat is news.
@@ -220,7 +204,12 @@ struct Leases {
         }
     }
 
-    mutating func presumeDead(_ slot: Slot) { leases[Int(slot)].isPresumedDead = true }
+    /// Returns false if the instance was presumed dead already, or has no lease.
+    mutating func presumeDead(_ slot: Slot) -> Bool {
+        if self[slot].state == .none || self[slot].standing == .presumedDead { return false }
+        leases[Int(slot)].standing = .presumedDead
+        return true
+    }
 
     mutating func setClaim(_ claim: Claim, of slot: Slot) { leases[Int(slot)].claim = claim }
 
@@ -270,6 +259,7 @@ struct Leases {
         evictionZone = 0
         (newlyOverdue, newlyQuiet) = ([], [])
         while let slot = wheel.popDue(at: now) { advance(Slot(slot), at: now) }
+        endReturns(at: now)
         // While nothing is evicted, no protection has to begin.
         let percent = settings.overduePercentMax
         let canBegin = now >= evictsFrom

@@ -86,6 +86,8 @@ package struct Record: Equatable, Sendable {
     package var isLasting = false
     /// For a drain or an order: whether `silence` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
+    /// For an instance in the store; see `Leases.presumedDead`.
+    package var isPresumedDead = false
     /// For an eviction in the store; see `LapsedRecords`.
     package var lapsed: Lapsed?
 

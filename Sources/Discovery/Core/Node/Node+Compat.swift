@@ -10,11 +10,16 @@ extension Node {
 
     /// Called when a write from a peer without the exchange has been taken.
     mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
-        guard let slot = registry.find(key), LegacyPeers.needsOverruling(registry[slot]) else {
-            return
-        }
+        if let slot = registry.find(key) { overrule(slot, in: &step) }
+    }
+
+    private mutating func overrule(_ slot: Slot, in step: inout Step) {
+        let held = registry[slot]
+        guard LegacyPeers.needsOverruling(held) else { return }
+        // Two releases would overrule each other without end.
+        if !held.isDrained, cluster.undoesEvacuations { return legacy.postponeOverruling(of: slot) }
         commit(.reissue(for: .exchange), to: slot, in: &step)
-        legacy.noteOverruled(key, at: step.now)
+        legacy.noteOverruled(held.key, at: step.now)
     }
 
     /// Called when a Go node has renewed another version. With a drain or an evacuation, this
@@ -29,9 +34,13 @@ extension Node {
         cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
     }
 
-    mutating func repeatOverrulings(at now: Instant) {
-        while let key = legacy.nextRepeat(at: now) {
-            cluster.replicate(key, toPeersLacking: .exchange, at: now)
+    mutating func repeatOverrulings(in step: inout Step) {
+        while let key = legacy.nextRepeat(at: step.now) {
+            cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
+        }
+        guard legacy.hasPostponed, !cluster.undoesEvacuations else { return }
+        for slot in legacy.takePostponed() where registry.slots[Int(slot)].instance != nil {
+            overrule(slot, in: &step)
         }
     }
 

@@ -110,7 +110,7 @@ extension Node {
             var drain = registry.drains.record(of: old.drain, at: step.now)
         {
             drain.key = registry[slot].key.drain
-            if case .taken = merge(drain, in: &step) {
+            if let terms = drain.drain, case .taken = mergeDrain(drain, terms, in: &step) {
                 cluster.replicate([drain.key], at: step.now)
             }
         }

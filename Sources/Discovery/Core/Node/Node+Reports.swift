@@ -73,13 +73,16 @@ extension Node {
     package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
 
     package func isLapsed(_ key: InstanceKey) -> Bool {
-        registry.find(key).map { leases.isLapsed($0) || leases[$0].isPresumedDead } ?? false
+        registry.find(key).map(leases.isLapsed) ?? false
     }
 
-    /// Whether the instance renews in time, while the node can tell which others do not.
-    package func isHeardBeyondDoubt(_ key: InstanceKey) -> Bool {
-        leases.areLapsesCertain && !isLapsed(key)
-            && registry.find(key).map(leases.isOverdue) == false
+    package func isPresumedDead(_ key: InstanceKey) -> Bool {
+        registry.find(key).map { leases[$0].standing } == .presumedDead
+    }
+
+    /// See `Leases.isWitness`.
+    package func isWitness(_ key: InstanceKey) -> Bool {
+        registry.find(key).map(leases.isWitness) ?? false
     }
 
     /// All instances of an app, in no particular order; nil if there are none.

@@ -45,10 +45,12 @@ extension Node {
                 if !registry.holds(record.key) { removals.restoreEviction(record, at: now) }
             } else if case .taken = merge(record, in: &step), record.state != nil {
                 restored += 1
+                if record.isPresumedDead, let slot = registry.find(record.key),
+                    leases.presumeDead(slot)
+                {
+                    reviews.add(registry.app(of: slot))
+                }
             }
-        }
-        if !cluster.hasStarted, takesInstances, away >= 0 {
-            for app in registry.apps { leases.presumeDead(in: app, stoppedAt: now - away) }
         }
         // Before the start, what was restored need not be written. Later it must be, because the
         // transaction under way may hold older records of the same keys.

@@ -2,15 +2,20 @@
 extension Node {
     mutating func applyOrder(about subject: TrafficOrder.Subject, in step: inout Step) {
         guard let key = subject.app else { return reviews.addAll() }
-        if let app = registry.findApp(key.packed.span) { _ = steer(app, in: &step) }
+        if let app = registry.findApp(key.packed.span) {
+            steer(app, without: markDead(in: app), in: &step)
+        }
     }
 
-    /// Derives the app's schedule anew. Returns the instances that are presumed dead.
-    private mutating func steer(_ app: AppIndex, in step: inout Step) -> Set<Slot> {
+    /// Returns all instances that are presumed dead.
+    private mutating func markDead(in app: AppIndex) -> Set<Slot> {
         let dead = leases.presumedDead(in: registry.apps[Int(app)])
-        for slot in dead { leases.presumeDead(slot) }
-        if registry.steer(app, without: dead) { publish(app, version: step.version, in: &step) }
+        for slot in dead.sorted() where leases.presumeDead(slot) { registry.markUnsaved(slot) }
         return dead
+    }
+
+    private mutating func steer(_ app: AppIndex, without dead: Set<Slot>, in step: inout Step) {
+        if registry.steer(app, without: dead) { publish(app, version: step.version, in: &step) }
     }
 
     /// Called when an app has changed while an evacuation is in force. As long as it is not spared
@@ -24,13 +29,10 @@ extension Node {
         }
     }
 
-    /// A lease that lapses, or is renewed late, may decide whether its app is spared or spills.
+    /// Also apps without an order are reviewed: one may come while no lapse is certain.
     mutating func noteLapses() {
         for slot in leases.takeChangedLapses() where registry.slots[Int(slot)].instance != nil {
-            let app = registry.app(of: slot)
-            if registry.traffic.isEvacuating || registry.apps[Int(app)].weighsZones {
-                reviews.add(app)
-            }
+            reviews.add(registry.app(of: slot))
         }
     }
 
@@ -54,7 +56,8 @@ extension Node {
         work -= TrafficReviews.appWork
         if registry.isVacant(app) { return }
         let count = max(commitsMin, work / TrafficReviews.commitWork)
-        let dead = steer(app, in: &step)
+        let dead = markDead(in: app)
+        steer(app, without: dead, in: &step)
         let spared = registry.traffic.orders.evacuations.spared(
             registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones, without: dead)
         registry.spare(app, from: spared)

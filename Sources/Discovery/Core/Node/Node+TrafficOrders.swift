@@ -46,7 +46,8 @@ extension Node {
             step.respond(to: preview.id, .steered(report))
             return true
         }
-        _ = merge(record, in: &step)
+        // Not by `merge`: the version may follow one that a wrong clock has left in the store.
+        _ = mergeOrder(record, record.trafficOrder ?? request.order, in: &step)
         report.isStored = store.isOn ? false : nil
         let waiting = cluster.replicate(report, for: preview.id, in: &step)
         if store.isOn { store.append(record.key, waiting: waiting, since: step.now) }

@@ -201,7 +201,7 @@ package struct Node {
         removals.expire(at: step.now)
         endDrains(in: &step)
         endOrders(in: &step)
-        repeatOverrulings(at: step.now)
+        repeatOverrulings(in: &step)
         renewSelf(in: &step)
         watches.advance(&registry, in: &step)
     }

@@ -47,7 +47,12 @@ struct RecordSource {
 
     /// What the store holds of the key when it has caught up.
     func storedRecord(of key: InstanceKey, at now: Instant) -> Record? {
-        record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
+        guard !key.isOfOperator, !key.isHealth, let slot = registry.find(key) else {
+            return record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
+        }
+        var record = record(at: slot, now)
+        record.isPresumedDead = leases[slot].standing == .presumedDead
+        return record
     }
 
     /// The keys of the instances with evidence against them.

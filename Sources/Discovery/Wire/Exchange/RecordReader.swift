@@ -17,7 +17,7 @@ enum RecordReader {
         var (packed, origin) = (0..<0, 0..<0)
         var (version, silence): (Int64, Int64) = (0, 0)
         var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
-        var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
+        var (isOverLimits, isLasting, isAgeEstimated, isPresumedDead) = (false, false, false, false)
         var sharedSilence: Int64?
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
@@ -29,6 +29,7 @@ enum RecordReader {
                 let state = try state(value.reader(), bytes, limits, sharedSilence: &sharedSilence)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
             case .isAgeEstimated: isAgeEstimated = try value.varint(UInt64.self) != 0
+            case .isPresumedDead: isPresumedDead = try value.varint(UInt64.self) != 0
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted:
                 (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
@@ -43,7 +44,7 @@ enum RecordReader {
         var record = Record(
             key: try key(packed, bytes), version: version, kind: kind,
             origin: try text(origin, bytes), silence: sharedSilence ?? silence)
-        record.isAgeEstimated = isAgeEstimated
+        (record.isAgeEstimated, record.isPresumedDead) = (isAgeEstimated, isPresumedDead)
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.lapsed = lapsed }
         if record.drain != nil { record.key = record.key.drain }

@@ -9,6 +9,7 @@ enum RecordWriter {
         out.append(Field.silence, duration: record.leastSilence)
         out.append(Field.origin, text: record.origin)
         if record.isAgeEstimated { out.append(Field.isAgeEstimated, varint: 1) }
+        if record.isPresumedDead { out.append(Field.isPresumedDead, varint: 1) }
         switch record.kind {
         case .instance(let state):
             out.append(Field.instance) { out in

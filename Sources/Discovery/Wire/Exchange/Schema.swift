@@ -119,6 +119,7 @@ enum Schema {
         case critical = 9
         case order = 10
         case isAgeEstimated = 11
+        case isPresumedDead = 12
     }
 
     enum Critical: UInt8, ProtobufField {

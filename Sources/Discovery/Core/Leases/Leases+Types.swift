@@ -1,0 +1,46 @@
+extension Leases {
+    enum State: UInt8 {
+        case none, fresh, overdue, lapsed, expired
+    }
+
+    /// What a new instance may still take over from a silent one; see `SuccessorDetector`.
+    enum Claim: UInt8 {
+        case nothing, address, addressOrPlace
+    }
+
+    /// An instance's part in `presumedDead`.
+    enum Standing: UInt8 {
+        case usual
+        /// Heard again after it was overdue. The others of its app may be about to follow.
+        case justBack
+        case presumedDead
+    }
+
+    struct Lease {
+        var zone: UInt16 = 0
+        var state = State.none
+        var hasRenewed = false
+        var exemption: Exemption?
+        var claim = Claim.nothing
+        /// Whether the instance has been in `newlyQuiet` since its last renewal.
+        var isQuiet = false
+        var standing = Standing.usual
+    }
+
+    /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or
+    /// is gone: then the slot's heartbeat has another time.
+    struct Lapse {
+        let slot: Slot
+        let renewed: Instant
+    }
+
+    struct Zone {
+        /// Instances, exempt ones among them.
+        var count = 0
+        var guardState = SelfPreservation.State()
+        /// The instances that may be evicted, in the order in which their leases ended.
+        var lapsed = Queue<Lapse>()
+        /// The zone is in `troubled`.
+        var isTroubled = false
+    }
+}
