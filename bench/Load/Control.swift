@@ -65,6 +65,14 @@ final class Control {
         }
     }
 
+    /// Sends bytes that are no request of HTTP/1.1.
+    func send(bytes: [UInt8]) throws {
+        let count = unsafe Glibc.send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL))
+        guard count == bytes.count else {
+            throw BenchError("cannot write to port \(port): errno \(errno)")
+        }
+    }
+
     /// Lets child processes inherit the connection of the last `exchange`.
     func share() { _ = fcntl(descriptor, F_SETFD, 0) }
 

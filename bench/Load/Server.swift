@@ -12,6 +12,7 @@ final class Server {
     private(set) var port: UInt16 = 0
     /// Of a node only.
     private var adminPort: UInt16?
+    private let adminMarker: String?
     private let log: TemporaryFile
     /// Files it reads, kept as long as it runs.
     private let files: [TemporaryFile]
@@ -38,7 +39,7 @@ final class Server {
     }
 
     init(_ launch: Launch) throws {
-        name = launch.name
+        (name, adminMarker) = (launch.name, launch.adminMarker)
         files = launch.files
         folders = launch.folders
         log = try TemporaryFile()
@@ -123,6 +124,10 @@ final class Server {
     /// A connection to the admin port of a node.
     var admin: Control {
         get throws {
+            // A node that was given its port was not waited for.
+            if adminPort == nil, let adminMarker {
+                adminPort = contents(of: log.path).number(after: adminMarker).flatMap(UInt16.init)
+            }
             guard let adminPort else { throw BenchError("\(name) has no admin port") }
             return Control(port: adminPort)
         }

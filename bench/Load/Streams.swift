@@ -1,43 +1,6 @@
 import BenchSupport
 import Glibc
 
-/// Bytes of HTTP/2 and xDS, as a gRPC client sends them.
-private enum Wire {
-    static let preface =
-        Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + frame(4, [0, 4] + word(1 << 30))
-        + frame(8, word(1 << 30))
-
-    static func word(_ number: Int) -> [UInt8] {
-        [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: number >> $0) }
-    }
-
-    static func frame(_ kind: UInt8, flags: UInt8 = 0, on id: Int = 0, _ payload: [UInt8])
-        -> [UInt8]
-    {
-        word(payload.count)[1...] + [kind, flags] + word(id) + payload
-    }
-
-    static func open(_ id: Int, flags: UInt8 = 4) -> [UInt8] {
-        let path =
-            "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
-        let fields = [
-            (":method", "POST"), (":scheme", "http"), (":path", path), (":authority", "node"),
-            ("content-type", "application/grpc"),
-        ]
-        return frame(1, flags: flags, on: id, fields.flatMap { [0] + text($0) + text($1) })
-    }
-
-    /// A subscription, and with the same bytes an acknowledgement.
-    static func request(_ apps: [String], on id: Int) -> [UInt8] {
-        let type = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
-        let node: [UInt8] = [0x12, 15, 0x0A] + text("caller") + [0x32] + text("gRPC ")
-        let message = node + apps.flatMap { [0x1A] + text($0) } + [0x22] + text(type)
-        return frame(0, on: id, [0] + word(message.count) + message)
-    }
-
-    private static func text(_ text: String) -> [UInt8] { [UInt8(text.utf8.count)] + text.utf8 }
-}
-
 /// Connections with one stream each, and how many messages they have got.
 private final class StreamClients {
     let connections: Connections
@@ -60,21 +23,11 @@ private final class StreamClients {
         var (missing, start) = (count, now())
         while missing > 0 {
             try connections.receiveBytes(waitingMilliseconds: 10) { index, bytes in
-                var rest = exchange(&rests[index], with: [])
-                unsafe bytes.withUnsafeBufferPointer { unsafe rest += $0 }
-                var at = 0
-                while at + 9 <= rest.count,
-                    case let end = at + 9 + rest[at..<at + 3].reduce(0, { $0 << 8 | Int($1) }),
-                    end <= rest.count
-                {
-                    if [3, 7].contains(rest[at + 3]) { throw BenchError("a stream was refused") }
-                    if rest[at + 3] == 0 {
-                        (missing, start) = (missing - 1, now())
-                        if !acknowledging.isEmpty { try connections.send(acknowledging, on: index) }
-                    }
-                    at = end
+                unsafe bytes.withUnsafeBufferPointer { unsafe rests[index] += $0 }
+                try Wire.takeData(from: &rests[index]) { _ in
+                    (missing, start) = (missing - 1, now())
+                    if !acknowledging.isEmpty { try connections.send(acknowledging, on: index) }
                 }
-                if at < rest.count { rests[index] = Array(rest[at...]) }
             }
             guard now() - start < 10_000_000_000 else {
                 throw BenchError("\(missing) of \(count) messages are missing after 10 s")

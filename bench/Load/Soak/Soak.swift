@@ -1,7 +1,8 @@
 import BenchSupport
 import Glibc
 
-/// Ordinary production for a long time: renewals, consumers, deploys, and nodes that are killed.
+/// Ordinary production for a long time: renewals, checks, long polls, streams and deploys, while
+/// nodes are killed.
 final class Soak {
     private static let renewalInterval: Int64 = 30_000_000_000
     private static let deployInterval: Int64 = 50_000_000
@@ -27,15 +28,20 @@ final class Soak {
     private(set) var renewals = 0
     private(set) var replacements = 0
     private(set) var lists = 0
+    /// The part of `lists` that streams have got.
+    private(set) var streamedLists = 0
 
     /// A tenth of the instances is in ten large apps, which have three tenths of the consumers.
-    init(_ cluster: SoakCluster, instances: Int, consumers count: Int) throws {
+    /// Every tenth app has checks, which call `checkPort`. Every seventh consumer has a stream.
+    init(_ cluster: SoakCluster, instances: Int, consumers count: Int, checkPort: UInt16) throws {
         self.cluster = cluster
         largeCount = 10
         let sizes =
             Array(repeating: instances / 100, count: largeCount)
             + Array(repeating: 20, count: instances / 10 * 9 / 20)
-        apps = sizes.enumerated().map(SoakApp.init)
+        apps = sizes.enumerated().map {
+            SoakApp(number: $0, size: $1, checkPort: $0 % 10 == 0 ? checkPort : nil)
+        }
         places = apps.enumerated().flatMap { app in app.element.hosts.map { (app.offset, $0) } }
         for first in stride(from: 0, to: places.count, by: SoakCluster.writesMax) {
             let batch = first..<min(first + SoakCluster.writesMax, places.count)
@@ -44,6 +50,9 @@ final class Soak {
                     (apps[places[$0].app].request("register", host: places[$0].offset), $0)
                 })
         }
+        for (index, request) in apps.compactMap(\.hangingRegister).enumerated() {
+            try cluster.write([(request, index)])
+        }
         // The first lists must be whole, so no register may still be on its way to a peer.
         try cluster.waitUntilAllList(apps)
         start = now()
@@ -51,7 +60,9 @@ final class Soak {
             let isLarge = index < count * 3 / 10
             let app =
                 isLarge ? index / 6 % largeCount : largeCount + index % (apps.count - largeCount)
-            consumers.append(SoakConsumer(app: app, usesDeltas: index % 2 == 0, home: index))
+            let kind: SoakConsumer.Kind =
+                index % 7 == 0 ? .stream : index % 2 == 0 ? .deltas : .gzip
+            consumers.append(SoakConsumer(app: app, kind: kind, home: index))
             try connect(index)
             if index % 100 == 0 { try receive() }
         }
@@ -129,12 +140,23 @@ final class Soak {
                 try connect(index)
                 continue
             }
-            try take(control.receive(), at: index)
-            if consumers[index].node == cluster.node(for: consumers[index].home) {
-                try control.send(consumers[index].poll(apps[consumers[index].app].name))
-            } else {
+            let isStream = consumers[index].kind == .stream
+            try isStream ? receiveStream(at: index) : take(control.receive(), at: index)
+            if consumers[index].node != cluster.node(for: consumers[index].home) {
                 try connect(index)
+            } else if !isStream {
+                try control.send(consumers[index].poll(apps[consumers[index].app].name))
             }
+        }
+    }
+
+    private func receiveStream(at index: Int) throws {
+        let name = apps[consumers[index].app].name
+        for message in try consumers[index].receiveMessages() {
+            try consumers[index].take(endpoints: message, of: name)
+            try consumers[index].subscribe(to: name)
+            streamedLists += 1
+            try judgeList(at: index)
         }
     }
 
@@ -142,7 +164,7 @@ final class Soak {
         let (app, body) = (consumers[index].app, reply.body)
         if !body.starts(with: [0x1F, 0x8B]) {
             try consumers[index].take(body, of: apps[app].name)
-        } else if !consumers[index].usesDeltas, let known = decoded[app], known.body == body {
+        } else if consumers[index].kind == .gzip, let known = decoded[app], known.body == body {
             (consumers[index].list, consumers[index].position) = (
                 known.reader.list, known.reader.position
             )
@@ -150,21 +172,32 @@ final class Soak {
             try consumers[index].take(body.gunzipped(), of: apps[app].name)
             var reader = consumers[index]
             reader.control = nil
-            if !reader.usesDeltas { decoded[app] = (body, reader) }
+            if reader.kind == .gzip { decoded[app] = (body, reader) }
         }
+        try judgeList(at: index)
+    }
+
+    private func judgeList(at index: Int) throws {
+        let consumer = consumers[index]
         lists += 1
-        try apps[app].verify(consumers[index].list, "came from node \(consumers[index].node + 1)")
+        try apps[consumer.app].verify(consumer.list, "came from node \(consumer.node + 1)")
     }
 
     /// Like the Go SDK, a consumer forgets its timestamp when it moves. It keeps its cursor, which
-    /// the other node must not take for one of its own.
+    /// the other node must not take for one of its own. A stream keeps its version, as gRPC does.
     private func connect(_ index: Int) throws {
         let node = cluster.node(for: consumers[index].home)
         let control = Control(port: cluster.nodes[node].port)
         (consumers[index].node, consumers[index].control) = (node, control)
-        consumers[index].position.latest = 0
         try control.connect()
-        try control.send(consumers[index].poll(apps[consumers[index].app].name))
+        let name = apps[consumers[index].app].name
+        if consumers[index].kind == .stream {
+            consumers[index].unread = ([], [])
+            try consumers[index].subscribe(to: name, after: Wire.preface + Wire.open(1))
+        } else {
+            consumers[index].position.latest = 0
+            try control.send(consumers[index].poll(name))
+        }
         guard bench_watch(epoll, control.descriptor, Int32(index)) == 0 else {
             throw BenchError("cannot watch a consumer")
         }
@@ -187,7 +220,10 @@ extension Bench {
     }
 
     private func soak(_ cluster: SoakCluster) throws -> [Row] {
-        let soak = try Soak(cluster, instances: options.scale, consumers: options.waiters)
+        let service = try launcher.baseline(body: Array("ok".utf8), hold: true)
+        defer { service.crash() }
+        let soak = try Soak(
+            cluster, instances: options.scale, consumers: options.waiters, checkPort: service.port)
         Console.progress("  all instances and consumers are in")
         let (period, periods) = options.smoke ? (1, 3) : (Double(options.minutes) * 60 / 9, 9)
         let (start, cpu) = (now(), cluster.nodes[0].cpuNanoseconds())
@@ -209,12 +245,15 @@ extension Bench {
             Console.progress("  period \(round + 1) of \(periods): \(samples[round])")
         }
         let share = 100 * Double(cluster.nodes[0].cpuNanoseconds() - cpu) / Double(now() - start)
+        let runs = try Gauge.sum(of: "discovery_check_runs_total", cluster.nodes[0].admin)
+        guard runs > 0, soak.streamedLists > 0 else { throw BenchError("no check or stream ran") }
         try Server.stop(cluster.nodes)
         let work = Row(
             what: "soak, \(options.scale) instances, \(options.waiters) consumers",
             reach: "no wrong list",
-            measured: "\(soak.lists) responses, \(soak.replacements) hosts replaced, "
-                + "\(soak.renewals) renewals, \(periods) kills; the first node used "
+            measured: "\(soak.lists) responses, \(soak.streamedLists) of them on streams, "
+                + "\(soak.replacements) hosts replaced, \(soak.renewals) renewals, "
+                + "\(periods) kills; the first node ran \(runs) checks, and used "
                 + "\(decimal(share, places: 1)) % of a core", verdict: .reached)
         return [
             work, growth(of: "memory, MB", samples.map { Double($0.memory) / 1e6 }),

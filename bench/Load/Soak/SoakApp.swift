@@ -6,9 +6,15 @@ struct SoakApp {
     var hosts: Range<Int>
     /// The hosts as they were so long ago that every node and consumer must know.
     var settled: Range<Int>
+    /// The port that the HTTP checks of its hosts call; nil if they have none.
+    let checkPort: UInt16?
 
-    init(number: Int, size: Int) {
+    /// In an app with checks, this host hangs from the start. So no list may have it.
+    private static let hangingHost = 62_000
+
+    init(number: Int, size: Int, checkPort: UInt16?) {
         (name, hosts, settled) = ("soak.\(number)", 0..<size, 0..<size)
+        self.checkPort = checkPort
     }
 
     /// Throws if the list lacks a host that it must have, or has one that it must not.
@@ -34,57 +40,20 @@ struct SoakApp {
         if route == "register" {
             let address = Self.address(of: host)
             form += "&addrs=http://\(address):8000&addrs=grpc://\(address):9000&status=1"
-            form += "&metadata=%7B%22color%22%3A%22blue%22%2C%22weight%22%3A%2210%22%7D&version=1"
+            form += #"&metadata={"color":"blue","weight":"10"\#(declarations(of: host))}&version=1"#
         }
         return SDK.post("/discovery/\(route)", form: form)
     }
-}
 
-/// A consumer of one app, with gzip or with deltas.
-struct SoakConsumer {
-    let app: Int
-    let usesDeltas: Bool
-    /// The node that it uses while that is up, and the one that it uses now.
-    let home: Int
-    var node = 0
-    var control: Control?
-    var position = Position()
-    var list: Set<Int> = []
-
-    func poll(_ name: String) -> RequestTemplate {
-        SDK.get(
-            "/discovery/polls?appid=\(name)&env=dev&latest_timestamp=\(position.latest)"
-                + (usesDeltas ? "&cursor=\(position.cursor)" : ""), gzip: true)
+    var hangingRegister: RequestTemplate? {
+        checkPort.map { _ in request("register", host: Self.hangingHost) }
     }
 
-    /// Takes a whole list or a delta. Throws if an instance is another app's, has a wrong address
-    /// or comes twice, or if the timestamp does not grow.
-    mutating func take(_ body: [UInt8], of name: String) throws {
-        if body.starts(with: #"{"code":-304,"#.utf8) { return }
-        func wrong(_ what: String) -> BenchError {
-            BenchError("\(what), for \(name): \(String(decoding: body.prefix(300), as: UTF8.self))")
-        }
-        guard body.starts(with: #"{"code":0,"#.utf8) else { throw wrong("a refusal") }
-        let isDelta = Array(body.prefix(100)).firstPosition(of: #"{"base":"#) != nil
-        if !isDelta { list = [] }
-        let removals = isDelta ? body.firstPosition(of: #""removed":"#) ?? .max : .max
-        var start = 0
-        while let found = body.firstPosition(of: #""hostname":""#, from: start) {
-            start = found + 12
-            guard body[start...].starts(with: "\(name)-".utf8),
-                let host = body.number(at: start + name.utf8.count + 1)
-            else { throw wrong("a foreign host") }
-            if found > removals {
-                list.remove(host)
-                continue
-            }
-            let expected =
-                #"\#(name)-\#(host)","addrs":["http://\#(SoakApp.address(of: host)):8000"#
-            guard body[start...].starts(with: expected.utf8) else { throw wrong("a wrong address") }
-            guard list.insert(host).inserted || isDelta else { throw wrong("a host twice") }
-        }
-        let new = try Position(in: body)
-        guard new.latest > position.latest else { throw wrong("an earlier timestamp") }
-        position = new
+    private func declarations(of host: Int) -> String {
+        guard let checkPort else { return "" }
+        let check = #","discovery.check":"http://127.0.0.1:\#(checkPort)"#
+        return host == Self.hangingHost
+            ? check + #"/hold+initial%3Dcritical","discovery.lease":"permanent""#
+            : check + #"/health""#
     }
 }

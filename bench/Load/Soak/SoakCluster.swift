@@ -33,9 +33,17 @@ final class SoakCluster {
     }
 
     private func launch(_ index: Int) throws -> Server {
-        try launcher.node(
-            host: "soak-\(index + 1)", seeds: ports, shared: true,
-            settings: "[store]\nfolder = \"\(folders[index].path)\"", port: ports[index])
+        let settings = """
+            [store]
+            folder = "\(folders[index].path)"
+            [checks]
+            allow = ["127.0.0.1"]
+            [envoy]
+            enabled = true
+            """
+        return try launcher.node(
+            host: "soak-\(index + 1)", seeds: ports, shared: true, settings: settings,
+            port: ports[index])
     }
 
     func kill(_ index: Int) {
