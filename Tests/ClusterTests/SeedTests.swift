@@ -26,8 +26,10 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
-    @Test func `a doubt of the network keeps no new machine out`() {
-        let result = Runner.run(Options(seed: 1676))
+    /// In doubt at all nodes; at the owner alone; after a peer has passed for an earlier release.
+    @Test(arguments: [1676, 5944, 4251] as [UInt64])
+    func `the silent check of an earlier machine keeps no new one out`(seed: UInt64) {
+        let result = Runner.run(Options(seed: seed))
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 

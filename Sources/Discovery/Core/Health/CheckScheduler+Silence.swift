@@ -20,8 +20,9 @@ extension CheckScheduler {
             changeHealth(of: index, in: &step) { $0.silence = silence }
         }
         // A node that is no witness asks none either, and takes an instance out only on a report.
+        // Such a node ignores the records of machines, which a report would keep for good.
         let entry = table[index]
-        guard entry.isOwned, !isDoubted, entry.latestState != .critical,
+        guard entry.isOwned, !isDoubted, entry.latestState != .critical, !entry.key.isOfMachine,
             roster.members.contains(where: { !$0.isWitness })
         else { return }
         let results = zip(entry.results, entry.checks.indices).compactMap {
@@ -94,8 +95,9 @@ extension CheckScheduler {
             agreement.isConfirmed
         else { return }
         conclude(agreement, of: index, isDoubted: false, in: &step)
-        guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
-        // Also in doubt: a register from the machine's address shows that the path works.
+        guard let majority = roster.majoritySince(in: entry.zone) else { return }
+        // Also in doubt: a register from the machine's address shows that the path works. And also
+        // without being the owner, whose own doubt may leave the check a mere warning there.
         if entry.key.isOfMachine {
             // A partition may put off the conclusion, or hide a short end of the silence. The last
             // heartbeat is the same at all nodes.
@@ -104,7 +106,7 @@ extension CheckScheduler {
             let length = check.kind == .ttl ? unheard - check.ttl : now - silence.since
             request(.reviewMachine(entry.slot, silentSince: step.wall - length))
         }
-        guard silence.isHidden, !doubt.isOn(in: entry.zone),
+        guard entry.isOwned, silence.isHidden, !doubt.isOn(in: entry.zone),
             now - max(silence.since, majority, heartbeats.listeningSince) >= ceiling
         else { return }
         let seconds = Int((now - silence.since) / Duration.second)
