@@ -85,14 +85,19 @@ def test_a_caller_goes_on_at_another_node_without_a_failed_call(programs, tmp_pa
     for name in "12":
         (tmp_path / name).mkdir()
     first = start_node(programs, tmp_path / "1", ON)
-    killed = programs.all[-1]
     second = start_node(programs, tmp_path / "2", f'{ON}nodes = ["{first}"]')
+    nodes = dict(zip([first, second], programs.all[-2:]))
     add(first, "a", start_server(programs, "a")[1])
     eventually(lambda: instances(second, "demo.hello", "dev"))
     calls = start_caller(programs, f"{first},{second}")
     assert calls(10) == {"a": 10}
-    killed.kill()
-    add(second, "b", start_server(programs, "b")[1])
+    sockets = subprocess.check_output(["ss", "-Htnp", "state", "established"], text=True)
+    own = [line for line in sockets.splitlines() if f"pid={programs.all[-1].pid}," in line]
+    [used] = [node for node in nodes if any(node.split(":")[1] in re.findall(r":(\d+) ", line)
+                                            for line in own)]
+    nodes.pop(used).kill()
+    [other] = nodes
+    add(other, "b", start_server(programs, "b")[1])
 
     def has_moved():
         answers = calls(20)
