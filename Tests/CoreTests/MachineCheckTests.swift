@@ -72,6 +72,30 @@ import Testing
         #expect(alone.lists("own") == [false])
     }
 
+    @Test(arguments: ["d1", "d2", "d3"])
+    func `a node that was cut off takes no service of a dead machine for an heir`(alone: String) {
+        let declared = [
+            (Declarations.leaseKey, Declarations.permanent),
+            (Declarations.checkKey, "http://10.0.0.1/health interval=2s"),
+        ]
+        let content = content(addrs: ["10.0.0.1"], metadata: metadata(id: "watchdog") + declared)
+        var registration = Registration(key: record, content: content, status: .up)
+        registration.channel = Channel(id: 1, source: (0, 7))
+        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+        rig.run(seconds: 10)
+        let others = ["d1", "d2", "d3"].filter { $0 != alone }
+        rig.split([alone], others)
+        rig.answer = { node, _ in node == alone ? .silent("does not answer") : .status(200) }
+        rig.run(seconds: 60)
+        rig.register("own", "ttl=24h", at: others[0], more: metadata(id: "own"))
+        rig.run(seconds: 10)
+        rig.answer = { _, _ in .silent("does not answer") }
+        rig.run(seconds: 40)
+        rig.cluster.cuts = []
+        rig.run(seconds: 60)
+        #expect(holdsRecord == [true, true, true] && rig.lists("own") == [false, false, false])
+    }
+
     @Test func `a check that has failed stays`() {
         registerWatchdog(.waiting)
         rig.run(seconds: 60)

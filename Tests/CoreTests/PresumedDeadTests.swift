@@ -50,6 +50,26 @@ struct PresumedDeadTests {
         #expect(node.shares(from: "y") == ["y": 100] && node.hostsInTraffic().count == 20)
     }
 
+    @Test func `after a healing, instances with a long lease have their own time to renew`() {
+        let node = TestNode()
+        for zone in ["x", "y"] {
+            _ = node.register(zone, zone: zone, metadata: [("discovery.lease", "300s")])
+        }
+        node.fill(["y": 20], app: "other")
+        node.steer(.zone("x"), .forAnHour)
+        for _ in 0..<2 {
+            node.wait(5 * Duration.second)
+            for number in 0..<20 { _ = node.renew("y\(number)", app: "other", zone: "y") }
+            for zone in ["x", "y"] { _ = node.renew(zone, zone: zone) }
+        }
+        node.wait(400 * Duration.second)
+        _ = node.renew("x", zone: "x")
+        node.wait(100 * Duration.second)
+        #expect(node.hostsInTraffic() == ["y"])
+        node.wait(10 * Duration.second)
+        #expect(node.hostsInTraffic() == ["x", "y"])
+    }
+
     private func pause(seconds: Int64) {
         node.now.wall += seconds * Duration.second
         node.now.monotonic += seconds * Duration.second

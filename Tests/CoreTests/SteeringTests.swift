@@ -71,6 +71,19 @@ struct SteeringTests {
         #expect(!isSteered("a.b"))
     }
 
+    @Test func `a rule that is redated to before the end of its schedule goes`() {
+        var orders = TrafficOrders()
+        for (subject, order, version) in [
+            (.schedule(app), .end, 50), (.rule(from: "x"), .shares(["y": 1]), 1_010),
+            (.rule(from: "y"), .shares(["y": 1]), 1_060),
+        ] as [(TrafficOrder.Subject, TrafficOrder, Int64)] {
+            let record = Record(key: subject.key, version: version, kind: .ordered(order))
+            orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+        }
+        let kept = TrafficOrder.Subject.rule(from: "y").key
+        #expect(orders.restamp(after: 100) { $0 - 1_000 } == [kept] && orders.count == 2)
+    }
+
     @Test func `names that nobody knows are refused, unless the order is forced`() {
         node.fill(["x": 1])
         let typo = TrafficOrder.shares(["x": 1, "w": 1])

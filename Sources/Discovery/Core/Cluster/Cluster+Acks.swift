@@ -31,18 +31,20 @@ extension Cluster {
         return send(report, to: able, for: id, in: &step)
     }
 
-    /// Whether a node of an earlier release takes the marks of evacuations away from Go nodes.
-    var undoesEvacuations: Bool {
-        others.lazy.map { peers[$0] }.contains {
-            $0.isMember && $0.lacksTrafficOrders && !$0.gaps.contains(.exchange)
-        }
+    private var peersWithoutOrders: [Peer] {
+        others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
     }
 
-    /// Go nodes are told of an evacuation instance by instance.
+    /// Whether a node of an earlier release runs, and takes evacuations away from Go nodes.
+    var undoesEvacuations: Bool {
+        peersWithoutOrders.contains { $0.isReachable && !$0.gaps.contains(.exchange) }
+    }
+
+    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
     func addresses(unableToFollow subject: TrafficOrder.Subject) -> [String] {
-        if subject.evacuatedZone != nil, !undoesEvacuations { return [] }
-        return others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
-            .map(\.address)
+        let lacking = peersWithoutOrders
+        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
+        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
     }
 
     private mutating func send(

@@ -20,7 +20,7 @@ extension CheckScheduler {
             changeHealth(of: index, in: &step) { $0.silence = silence }
         }
         // A node that is no witness asks none either, and takes an instance out only on a report.
-        // Such a node ignores the records of machines, which a report would keep for good.
+        // Such a node ignores the checks of machines, whose removal a report would prevent.
         let entry = table[index]
         guard entry.isOwned, !isDoubted, entry.latestState != .critical, !entry.key.isOfMachine,
             roster.members.contains(where: { !$0.isWitness })
@@ -103,7 +103,8 @@ extension CheckScheduler {
             // heartbeat is the same at all nodes.
             let check = entry.checks[silence.check]
             let unheard = heartbeats.age(of: entry.slot, check: silence.check, at: now)
-            let length = check.kind == .ttl ? unheard - check.ttl : now - silence.since
+            let since = max(silence.since, agreement.lastOutSince ?? .min)
+            let length = check.kind == .ttl ? unheard - check.ttl : now - since
             request(.reviewMachine(entry.slot, silentSince: step.wall - length))
         }
         guard entry.isOwned, silence.isHidden, !doubt.isOn(in: entry.zone),

@@ -133,6 +133,7 @@ extension CheckScheduler {
             check: check, reason: first.testimony.reason, witness: first.witness,
             since: suspicions[index]?.agreement?.since ?? now,
             outSince: silent.compactMap(\.outSince).min(),
+            lastOutSince: silent.compactMap(\.outSince).max(),
             isConfirmed: statements.allSatisfy {
                 $0.isRecent(since: since) && $0.asked >= askedFrom
             }

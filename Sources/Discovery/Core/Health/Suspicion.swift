@@ -31,6 +31,8 @@ struct Suspicion {
         let since: Instant
         /// When the first of them took the instance out; nil if none has.
         let outSince: Instant?
+        /// The latest such time. A node that was cut off may have missed answers before it.
+        let lastOutSince: Instant?
         /// Whether all have said so lately, of runs after the last change of the network.
         var isConfirmed: Bool
     }

@@ -47,7 +47,7 @@ struct Leases {
     /// Instances that may change who is presumed dead. Some may be gone.
     private(set) var changedLapses: [Slot] = []
     /// The instances that are `justBack`, and until when.
-    private var returns = Queue<(slot: Slot, end: Instant)>()
+    private var returns: [Slot: Instant] = [:]
 
     /// A quarter of a second keeps evictions well within a second of their due time.
     private static let tick = 250 * Duration.millisecond
@@ -163,19 +163,23 @@ struct Leases {
         // `lastCheck` is about now. A peer may tell of a heartbeat that is itself a lease old.
         guard lastCheck - renewed < length(of: slot) else { return }
         if leases[Int(slot)].standing == .presumedDead { changedLapses.append(slot) }
-        // After a start or a pause all come back, and no lapse is certain for longer than this.
-        let end = max(renewed, lastCheck) + renewalGrace
-        leases[Int(slot)].standing = end < evictsFrom ? .usual : .justBack
-        if end >= evictsFrom { returns.append((slot, end)) }
+        // The others of its app may renew as seldom as this one.
+        let longer = isPermanent(slot) ? 0 : max(0, length(of: slot) - settings.lease)
+        let end = max(renewed, lastCheck).addingSaturated(renewalGrace + longer / 3)
+        // After a start or a pause all come back, and no lapse is certain before `evictsFrom`.
+        returns[slot] = end < evictsFrom ? nil : end
+        leases[Int(slot)].standing = returns[slot] == nil ? .usual : .justBack
     }
 
     private mutating func endReturns(at now: Instant) {
-        while let (slot, end) = returns.first, end <= now {
-            _ = returns.popFirst()
+        for slot in returns.filter({ $0.value <= now }).keys.sorted() {
+            returns[slot] = nil
             guard leases[Int(slot)].standing == .justBack else { continue }
             leases[Int(slot)].standing = .usual
             if lapsedCount > 0 { changedLapses.append(slot) }
         }
+        // A dictionary keeps its memory, and a walk takes the time of that.
+        if returns.isEmpty { returns = [:] }
     }
 
     /// Renews one TTL check, and no lease. Returns whether the heartbeat is news.

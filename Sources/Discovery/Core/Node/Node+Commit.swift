@@ -189,6 +189,7 @@ extension Node {
         cluster.replicate(
             registry.drains.restamp(after: limit, corrected, at: step.now), at: step.now)
         cluster.replicate(registry.traffic.orders.restamp(after: limit, corrected), at: step.now)
+        reviews.addAll()
         for slot in registry.allSlots where registry[slot].version > limit {
             restamp(slot, to: corrected(registry[slot].version), in: &step)
         }

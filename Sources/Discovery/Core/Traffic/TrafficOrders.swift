@@ -142,10 +142,13 @@ struct TrafficOrders {
 
     /// Corrects the versions above `limit`, which a wrong clock has made. Returns their keys.
     mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64) -> [InstanceKey] {
-        all.filter { $0.record.version > limit }.map { old in
+        all.filter { $0.record.version > limit }.compactMap { old in
             var record = old.record
             record.version = corrected(record.version)
             remove(record.key)
+            // The end of its app's schedule may now be the later order.
+            let ends = rivals(of: old.subject).map(\.record.version).filter { $0 <= limit }
+            if ends.contains(where: { $0 >= record.version }) { return nil }
             add(
                 Held(
                     record: record, subject: old.subject, order: old.order, begin: old.begin,
