@@ -33,6 +33,11 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    @Test func `a node of another zone removes no check of a machine`() {
+        let result = Runner.run(Options(seed: 3490))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `a file that an evacuation trims gets another timestamp`() {
         var options = Options(seed: 5016)
         options.add(.traffic)

@@ -91,13 +91,11 @@ extension CheckScheduler {
             return setSilence(nil, of: index, in: &step)
         }
         hideIfDue(index, in: &step)
-        guard entry.isOutBySilence, let agreement = suspicions[index]?.agreement,
-            agreement.isConfirmed
-        else { return }
-        conclude(agreement, of: index, isDoubted: false, in: &step)
-        guard let majority = roster.majoritySince(in: entry.zone) else { return }
-        // Also in doubt: a register from the machine's address shows that the path works. And also
-        // without being the owner, whose own doubt may leave the check a mere warning there.
+        guard let agreement = suspicions[index]?.agreement, agreement.isConfirmed else { return }
+        if entry.isOutBySilence { conclude(agreement, of: index, isDoubted: false, in: &step) }
+        guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
+        // Also in doubt, when peers may have the check out: a register from the machine's address
+        // shows that the path works.
         if entry.key.isOfMachine {
             // A partition may put off the conclusion, or hide a short end of the silence. The last
             // heartbeat is the same at all nodes.
@@ -107,7 +105,7 @@ extension CheckScheduler {
             let length = check.kind == .ttl ? unheard - check.ttl : now - since
             request(.reviewMachine(entry.slot, silentSince: step.wall - length))
         }
-        guard entry.isOwned, silence.isHidden, !doubt.isOn(in: entry.zone),
+        guard entry.isOutBySilence, silence.isHidden, !doubt.isOn(in: entry.zone),
             now - max(silence.since, majority, heartbeats.listeningSince) >= ceiling
         else { return }
         let seconds = Int((now - silence.since) / Duration.second)
