@@ -112,7 +112,7 @@ extension SideBySideTests {
             #expect(try round(first) != first)
         }
 
-        /// Of 60 hashes among 500, two are equal by chance in 97 of 100 cases.
+        /// Chance alone makes two of 60 hashes equal in 97 of 100 cases.
         @Test func `no two data centres have the same hash in their index`() throws {
             let (node, zones) = (try NodeProcess(Self.settings), (0..<60).map { "zone\($0)" })
             for zone in zones { #expect(try node.register("a", [("zone", zone)]).code == 0) }
