@@ -262,6 +262,39 @@ import Testing
         #expect(node.hosts() == ["a"] && peer.hosts() == ["a"])
     }
 
+    /// `skew`: how far the clock is still ahead after the restart, in days.
+    @Test(arguments: [0, 1.5, 3], [false, true])
+    func `what a cut-off node is told on top of such rows counts from when it was told`(
+        skew: Double, isOverruled: Bool
+    ) {
+        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day - Duration.hour)
+        _ = early.node.register("a", metadata: [("discovery.lease", "permanent")])
+        early.node.steer(.rule(from: "sh001"), .shares(["sh001": 1]))
+        early.wait(5 * Duration.second)
+        let cluster = TestCluster()
+        let peer = cluster.start("d2", seeds: ["d1", "d3"])
+        cluster.start("d3", seeds: ["d1", "d2"])
+        func write(at node: TestNode, isOn: Bool) {
+            _ = isOn ? node.registering("a") : node.cancelling("a")
+            _ = node.steering(.rule(from: "sh001"), isOn ? .shares(["sh001": 2]) : .end)
+            cluster.wait(5 * Duration.second)
+        }
+        for other in ["d2", "d3"] { cluster.cut("d1", other) }
+        let node = cluster.start(
+            "d1", seeds: ["d2", "d3"], skew: Int64(skew * Double(Duration.day)),
+            stored: Transaction(time: early.time, rows: Array(early.rows.values)))
+        cluster.wait(30 * Duration.second)
+        write(at: peer, isOn: true)
+        write(at: node, isOn: false)
+        if isOverruled { write(at: peer, isOn: true) }
+        cluster.cuts = []
+        cluster.wait(30 * Duration.second)
+        for each in [node, peer] {
+            #expect(each.hosts() == (isOverruled ? ["a"] : []))
+            #expect(each.orderNames.count == (isOverruled ? 1 : 0))
+        }
+    }
+
     @Test func `nothing is written before the store has been read`() {
         let node = TestNode { $0.hasStore = true }
         node.step(Batch())

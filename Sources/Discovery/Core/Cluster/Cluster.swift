@@ -154,9 +154,16 @@ struct Cluster {
     }
 
     @inline(__always)
-    mutating func takeClockError(at wall: WallTime) -> Int64? { clock.takeError(at: wall) }
+    mutating func takeRedating(at wall: WallTime, _ now: Instant) -> Redating? {
+        clock.takeRedating(at: wall, now)
+    }
 
-    mutating func noteStored(version: Int64) { clock.stored = max(clock.stored, WallTime(version)) }
+    mutating func noteStored(version: Int64, at now: Instant) {
+        clock.noteStored(WallTime(version), at: now)
+    }
+
+    @inline(__always)
+    func storeTime(at now: Instant) -> WallTime { clock.storeTime(at: now) }
 
     /// What this machine's clock shows at that time.
     func machineTime(at wall: WallTime) -> WallTime { wall - clock.correction }

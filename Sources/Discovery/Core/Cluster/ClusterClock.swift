@@ -15,9 +15,8 @@ struct ClusterClock {
     private(set) var isUnsettled = true
     /// The latest time of any step.
     private var latest = WallTime.min
-    /// The greatest version in the store. If that is far ahead, the clock was wrong then or is
-    /// wrong now, which only peers can tell.
-    var stored = WallTime.min
+    /// Nil without a store, and once peers have told the time.
+    private var store: StoreClock?
 
     init(errorMax: Int64) { self.errorMax = errorMax }
 
@@ -43,18 +42,26 @@ struct ClusterClock {
         WallTime(instant.nanoseconds.addingSaturated(offset ?? 0).addingSaturated(correction))
     }
 
-    /// By how much the time in use was ahead, if it has now gone back by more than `errorMax`.
+    mutating func noteStored(_ version: WallTime, at now: Instant) {
+        if version > store?.newest ?? .min { store = StoreClock(newest: version, readAt: now) }
+    }
+
+    func storeTime(at now: Instant) -> WallTime { store?.time(at: now) ?? .min }
+
+    /// Nil unless versions have turned out to be ahead by more than `errorMax`: the time in use has
+    /// gone back, or peers have confirmed a time that is behind the store's.
     @inline(__always)
-    mutating func takeError(at wall: WallTime) -> Int64? {
-        if !isUnsettled, case let newest = exchange(&stored, with: .min), newest > wall + errorMax {
-            // Nobody knows when these rows were written. Dated a year back, they undo nothing.
-            latest = wall
-            return (newest - wall).addingSaturated(365 * Duration.day)
+    mutating func takeRedating(at wall: WallTime, _ now: Instant) -> Redating? {
+        let limit = wall + errorMax
+        if latest <= limit, isUnsettled || storeTime(at: now) <= limit {
+            latest = max(latest, wall)
+            if !isUnsettled { store = nil }
+            return nil
         }
-        let error =
-            latest > wall + errorMax ? latest - wall : nil
-        latest = error == nil ? max(latest, wall) : wall
-        return error
+        defer { (latest, store) = (wall, nil) }
+        return Redating(
+            wall: wall, former: latest, errorMax: errorMax, stored: store?.newest ?? .min,
+            storeTime: storeTime(at: now))
     }
 
     /// Corrects the time by the clocks of the other nodes. The node sorts all clocks, including its

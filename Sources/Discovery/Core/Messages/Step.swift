@@ -28,6 +28,8 @@ struct Step {
     let wall: WallTime
     /// How far a version may be ahead of `wall`.
     var skewMax: Int64
+    /// See `StoreClock`.
+    var storeTime = WallTime.min
     var input = Provenance()
     var effects: [Effect] = []
     var journal = Journal()
@@ -91,7 +93,8 @@ struct Step {
     /// is later.
     @inline(__always)
     func nextVersion(after versions: Int64?...) -> Int64 {
-        versions.reduce(version) { max($0, $1?.addingSaturated(1) ?? .min) }
+        let next = versions.reduce(version) { max($0, $1?.addingSaturated(1) ?? .min) }
+        return isTooFarAhead(next) ? max(next, storeTime.nanoseconds) : next
     }
 
     /// Whether only a wrong clock can have made this version.

@@ -85,7 +85,7 @@ struct OrderLog: Equatable {
     }
 
     /// Corrects versions that a wrong clock has made.
-    mutating func clamp(to version: Int64) {
-        for kind in Orders.Kind.allCases { versions[kind] = min(versions[kind], version) }
+    mutating func restamp(_ corrected: (Int64) -> Int64) {
+        for kind in Orders.Kind.allCases { versions[kind] = corrected(versions[kind]) }
     }
 }

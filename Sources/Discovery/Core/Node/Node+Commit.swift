@@ -13,6 +13,8 @@ extension Node {
         case evacuation(InstanceKey?)
         /// The same write in another version.
         case version(Int64)
+        /// The same write, at the time when it was really made.
+        case redated(Redating)
         /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
         case reissue(for: Gaps)
     }
@@ -50,6 +52,10 @@ extension Node {
                 legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
             }
         case .version(let version): draft.version = version
+        case .redated(let redating):
+            draft.version = redating.corrected(old.version)
+            draft.registered = redating.corrected(old.registered)
+            draft.upSince = redating.corrected(old.upSince)
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
         legacy.annotate(&draft, registry.drains)
@@ -92,7 +98,7 @@ extension Node {
             registry.dropViews(app)
         case .machine where new.contentHash != old.contentHash:
             publish(app, version: step.version, in: &step)
-        case .write, .version, .machine: registry.dropViews(app)
+        case .write, .version, .redated, .machine: registry.dropViews(app)
         }
         if old.key.isOfMachine {
             applyMachineRecord(old.key, old.content, new.content, in: &step)
@@ -171,27 +177,31 @@ extension Node {
     mutating func restamp(_ slot: Slot, to version: Int64, in step: inout Step) {
         var (amendment, orders) = (registry.amendments[slot], registry.orderLog(of: slot))
         amendment?.registerVersion = version
-        orders.clamp(to: version)
+        orders.restamp { min($0, version) }
         registry.setAmendment(amendment, of: slot)
         registry.setOrderVersions(orders.versions, of: slot)
         commit(.version(version), to: slot, in: &step)
         cluster.replicate([registry[slot].key], at: step.now)
     }
 
-    /// Gives new versions to what this node wrote while its clock was ahead by `error`. Peers
-    /// refuse those versions, and no later write could beat them. So each gets the time at which it
-    /// was really written.
-    mutating func restampFutureVersions(by error: Int64, in step: inout Step) {
-        let (wall, limit) = (step.version, (step.wall + step.skewMax).nanoseconds)
-        func corrected(_ version: Int64) -> Int64 { min(wall, version.subtractingSaturated(error)) }
-        watches.clamp(&registry, to: wall)
-        removals.restamp(after: limit, corrected)
-        cluster.replicate(
-            registry.drains.restamp(after: limit, corrected, at: step.now), at: step.now)
-        cluster.replicate(registry.traffic.orders.restamp(after: limit, corrected), at: step.now)
+    mutating func redate(_ redating: Redating, in step: inout Step) {
+        let (limit, now) = (redating.limit, step.now)
+        watches.clamp(&registry, to: step.version)
+        removals.restamp(after: limit, redating.corrected)
+        let drains = registry.drains.restamp(after: limit, redating.corrected, at: now)
+        let orders = registry.traffic.orders.restamp(after: limit, redating.corrected)
+        cluster.replicate(drains + orders, at: now)
         reviews.addAll()
         for slot in registry.allSlots where registry[slot].version > limit {
-            restamp(slot, to: corrected(registry[slot].version), in: &step)
+            var (amendment, orders) = (registry.amendments[slot], registry.orderLog(of: slot))
+            if let register = amendment?.registerVersion {
+                amendment?.registerVersion = redating.corrected(register)
+            }
+            orders.restamp(redating.corrected)
+            registry.setAmendment(amendment, of: slot)
+            registry.setOrderVersions(orders.versions, of: slot)
+            commit(.redated(redating), to: slot, in: &step)
+            cluster.replicate([registry[slot].key], at: now)
         }
     }
 }

@@ -35,7 +35,7 @@ extension Node {
             let record = stored.record(
                 at: index, overdueAfter: settings.overdueAfter, wall: step.wall)
             guard let record else { continue }
-            cluster.noteStored(version: record.version)
+            cluster.noteStored(version: record.version, at: now)
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {
@@ -52,6 +52,7 @@ extension Node {
                 }
             }
         }
+        step.storeTime = cluster.storeTime(at: now)
         // Before the start, what was restored need not be written. Later it must be, because the
         // transaction under way may hold older records of the same keys.
         if !cluster.hasStarted { _ = registry.takeChanges() + removals.takeChanges() }

@@ -109,9 +109,8 @@ package struct Node {
             refusePreviews(in: &step)
         }
         pauses.noteStep(at: now)
-        if let error = cluster.takeClockError(at: step.wall) {
-            restampFutureVersions(by: error, in: &step)
-        }
+        if let redating = cluster.takeRedating(at: step.wall, now) { redate(redating, in: &step) }
+        step.storeTime = cluster.storeTime(at: now)
     }
 
     @inline(__always)
