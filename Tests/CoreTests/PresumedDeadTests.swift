@@ -50,6 +50,18 @@ struct PresumedDeadTests {
         #expect(node.shares(from: "y") == ["y": 100] && node.hostsInTraffic().count == 20)
     }
 
+    @Test(arguments: [80, 200])
+    func `the first instance to register after a healing puts no other out`(seconds: Int) {
+        node.steer(.spillOver(appKey("a.b")), .percent(50))
+        node.steer(.zone("x"), .forAnHour)
+        renew(seconds: seconds)
+        _ = node.register("new", zone: "x")
+        renew(seconds: 30)
+        #expect(node.shares(from: "y") == ["y": 100] && node.hostsInTraffic().count == 20)
+        renew(seconds: 10)
+        #expect(node.hostsInTraffic().contains("new"))
+    }
+
     @Test func `after a healing, instances with a long lease have their own time to renew`() {
         let node = TestNode()
         for zone in ["x", "y"] {

@@ -11,7 +11,7 @@ extension Leases {
     /// An instance's part in `presumedDead`.
     enum Standing: UInt8 {
         case usual
-        /// Heard again after it was overdue. The others of its app may be about to follow.
+        /// Heard again after it was overdue, or new while others are. Those may be about to follow.
         case justBack
         case presumedDead
     }

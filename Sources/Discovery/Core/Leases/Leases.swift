@@ -120,6 +120,8 @@ struct Leases {
             zone: zoneIndex, state: .fresh, hasRenewed: hasRenewed, claim: claim)
         zones[Int(zoneIndex)].count += 1
         count(slot) { $0.expected += 1 }
+        // A register may be the first thing that is heard after a healing.
+        if lapsedCount + overall.all.overdue > 0 { noteReturn(of: slot, at: renewed) }
         wheel.catchUp(to: renewed)
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
     }
@@ -143,11 +145,13 @@ struct Leases {
         let index = Int(slot)
         guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
-        if leases[index].state != .fresh || leases[index].standing == .presumedDead {
-            noteReturn(of: slot, at: renewed)
-        } else if !leases[index].isQuiet {
-            return
-        }
+        let wasMissed = leases[index].state != .fresh || leases[index].standing == .presumedDead
+        if wasMissed { noteReturn(of: slot, at: renewed) }
+        if wasMissed || leases[index].isQuiet { refresh(slot, at: renewed) }
+    }
+
+    private mutating func refresh(_ slot: Slot, at renewed: Instant) {
+        let index = Int(slot)
         // The wheel still has the end of the old lease. If the renewal comes late from another
         // node, the instance may be overdue again before that.
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))

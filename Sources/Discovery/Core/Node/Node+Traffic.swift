@@ -10,7 +10,10 @@ extension Node {
     /// Returns all instances that are presumed dead.
     private mutating func markDead(in app: AppIndex) -> Set<Slot> {
         let dead = leases.presumedDead(in: registry.apps[Int(app)])
-        for slot in dead.sorted() where leases.presumeDead(slot) { registry.markUnsaved(slot) }
+        for slot in dead.sorted() {
+            let isNews = leases.presumeDead(slot)
+            if isNews { registry.markUnsaved(slot) }
+        }
         return dead
     }
 
