@@ -24,20 +24,23 @@ def shares_at(connection: Connection, lever: Lever) -> dict[str, float]:
     return {zone: weight / balance["total_weight"] for zone, weight in weights.items()}
 
 
+def register(node: str, lever: Lever, zone: str, hostname: str) -> None:
+    """Instances that never renew do not count for self-preservation."""
+    Connection(node, PATIENCE).native(
+        "POST", "register", appid=lever.app, zone=zone, hostname=hostname, status=1,
+        addrs=f"http://{hostname}.{zone}.invalid:80",
+        metadata=json.dumps({"discovery.lease": "1h", "weight": str(lever.weights[zone])}))
+
+
 class Steering:
     def __init__(self, operators: Operators, turns: dict[str, list[float]]) -> None:
         self.operators, self.turns = operators, turns
         self.clock, self.history = operators.clock, operators.history
 
     def register(self) -> list[str]:
-        """Instances that never renew do not count for self-preservation."""
-        connection = Connection(NODES[0], PATIENCE)
         for lever in LEVERS:
-            for zone, weight in lever.weights.items():
-                connection.native(
-                    "POST", "register", appid=lever.app, zone=zone, hostname=lever.app, status=1,
-                    addrs=f"http://{lever.app}.{zone}.invalid:80",
-                    metadata=json.dumps({"discovery.lease": "1h", "weight": str(weight)}))
+            for zone in lever.weights:
+                register(NODES[0], lever, zone, lever.app)
         return []
 
     def play(self) -> None:
@@ -58,6 +61,10 @@ class Steering:
             if node is None:
                 return
             turns[-1] = dataclasses.replace(turns[-1], node=node, acknowledged=self.clock.now())
+            if is_on and "zone" in lever.subject:
+                # An evacuation also holds for an instance that comes later, at whatever node.
+                with contextlib.suppress(OSError, Refused):
+                    register(next(nodes), lever, lever.subject["zone"], f"later-{len(turns)}")
 
     def read(self, node: str) -> None:
         connection = Connection(node, PATIENCE)

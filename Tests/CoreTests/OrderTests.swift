@@ -294,4 +294,24 @@ import Testing
         cluster.settle()
         #expect(go.records.map(\.silence) == [0])
     }
+
+    @Test func `a Go node is told of an evacuation again once the last earlier release has gone`() {
+        let cluster = TestCluster()
+        let go = cluster.record("g1", isGo: true)
+        let node = cluster.start("d1", seeds: ["d1", "d2", "g1"])
+        cluster.wait(10 * Duration.second)
+        for host in ["a", "b"] { _ = node.registering(host) }
+        _ = node.steering(.machine("a"), .forAnHour)
+        cluster.withoutWitness = ["d2"]
+        _ = cluster.record("d2")
+        cluster.wait(20 * Duration.second)
+        go.forget()
+        _ = node.set([.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.wall)
+        cluster.wait(2 * Duration.second)
+        func isToldOut() -> Bool { go.records.contains { $0.state?.statusForGoNodes == .waiting } }
+        #expect(!isToldOut())
+        cluster.cut("d1", "d2")
+        cluster.wait(30 * Duration.second)
+        #expect(isToldOut())
+    }
 }

@@ -103,14 +103,10 @@ final class OrderChecker: Checker {
     }
 
     /// A silent check goes for a service that has registered during the silence, and for no other.
-    /// Silence that is doubted keeps nothing out, and removes nothing.
-    private func judge(leftCheck check: Instance?, _ tenant: Expectation) -> String? {
+    private func judge(leftCheck isHeld: Bool, _ tenant: Expectation) -> String? {
         guard let left = tenant.checkLeft else { return nil }
         let delay = tenant.lastRegister.subtractingSaturated(left + Tenant.leftCheckTTL)
-        if let check {
-            let keepsOut = check.status == .waiting && tenant.isRegistered
-            return keepsOut && delay > Self.clockMargin ? "keeps" : nil
-        }
+        if isHeld { return tenant.isRegistered && delay > Self.clockMargin ? "keeps" : nil }
         return delay < -Self.clockMargin ? "has lost" : nil
     }
 
@@ -123,7 +119,7 @@ final class OrderChecker: Checker {
                     return "\(host.name) \(held == nil ? "lacks" : "lists") \(Names.text(key))"
                 }
                 let check = world.instance(Tenant(index, world.options).leftCheckKey, on: host)
-                if let verdict = judge(leftCheck: check, tenant) {
+                if let verdict = judge(leftCheck: check != nil, tenant) {
                     return "\(host.name) \(verdict) the check of the machine of \(Names.text(key))"
                 }
                 guard let held else { continue }
