@@ -358,4 +358,25 @@ struct ReplicationTests {
         node.wait(2 * Duration.second)
         #expect(renewed() == before)
     }
+
+    /// A batch of 4 has no room for the renewals that follow its records.
+    @Test(arguments: [4, 1_000])
+    func `overdue instances that a full peer refuses are not sent without end`(batchCount: Int) {
+        let cluster = TestCluster()
+        let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.batchCountMax = batchCount }
+        let (peer, bound) = (cluster.record("d2"), 500)
+        peer.answer = { [unowned peer] exchange in
+            guard case .changes(let changes) = exchange, peer.exchanges.count < bound else {
+                return Recorder.agree(exchange)
+            }
+            var reply = ChangesReply()
+            reply.refused = changes.records.map(\.key)
+            reply.wanted = changes.renewals.indices.map(UInt32.init)
+            return .answered(.changes(reply))
+        }
+        cluster.wait(5 * Duration.second)
+        for host in 0..<10 { _ = node.registering("h\(host)") }
+        cluster.wait(80 * Duration.second)
+        #expect(peer.records.count >= 20 && peer.exchanges.count < bound)
+    }
 }

@@ -62,6 +62,12 @@ extension Cluster {
         peers[peer.index].outbox.append(key, since: now)
     }
 
+    /// Called when the peer has refused the instance's record. A renewal would make it ask for the
+    /// record again, and that of an overdue instance brings the next renewal, without end.
+    mutating func forgetRenewal(of slot: Slot, for peer: PeerIndex) {
+        peers[peer.index].outbox.forgetRenewal(slot)
+    }
+
     /// Called when the slot becomes vacant.
     mutating func forgetRenewals(of slot: Slot) {
         for peer in peers.indices { peers[peer].outbox.forgetRenewal(slot) }
@@ -217,16 +223,16 @@ extension Cluster {
         _ batch: InFlightBatch, at peer: Int, _ reply: ChangesReply, in step: inout Step
     ) {
         let changes = batch.changes
-        if !reply.refused.isEmpty {
-            let rejected = Set(reply.refused.prefix(batch.writes.count))
+        let rejected = Set(reply.refused.prefix(batch.writes.count))
+        if !rejected.isEmpty {
             let waiting = batch.writes.filter { rejected.contains($0.key) }.flatMap(\.write.waiting)
             acks.noteRejection(waiting, by: peers[peer].address)
         }
         acknowledge(batch.waiting, in: &step)
         let renewalCount = changes.renewals.count
         for index in reply.wanted.prefix(renewalCount) where Int(index) < renewalCount {
-            peers[peer].outbox.append(
-                changes.key(of: changes.renewals[Int(index)]), since: step.now)
+            let key = changes.key(of: changes.renewals[Int(index)])
+            if !rejected.contains(key) { peers[peer].outbox.append(key, since: step.now) }
         }
         for key in reply.refused.prefix(changes.records.count + renewalCount) {
             noteRejection(of: key, by: peer, "", in: &step)

@@ -97,6 +97,9 @@ extension Node {
             }
             noteHeartbeat(of: slot, age: heard.silence, from: sent.sender, in: &step)
         }
+        for key in reply.refused.prefix(sent.records.count) {
+            if let slot = registry.find(key) { cluster.forgetRenewal(of: slot, for: peer) }
+        }
         for record in reply.newer.prefix(sent.records.count + sent.renewals.count) {
             switch mergeAndPassOn(record, from: sent.sender, in: &step) {
             case .taken:
