@@ -263,7 +263,7 @@ import Testing
     }
 
     /// `skew`: how far the clock is still ahead after the restart, in days.
-    @Test(arguments: [0, 1.5, 3], [false, true])
+    @Test(arguments: [0, 1.5, 2.5, 3], [false, true])
     func `what a cut-off node is told on top of such rows counts from when it was told`(
         skew: Double, isOverruled: Bool
     ) {
@@ -293,6 +293,47 @@ import Testing
             #expect(each.hosts() == (isOverruled ? ["a"] : []))
             #expect(each.orderNames.count == (isOverruled ? 1 : 0))
         }
+    }
+
+    @Test func `the first peer that answers a node whose clock is behind redates nothing`() {
+        let cluster = TestCluster()
+        let early = StoredNode()
+        let peer = cluster.start("d2", seeds: ["d1", "d3"])
+        cluster.start("d3", seeds: ["d1", "d2"])
+        for node in [early.node, peer] { _ = node.registering("a") }
+        early.wait(5 * Duration.second)
+        for other in ["d2", "d3"] { cluster.cut("d1", other) }
+        let node = cluster.start(
+            "d1", seeds: ["d2", "d3"], skew: -3 * Duration.day,
+            stored: Transaction(time: early.time, rows: Array(early.rows.values)))
+        cluster.wait(20 * Duration.second)
+        _ = node.cancelling("a")
+        cluster.cuts = ["d1>d3", "d3>d1"]
+        cluster.wait(10 * Duration.second)
+        cluster.cuts = []
+        cluster.wait(20 * Duration.second)
+        #expect(node.hosts() == [] && peer.hosts() == [])
+    }
+
+    @Test func `an instance that lapsed with a version from the future comes back without it`() {
+        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day)
+        _ = early.node.register("a")
+        early.wait(5 * Duration.second)
+        let cluster = TestCluster()
+        let peer = cluster.start("d2", seeds: ["d1"])
+        cluster.cut("d1", "d2")
+        let stored = Transaction(time: early.time, rows: Array(early.rows.values))
+        let node = cluster.start("d1", seeds: ["d2"], stored: stored)
+        _ = peer.registering("a")
+        for round in 0..<12 {
+            if round == 8 {
+                #expect(node.hosts() == [])
+                cluster.cuts = []
+            }
+            cluster.wait(20 * Duration.second)
+            _ = peer.renew("a")
+        }
+        #expect(node.hosts() == ["a"] && node.held("a")?.version == peer.held("a")?.version)
     }
 
     @Test func `nothing is written before the store has been read`() {

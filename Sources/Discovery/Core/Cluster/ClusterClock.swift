@@ -10,12 +10,12 @@ struct ClusterClock {
     /// This machine's wall clock minus its monotonic clock, when they were last read.
     private var offset: Int64?
     private let errorMax: Int64
-    /// Whether this clock still has to be compared with those of the other nodes, because this node
-    /// is starting or the clock has jumped.
+    /// Whether this clock still has to be compared with those of the other nodes: this node is
+    /// starting, the clock has jumped, or no other node agrees with the time in use.
     private(set) var isUnsettled = true
     /// The latest time of any step.
     private var latest = WallTime.min
-    /// Nil without a store, and once peers have told the time.
+    /// Nil without a store, and once its versions are known to be right or are redated.
     private var store: StoreClock?
 
     init(errorMax: Int64) { self.errorMax = errorMax }
@@ -52,8 +52,9 @@ struct ClusterClock {
     /// gone back, or peers have confirmed a time that is behind the store's.
     @inline(__always)
     mutating func takeRedating(at wall: WallTime, _ now: Instant) -> Redating? {
-        let limit = wall + errorMax
-        if latest <= limit, isUnsettled || storeTime(at: now) <= limit {
+        let hasGoneBack = latest > wall + errorMax
+        let isStoreAhead = !isUnsettled && storeTime(at: now) > wall + errorMax
+        guard hasGoneBack || isStoreAhead else {
             latest = max(latest, wall)
             if !isUnsettled { store = nil }
             return nil
@@ -71,7 +72,6 @@ struct ClusterClock {
     /// changed.
     mutating func settle(_ offsets: [Int64], isStarting: Bool) -> Bool {
         guard let offset, !offsets.isEmpty else { return false }
-        isUnsettled = isStarting
         let leads = offsets.map { $0.subtractingSaturated(offset) }
         let clocks = (isStarting ? leads : leads + [0]).sorted()
         let (low, high) = (clocks[(clocks.count - 1) / 2], clocks[clocks.count / 2])
@@ -79,6 +79,8 @@ struct ClusterClock {
             low.subtractingSaturated(correction).magnitude
             < high.subtractingSaturated(correction).magnitude
         let middle = isLowNearer ? low : high
+        let isConfirmed = leads.contains { $0.subtractingSaturated(middle).magnitude <= errorMax }
+        isUnsettled = isStarting || !isConfirmed
         let former = correction
         correction = middle > errorMax || middle < -errorMax ? middle : 0
         // Small changes are ignored: responses take a while to arrive, and tell the time in whole

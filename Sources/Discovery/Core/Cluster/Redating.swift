@@ -10,6 +10,8 @@ struct StoreClock {
 
     /// Keeps these times apart from stored versions that the node has only raised by 1.
     static let gap = Duration.second
+    /// A version that is no further ahead than this may be of the clock in use.
+    static let tolerance = Duration.minute
 
     func time(at now: Instant) -> WallTime { newest + Self.gap + (now - readAt) }
 }
@@ -33,7 +35,8 @@ struct Redating {
 
     func corrected(_ time: WallTime) -> WallTime {
         if time.nanoseconds <= limit { return time }
-        if time <= former + errorMax { return wall - max(0, former - time) }
+        let isOfFormerClock = time <= former + StoreClock.tolerance
+        if isOfFormerClock { return wall - max(0, former - time) }
         let isOfThisRun = time >= stored + StoreClock.gap
         // Nobody knows when the stored rows were written. Dated a year back, they undo nothing.
         return wall - max(0, storeTime - time) - (isOfThisRun ? 0 : 365 * Duration.day)

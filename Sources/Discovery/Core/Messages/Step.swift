@@ -94,7 +94,8 @@ struct Step {
     @inline(__always)
     func nextVersion(after versions: Int64?...) -> Int64 {
         let next = versions.reduce(version) { max($0, $1?.addingSaturated(1) ?? .min) }
-        return isTooFarAhead(next) ? max(next, storeTime.nanoseconds) : next
+        let followsOtherClock = WallTime(next) > wall + StoreClock.tolerance
+        return followsOtherClock ? max(next, storeTime.nanoseconds) : next
     }
 
     /// Whether only a wrong clock can have made this version.

@@ -2,7 +2,7 @@
 /// register. If that node goes on hearing the client, the instance comes back as it was registered
 /// last, and not as that node has it.
 struct LapsedRecords {
-    /// Never walked: the order differs from run to run.
+    /// Never walked where the order matters: it differs from run to run.
     private var records: [InstanceKey: (record: Record, end: Instant)] = [:]
     /// The oldest first. A key is here once for each time that it was added.
     private var order = Queue<(key: InstanceKey, end: Instant, bytes: Int)>()
@@ -23,6 +23,10 @@ struct LapsedRecords {
     }
 
     mutating func forget(_ key: InstanceKey) { if !records.isEmpty { records[key] = nil } }
+
+    mutating func forget(newerThan limit: Int64) {
+        records = records.filter { $0.value.record.version <= limit }
+    }
 
     mutating func expire(at now: Instant) {
         while let first = order.first, first.end <= now || byteCount > Self.bytesMax {

@@ -136,6 +136,8 @@ struct Removals {
     mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64) {
         cancels.renumber(after: limit, corrected)
         evictions.renumber(after: limit, corrected)
+        // A peer's record would bring these back, in a version that peers refuse.
+        lapsed.forget(newerThan: limit)
     }
 
     mutating func takeChanges() -> [InstanceKey] {
