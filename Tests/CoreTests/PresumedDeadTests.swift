@@ -62,6 +62,16 @@ struct PresumedDeadTests {
         #expect(node.hostsInTraffic().contains("new"))
     }
 
+    @Test func `an instance that a peer tells of, long silent, puts no other out`() {
+        node.steer(.spillOver(appKey("a.b")), .percent(50))
+        renew(seconds: 200)
+        var silent = record("late", zone: "x", version: node.now.wall - 150 * Duration.second)
+        silent.silence = 150 * Duration.second
+        _ = node.hear([silent])
+        renew(seconds: 10)
+        #expect(node.shares(from: "y") == ["y": 100])
+    }
+
     @Test func `after a healing, instances with a long lease have their own time to renew`() {
         let node = TestNode()
         for zone in ["x", "y"] {

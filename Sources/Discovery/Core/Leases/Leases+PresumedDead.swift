@@ -1,8 +1,9 @@
 /// An instance is *presumed dead* if its lease has run out while another of its app was heard. It
 /// stays listed under self-preservation, but justifies no evacuation and gets no spill-over.
 ///
-/// A node that is cut off hears none when the first lapses, and so presumes nothing. A presumption
-/// is stored, and holds until the instance renews: a pause, a restart or a healing is no news.
+/// A node that is cut off hears none when the first lapses, and so presumes nothing, unless the app
+/// has a permanent instance. A presumption is stored, and holds until the instance renews: a pause,
+/// a restart or a healing is no news.
 extension Leases {
     /// Includes those that are yet to be marked. Empty if the app would have no instance left.
     func presumedDead(in app: App) -> Set<Slot> {

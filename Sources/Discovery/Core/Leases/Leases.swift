@@ -146,7 +146,8 @@ struct Leases {
         guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
         let wasMissed = leases[index].state != .fresh || leases[index].standing == .presumedDead
-        if wasMissed { noteReturn(of: slot, at: renewed) }
+        // `lastCheck` is about now. A peer may tell of a heartbeat that is itself a lease old.
+        if wasMissed, lastCheck - renewed < length(of: slot) { noteReturn(of: slot, at: renewed) }
         if wasMissed || leases[index].isQuiet { refresh(slot, at: renewed) }
     }
 
@@ -164,8 +165,6 @@ struct Leases {
     }
 
     private mutating func noteReturn(of slot: Slot, at renewed: Instant) {
-        // `lastCheck` is about now. A peer may tell of a heartbeat that is itself a lease old.
-        guard lastCheck - renewed < length(of: slot) else { return }
         if leases[Int(slot)].standing == .presumedDead { changedLapses.append(slot) }
         // The others of its app may renew as seldom as this one.
         let longer = isPermanent(slot) ? 0 : max(0, length(of: slot) - settings.lease)
