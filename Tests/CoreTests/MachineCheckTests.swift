@@ -74,15 +74,7 @@ import Testing
 
     @Test(arguments: ["d1", "d2", "d3"])
     func `a node that was cut off takes no service of a dead machine for an heir`(alone: String) {
-        let declared = [
-            (Declarations.leaseKey, Declarations.permanent),
-            (Declarations.checkKey, "http://10.0.0.1/health interval=2s"),
-        ]
-        let content = content(addrs: ["10.0.0.1"], metadata: metadata(id: "watchdog") + declared)
-        var registration = Registration(key: record, content: content, status: .up)
-        registration.channel = Channel(id: 1, source: (0, 7))
-        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
-        rig.run(seconds: 10)
+        registerProbe()
         let others = ["d1", "d2", "d3"].filter { $0 != alone }
         rig.split([alone], others)
         rig.answer = { node, _ in node == alone ? .silent("does not answer") : .status(200) }
@@ -94,6 +86,28 @@ import Testing
         rig.cluster.cuts = []
         rig.run(seconds: 60)
         #expect(holdsRecord == [true, true, true] && rig.lists("own") == [false, false, false])
+    }
+
+    private func registerProbe() {
+        let declared = [
+            (Declarations.leaseKey, Declarations.permanent),
+            (Declarations.checkKey, "http://10.0.0.1/health interval=2s"),
+        ]
+        let content = content(addrs: ["10.0.0.1"], metadata: metadata(id: "watchdog") + declared)
+        var registration = Registration(key: record, content: content, status: .up)
+        registration.channel = Channel(id: 1, source: (0, 7))
+        rig["d1"].send { id, _ in .requested(id, .register(registration)) }
+        rig.run(seconds: 10)
+    }
+
+    @Test func `a probe stays if no node reaches any machine, although a service registers`() {
+        for number in 2...12 { rig.register("h\(number)", "http://10.0.0.\(number)/ interval=2s") }
+        registerProbe()
+        rig.answer = { _, _ in .silent("does not answer") }
+        rig.run(seconds: 60)
+        register("own")
+        rig.run(seconds: 60)
+        #expect(holdsRecord == [true, true, true] && rig.lists("own") == [true, true, true])
     }
 
     @Test func `a check that has failed stays`() {

@@ -94,12 +94,13 @@ extension CheckScheduler {
         guard let agreement = suspicions[index]?.agreement, agreement.isConfirmed else { return }
         if entry.isOutBySilence { conclude(agreement, of: index, isDoubted: false, in: &step) }
         guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
-        // Also in doubt, when peers may have the check out: a register from the machine's address
-        // shows that the path works.
-        if entry.key.isOfMachine {
+        // A register from the machine's address shows that the path of heartbeats works, but not
+        // that of probes. So in doubt a probe stays, unless some node has it out.
+        let check = entry.checks[silence.check]
+        let isOut = entry.isOutBySilence || agreement.outSince != nil
+        if entry.key.isOfMachine, check.kind == .ttl || isOut {
             // A partition may put off the conclusion, or hide a short end of the silence. The last
             // heartbeat is the same at all nodes.
-            let check = entry.checks[silence.check]
             let unheard = heartbeats.age(of: entry.slot, check: silence.check, at: now)
             let since = max(silence.since, agreement.lastOutSince ?? .min)
             let length = check.kind == .ttl ? unheard - check.ttl : now - since

@@ -100,10 +100,10 @@ struct Roster {
         if let host = host(of: entry), admits(host), host.isWitness || !hasStandIn { return host }
         let hash = ByteHash.common.wide(entry.key.packed.span)
         var best: (member: Member, rank: UInt64)?
-        // Only witnesses make implicit checks, and those behind a stand-in.
+        let needsWitness = entry.isImplicit || hasStandIn || entry.key.isOfMachine
         for member in members
         where serves(member, entry) && member.callsThisNode && admits(member)
-            && (member.isWitness || !(entry.isImplicit || hasStandIn))
+            && (member.isWitness || !needsWitness)
         {
             let rank = ByteHash.join(hash, member.id.rawValue)
             if rank >= best?.rank ?? 0 { best = (member, rank) }
