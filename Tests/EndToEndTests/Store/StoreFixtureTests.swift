@@ -106,13 +106,16 @@ extension SideBySideTests {
             #expect(second.code == 0 && second.output.contains("as it is"))
         }
 
-        @Test func `downgrade-store warns of instances that the earlier release evicts`() throws {
+        @Test func `downgrade-store warns of what the earlier release loses`() throws {
             let node = try NodeProcess("[store]\nfolder = \"\(folder.path)\"")
             let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
             #expect(try node.register("a", permanent).code == 0 && node.register("b").code == 0)
+            let order = ["evacuate", "--machine", "b", "--for", "1h", "--reason", "test"]
+            #expect(try FinishedCommand(order, ["DISCOVERY_NODES": node.clientAddress]).code == 0)
             #expect(node.stop() == .exited(0))
             let ended = try FinishedCommand(["downgrade-store", "--store", folder.path])
             #expect(ended.code == 0 && ended.errors.contains("permanent instances: 1"))
+            #expect(ended.errors.contains("left out: 1") && !ended.output.contains("orders"))
         }
     }
 }

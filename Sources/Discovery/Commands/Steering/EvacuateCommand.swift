@@ -27,7 +27,8 @@ struct EvacuateCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The host in the addresses of instances, or their hostname.", valueName: "host"))
+            "The host in the addresses of instances, their hostname, or their machine in Consul.",
+            valueName: "host"))
     var machine: String?
 
     @Option(

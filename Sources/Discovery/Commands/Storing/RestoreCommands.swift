@@ -53,8 +53,8 @@ struct DowngradeStoreCommand: ClientCommand {
         abstract: "Rewrite the store of a stopped node for release 1.0.",
         discussion: """
             Use this command before you go back to release 1.0, which would otherwise set the \
-            store aside and start without it. The former store stays in the folder under another \
-            name.
+            store aside and start without it. Health, its events and traffic orders are left out. \
+            The former store stays in the folder under another name.
 
             EXAMPLE
               $ discovery downgrade-store --store /var/lib/discovery
@@ -72,7 +72,12 @@ struct DowngradeStoreCommand: ClientCommand {
         guard let outcome else {
             return try CommandOutput.write(line: "release 1.0 reads this store as it is")
         }
-        try outcome.show("rewritten for release 1.0", in: store)
+        try outcome.show("rewritten for release 1.0", in: store, hasOrders: false)
+        if let orders = outcome.stored?.trafficOrderCount, orders > 0 {
+            StandardStream.error.write(
+                line: "warning: release 1.0 has no traffic orders, so these are left out: \(orders)"
+            )
+        }
         let permanent = (outcome.stored?.rows ?? []).count { row in
             row.record?.state.map { Declarations($0.content).lifetime } == .permanent
         }
@@ -84,8 +89,12 @@ struct DowngradeStoreCommand: ClientCommand {
 }
 
 extension Backup.Outcome {
-    fileprivate func show(_ what: String, in folder: String) throws(CommandFailure) {
-        try CommandOutput.write(line: "\(what): \((stored ?? Transaction(time: 0)).summary)")
+    fileprivate func show(_ what: String, in folder: String, hasOrders: Bool = true)
+        throws(CommandFailure)
+    {
+        var written = stored ?? Transaction(time: 0)
+        if !hasOrders { written.rows.removeAll { $0.record?.trafficOrder != nil } }
+        try CommandOutput.write(line: "\(what): \(written.summary)")
         if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }
         if unreadableCount > 0 {
             try CommandOutput.write(

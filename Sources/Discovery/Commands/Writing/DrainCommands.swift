@@ -47,7 +47,7 @@ struct DrainCommand: ClientCommand {
         discussion: """
             Use this command before you work on a machine. Consumers do not see the instance until \
             the drain expires or you run discovery undrain. The drain lasts even if the program \
-            restarts or registers again, and when nodes restart.
+            restarts or registers again, and when nodes restart in turn or have a store.
 
             The command says which nodes have told their consumers. Some clients ask once more \
             within 5 s, so stop the program after that.

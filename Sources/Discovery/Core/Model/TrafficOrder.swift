@@ -140,7 +140,8 @@ extension TrafficOrder.Subject {
         case .schedule: "schedule of \(app ?? "")"
         case .envSpillOver(let env): "spill-over of all apps in \(text(env))"
         case .zone(let zone): "evacuation of zone \(text(zone))"
-        case .machine(let host, let zone): "evacuation of machine \(text(host)) in \(text(zone))"
+        case .machine(let host, let zone):
+            "evacuation of machine \(text(host))" + (zone.isEmpty ? "" : " in \(text(zone))")
         }
     }
 }

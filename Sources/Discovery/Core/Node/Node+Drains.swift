@@ -51,7 +51,8 @@ extension Node {
             return .refused(.refused(.overloaded, "too many drains"))
         }
         registry.drains.put(record, drain, from: begin, at: step.now)
-        step.log(.drained(record.key.instance, drain))
+        let isOldNews = step.input.isCatchUp && drain.isEnded
+        if !isOldNews { step.log(.drained(record.key.instance, drain)) }
         step.record(
             drain.isEnded ? .undrained : .drained, record.key.instance, version: record.version,
             origin: record.origin, text: drain.reason,

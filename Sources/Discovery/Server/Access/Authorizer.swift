@@ -158,7 +158,8 @@ struct Authorizer {
             ? "a drain refused: \(caller.name) may not drain or undrain \(app?.fullName ?? "nodes")"
             : "an order refused: \(caller.name) may not steer \(app?.fullName ?? "many apps")"
         audit.noteRefusal("\(text) (from \(caller.address))", .refusedWrites, from: caller.source)
-        throw PeerGuard.operatorRejection(to: kind == .drain ? "drain instances" : "steer traffic")
+        let order = app.map { "steer the traffic of \($0.fullName)" } ?? "steer many apps at once"
+        throw PeerGuard.operatorRejection(to: kind == .drain ? "drain instances" : order)
     }
 
     /// A wait goes on as long as the caller may read one of its apps. Otherwise one name would cost
