@@ -379,4 +379,21 @@ struct ReplicationTests {
         cluster.wait(80 * Duration.second)
         #expect(peer.records.count >= 20 && peer.exchanges.count < bound)
     }
+
+    @Test func `an overdue instance that a proxy refuses is not sent without end`() {
+        let cluster = TestCluster()
+        let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.batchCountMax = 1 }
+        let peer = cluster.record("d2")
+        peer.answer = { [unowned peer] exchange in
+            guard case .changes(let changes) = exchange, !changes.renewals.isEmpty else {
+                return Recorder.refuseRecords(exchange)
+            }
+            var reply = ChangesReply()
+            reply.wanted = peer.exchanges.count < 500 ? [0] : []
+            return .answered(.changes(reply))
+        }
+        _ = node.registering("a")
+        cluster.wait(80 * Duration.second)
+        #expect((2...4).contains(peer.hosts.count { $0 == "a" }))
+    }
 }

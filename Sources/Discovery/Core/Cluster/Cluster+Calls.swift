@@ -137,21 +137,22 @@ extension Cluster {
 
     /// Ends the batch or the request that the peer has responded to.
     mutating func conclude(
-        _ call: UInt64, to index: PeerIndex, _ outcome: PeerReply.Outcome, in step: inout Step
+        _ call: UInt64, to index: PeerIndex, _ outcome: PeerReply.Outcome, _ registry: Registry,
+        in step: inout Step
     ) -> Response? {
         let peer = index.index
         if peers[peer].batch?.call == call, var batch = peers[peer].batch.take() {
             if let reason = batch.rejection {
-                drop(batch, at: peer, reason, in: &step)
+                drop(batch, at: peer, reason, registry, in: &step)
             } else if case .answered(.changes(let reply)) = outcome {
-                finish(batch, at: peer, reply, in: &step)
+                finish(batch, at: peer, reply, registry, in: &step)
                 return .changes(reply, to: batch.changes)
             } else if case .refused(let reason) = outcome {
                 let ping = Changes(isSameZone: batch.changes.isSameZone)
                 (batch.rejection, batch.call) = (reason, self.call(peer, .changes(ping), in: &step))
                 peers[peer].batch = batch
             } else {
-                drop(batch, at: peer, "an unexpected answer", in: &step)
+                drop(batch, at: peer, "an unexpected answer", registry, in: &step)
             }
         } else if peers[peer].inquiryCall == call {
             peers[peer].inquiryCall = nil

@@ -62,12 +62,6 @@ extension Cluster {
         peers[peer.index].outbox.append(key, since: now)
     }
 
-    /// Called when the peer has refused the instance's record. A renewal would make it ask for the
-    /// record again, and that of an overdue instance brings the next renewal, without end.
-    mutating func forgetRenewal(of slot: Slot, for peer: PeerIndex) {
-        peers[peer.index].outbox.forgetRenewal(slot)
-    }
-
     /// Called when the slot becomes vacant.
     mutating func forgetRenewals(of slot: Slot) {
         for peer in peers.indices { peers[peer].outbox.forgetRenewal(slot) }
@@ -220,13 +214,15 @@ extension Cluster {
     /// Takes the part of a response that concerns only the outbox. A response names each record and
     /// renewal once: a longer one would hold this node up.
     mutating func finish(
-        _ batch: InFlightBatch, at peer: Int, _ reply: ChangesReply, in step: inout Step
+        _ batch: InFlightBatch, at peer: Int, _ reply: ChangesReply, _ registry: Registry,
+        in step: inout Step
     ) {
         let changes = batch.changes
         let rejected = Set(reply.refused.prefix(batch.writes.count))
         if !rejected.isEmpty {
             let waiting = batch.writes.filter { rejected.contains($0.key) }.flatMap(\.write.waiting)
             acks.noteRejection(waiting, by: peers[peer].address)
+            forgetRenewals(of: rejected, at: peer, registry)
         }
         acknowledge(batch.waiting, in: &step)
         let renewalCount = changes.renewals.count
@@ -241,12 +237,25 @@ extension Cluster {
 
     /// The peer takes other messages, but would reject this one again. So its writes are dropped,
     /// and anti-entropy sends them in other messages.
-    mutating func drop(_ batch: InFlightBatch, at peer: Int, _ reason: String, in step: inout Step)
-    {
+    mutating func drop(
+        _ batch: InFlightBatch, at peer: Int, _ reason: String, _ registry: Registry,
+        in step: inout Step
+    ) {
         abandon(batch.waiting, at: peer, in: &step)
+        forgetRenewals(of: batch.writes.lazy.map(\.key), at: peer, registry)
         let changes = batch.changes
         let key = changes.records.first?.key ?? changes.renewals.first.map(changes.key)
         if let key { noteRejection(of: key, by: peer, reason, in: &step) }
+    }
+
+    /// Called when the peer has refused these records. A renewal would make it ask for the record
+    /// again, and that of an overdue instance brings the next renewal, without end.
+    private mutating func forgetRenewals(
+        of keys: some Sequence<InstanceKey>, at peer: Int, _ registry: Registry
+    ) {
+        for key in keys {
+            if let slot = registry.find(key) { peers[peer].outbox.forgetRenewal(slot) }
+        }
     }
 
     private mutating func noteRejection(

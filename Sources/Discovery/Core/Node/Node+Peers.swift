@@ -71,7 +71,7 @@ extension Node {
         guard contact.hasResponded else { return }
         if hasHealthWork { legacy.note(cluster.gaps) }
         if cluster.gaps(of: peer).contains(.exchange) { beginMarkingDrains(in: &step) }
-        switch cluster.conclude(call, to: peer, reply.outcome, in: &step) {
+        switch cluster.conclude(call, to: peer, reply.outcome, registry, in: &step) {
         case .changes(let reply, let sent): take(reply, to: sent, from: peer, in: &step)
         case .testimonies(let testimonies):
             let address = cluster.address(of: peer)
@@ -96,9 +96,6 @@ extension Node {
                 continue
             }
             noteHeartbeat(of: slot, age: heard.silence, from: sent.sender, in: &step)
-        }
-        for key in reply.refused.prefix(sent.records.count) {
-            if let slot = registry.find(key) { cluster.forgetRenewal(of: slot, for: peer) }
         }
         for record in reply.newer.prefix(sent.records.count + sent.renewals.count) {
             switch mergeAndPassOn(record, from: sent.sender, in: &step) {
