@@ -41,4 +41,23 @@ struct Redating {
         // Nobody knows when the stored rows were written. Dated a year back, they undo nothing.
         return wall - max(0, storeTime - time) - (isOfThisRun ? 0 : 365 * Duration.day)
     }
+
+    /// What was done before the write in this version stays no later than that, even if its own
+    /// version is within the limit.
+    func correct(_ amendment: inout Amendment?, _ orders: inout OrderVersions?, of version: Int64) {
+        let latest = corrected(version)
+        if let register = amendment?.registerVersion {
+            amendment?.registerVersion = min(corrected(register), latest)
+        }
+        orders = orders?.restamped { min(corrected($0), latest) }
+    }
+
+    func corrected(record: Record) -> Record {
+        guard record.version > limit, var state = record.state else { return record }
+        (state.registered, state.upSince) = (corrected(state.registered), corrected(state.upSince))
+        correct(&state.amendment, &state.orderVersions, of: record.version)
+        var record = record
+        (record.version, record.kind) = (corrected(record.version), .instance(state))
+        return record
+    }
 }

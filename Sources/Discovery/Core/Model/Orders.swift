@@ -39,6 +39,12 @@ package struct OrderVersions: Equatable, Sendable {
     }
 
     var isEmpty: Bool { maintenance == 0 && override == 0 }
+
+    func restamped(_ corrected: (Int64) -> Int64) -> OrderVersions {
+        var versions = self
+        for kind in Orders.Kind.allCases { versions[kind] = corrected(self[kind]) }
+        return versions
+    }
 }
 
 /// The last order of each kind, with its version. The later one wins, kind by kind.
@@ -82,10 +88,5 @@ struct OrderLog: Equatable {
             give(kind, other.orders[kind], version: other.versions[kind])
         }
         return isChanged
-    }
-
-    /// Corrects versions that a wrong clock has made.
-    mutating func restamp(_ corrected: (Int64) -> Int64) {
-        for kind in Orders.Kind.allCases { versions[kind] = corrected(versions[kind]) }
     }
 }

@@ -175,11 +175,11 @@ extension Node {
 
     /// Gives an instance another version, and replicates it as if a client had written it.
     mutating func restamp(_ slot: Slot, to version: Int64, in step: inout Step) {
-        var (amendment, orders) = (registry.amendments[slot], registry.orderLog(of: slot))
+        var amendment = registry.amendments[slot]
         amendment?.registerVersion = version
-        orders.restamp { min($0, version) }
+        let orders = registry.orderLog(of: slot).versions.restamped { min($0, version) }
         registry.setAmendment(amendment, of: slot)
-        registry.setOrderVersions(orders.versions, of: slot)
+        registry.setOrderVersions(orders, of: slot)
         commit(.version(version), to: slot, in: &step)
         cluster.replicate([registry[slot].key], at: step.now)
     }
@@ -187,19 +187,17 @@ extension Node {
     mutating func redate(_ redating: Redating, in step: inout Step) {
         let (limit, now) = (redating.limit, step.now)
         watches.clamp(&registry, to: step.version)
-        removals.restamp(after: limit, redating.corrected)
+        removals.restamp(after: limit, redating.corrected, lapsed: redating.corrected(record:))
         let drains = registry.drains.restamp(after: limit, redating.corrected, at: now)
         let orders = registry.traffic.orders.restamp(after: limit, redating.corrected)
         cluster.replicate(drains + orders, at: now)
         reviews.addAll()
         for slot in registry.allSlots where registry[slot].version > limit {
-            var (amendment, orders) = (registry.amendments[slot], registry.orderLog(of: slot))
-            if let register = amendment?.registerVersion {
-                amendment?.registerVersion = redating.corrected(register)
-            }
-            orders.restamp(redating.corrected)
+            var amendment = registry.amendments[slot]
+            var orders: OrderVersions? = registry.orderLog(of: slot).versions
+            redating.correct(&amendment, &orders, of: registry[slot].version)
             registry.setAmendment(amendment, of: slot)
-            registry.setOrderVersions(orders.versions, of: slot)
+            registry.setOrderVersions(orders, of: slot)
             commit(.redated(redating), to: slot, in: &step)
             cluster.replicate([registry[slot].key], at: now)
         }

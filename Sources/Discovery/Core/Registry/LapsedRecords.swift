@@ -24,8 +24,8 @@ struct LapsedRecords {
 
     mutating func forget(_ key: InstanceKey) { if !records.isEmpty { records[key] = nil } }
 
-    mutating func forget(newerThan limit: Int64) {
-        records = records.filter { $0.value.record.version <= limit }
+    mutating func restamp(_ redated: (Record) -> Record) {
+        records = records.mapValues { (redated($0.record), $0.end) }
     }
 
     mutating func expire(at now: Instant) {

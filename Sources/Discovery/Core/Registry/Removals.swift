@@ -133,11 +133,12 @@ struct Removals {
     }
 
     /// Corrects the versions above `limit`, which a wrong clock has made.
-    mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64) {
+    mutating func restamp(
+        after limit: Int64, _ corrected: (Int64) -> Int64, lapsed redated: (Record) -> Record
+    ) {
         cancels.renumber(after: limit, corrected)
         evictions.renumber(after: limit, corrected)
-        // A peer's record would bring these back, in a version that peers refuse.
-        lapsed.forget(newerThan: limit)
+        lapsed.restamp(redated)
     }
 
     mutating func takeChanges() -> [InstanceKey] {
