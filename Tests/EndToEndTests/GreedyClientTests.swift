@@ -165,7 +165,8 @@ extension EndToEndTests.UnderLoad {
 
         @Test func `hundreds of renewals of a large instance hold nobody up`() throws {
             OpenFiles.raiseLimit()
-            let node = try NodeProcess()
+            // A sanitized node takes longer than the default to come to the last connection.
+            let node = try NodeProcess("limits.head_seconds = 300")
             #expect(try node.register("own").code == 0)
             try registerFat(1, by: node.connect(source: 2))
             let renewal = HTTPRequest.post(

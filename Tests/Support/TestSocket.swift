@@ -3,7 +3,7 @@ import Glibc
 
 /// A blocking connection on loopback. Every wait has a limit, so that a failing test ends.
 @safe package final class TestSocket {
-    package static let waitMilliseconds: Int32 = 10_000
+    package static let waitMilliseconds = Int32(patienceSeconds * 1_000)
 
     package let descriptor: Int32
     /// For readers of messages: what they have received and not used yet.

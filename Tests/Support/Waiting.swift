@@ -7,10 +7,15 @@ package struct Failure: Error, CustomStringConvertible {
     package init(_ description: String) { self.description = description }
 }
 
+/// How long a test waits for what is to happen at once. A sanitizer makes a node many times slower.
+package let patienceSeconds: Double =
+    ["ASAN_OPTIONS", "TSAN_OPTIONS"].contains { ProcessInfo.processInfo.environment[$0] != nil }
+    ? 60 : 10
+
 /// Whether `condition` becomes true within the time. It is asked again and again, so it should look
 /// at something that another process or thread changes.
 package func eventually(
-    within seconds: Double = 10, _ condition: () throws -> Bool
+    within seconds: Double = patienceSeconds, _ condition: () throws -> Bool
 ) rethrows -> Bool {
     let end = DispatchTime.now() + seconds
     while true {
@@ -23,7 +28,7 @@ package func eventually(
 
 /// The same for asynchronous tests. Other tasks can use the thread meanwhile.
 package func eventuallyAsync(
-    within seconds: Double = 10, _ condition: () async throws -> Bool
+    within seconds: Double = patienceSeconds, _ condition: () async throws -> Bool
 ) async throws -> Bool {
     let end = ContinuousClock.now + .seconds(seconds)
     while ContinuousClock.now < end {

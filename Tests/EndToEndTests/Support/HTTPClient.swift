@@ -7,7 +7,7 @@ import TestSupport
 final class HTTPClient {
     private let socket = TestSocket()
 
-    static let waitSeconds = 10.0
+    static let waitSeconds = patienceSeconds
 
     /// `source`: the last number of the address on loopback that it connects from.
     convenience init(port: UInt16, source: UInt8 = 1) throws {
