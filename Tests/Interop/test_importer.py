@@ -14,14 +14,20 @@ from support import DISCOVERY, ROOT, eventually, get, instances, needs, register
 HERE = "/api/v1/namespaces/discovery"
 
 
-def apply_overlay(api, folder):
-    """The objects by their kind."""
+def build_overlay(folder, blocks):
+    """The objects of the guide's first `blocks` examples, by their kind."""
     guide = (ROOT / "docs/guides/importing-pods.md").read_text()
     shutil.copytree(ROOT / "config/kubernetes", folder / "kubernetes")
     (folder / "east").mkdir()
-    (folder / "east/kustomization.yaml").write_text(re.search(r"```yaml(.*?)```", guide, re.S)[1])
+    (folder / "east/token").write_text("secret\n")
+    examples = re.findall(r"```yaml(.*?)```", guide, re.S)
+    (folder / "east/kustomization.yaml").write_text("".join(examples[:blocks]))
     built = subprocess.check_output(["kustomize", "build", folder / "east"])
-    items = {item["kind"]: item for item in yaml.safe_load_all(built)}
+    return {item["kind"]: item for item in yaml.safe_load_all(built)}
+
+
+def apply_overlay(api, folder):
+    items = build_overlay(folder, 1)
     for kind, item in items.items():
         assert api.create(item).headers["Warning"] is None, kind
     return items
@@ -66,6 +72,20 @@ def create_service(api):
         "spec": {"selector": {"run": "hello"}, "ipFamilyPolicy": "RequireDualStack", "ports": [
             {"name": "admin", "port": 70},
             {"name": "web", "port": 80, "targetPort": 8080, "appProtocol": "http"}]}})
+
+
+@needs("kustomize")
+def test_a_team_has_its_own_token_and_namespace(tmp_path):
+    items = build_overlay(tmp_path, 2)
+    container = items["Deployment"]["spec"]["template"]["spec"]["containers"][0]
+    secret = container["env"][0]["valueFrom"]["secretKeyRef"]
+    assert secret["name"] == items["Secret"]["metadata"]["name"]
+    assert secret["key"] in items["Secret"]["data"]
+    assert all("-shop" in item["metadata"]["name"] for item in items.values())
+    assert container["args"][-1] == "--namespace=shop"
+    assert items["ClusterRole"]["rules"] == [{
+        "apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"],
+        "verbs": ["list", "watch"]}]
 
 
 @needs("kube-apiserver", "kube-controller-manager", "kustomize", "etcd")

@@ -5,8 +5,11 @@ metadata:
 spec:
   # Of two importers, the slower one could undo a change for a moment.
   replicas: 1
+  # Recreate would wait for the pod of a dead machine, which never finishes terminating.
   strategy:
-    type: Recreate
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: discovery-importer
