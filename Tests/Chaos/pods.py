@@ -1,6 +1,7 @@
 """A real importer on a machine that the faults hit, behind a stand-in for the API server.
 
 Each second one pod comes, one stops being ready, and one goes. Those of `STEADY` never change.
+Those of `SPARED` are most of all, and their Service loses its label when the changes begin.
 """
 import contextlib
 import itertools
@@ -17,6 +18,8 @@ from web import Connection, Refused
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
 STEADY = {"steady-1", "steady-2", "steady-3"}
+SPARED_APP = "spared-pods"
+SPARED = {f"spared-{number}": True for number in range(12)}
 # Of each so many seconds, the API server fails in the last three.
 OUTAGE_PERIOD = 20
 
@@ -37,7 +40,7 @@ class Pods:
         return self.launcher.start(
             MACHINE, "importer", "kubernetes", "import", "--cluster", "chaos", "--env", ENV,
             "--zone", ZONES[0], "--server", ",".join(nodes[first:] + nodes[:first]),
-            "--api", f"http://127.0.0.1:{self.listener.getsockname()[1]}", "--allow-mass-cancel")
+            "--api", f"http://127.0.0.1:{self.listener.getsockname()[1]}")
 
     def step(self) -> None:
         """Called at each moment of the plan. Every ninth kills the importer."""
@@ -64,13 +67,17 @@ class Pods:
         return {**dict.fromkeys(STEADY, True),
                 **{f"pod-{(version + age) % 11}": age > 0 for age in range(4)}}
 
-    def slice(self) -> object:
+    def slices(self) -> list[object]:
+        return [self.slice(APP, self.readiness()),
+                *([] if self.version else [self.slice(SPARED_APP, SPARED)])]
+
+    def slice(self, app: str, readiness: dict[str, bool]) -> object:
         return {
-            "metadata": {"name": "s", "namespace": "n", "labels": {"discovery.app": APP}},
+            "metadata": {"name": app, "namespace": "n", "labels": {"discovery.app": app}},
             "ports": [{"port": 80}],
             "endpoints": [
                 {"addresses": ["192.0.2.1"], "conditions": {"ready": is_ready},
-                 "targetRef": {"name": name}} for name, is_ready in self.readiness().items()]}
+                 "targetRef": {"name": name}} for name, is_ready in readiness.items()]}
 
     def is_failing(self) -> bool:
         return self.is_changing and self.version % OUTAGE_PERIOD >= OUTAGE_PERIOD - 3
@@ -84,15 +91,15 @@ class Pods:
             is_watch = b"watch=1" in connection.recv(4096)
             connection.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
             while not self.is_failing():
-                body = {"type": "MODIFIED", "object": self.slice()} if is_watch else {
+                body = {"type": "MODIFIED", "object": self.slices()[0]} if is_watch else {
                     "kind": "EndpointSliceList", "metadata": {"resourceVersion": "1"},
-                    "items": [self.slice()]}
+                    "items": self.slices()}
                 connection.sendall(json.dumps(body).encode() + b"\n")
                 if not is_watch or not self.clock.sleep(0.5):
                     return
 
-    def listed(self, node: str) -> dict[str, bool]:
-        zones = Connection(node, 1).native("GET", "fetchs", appid=APP, status=3).get(APP, {})
+    def listed(self, node: str, app: str = APP) -> dict[str, bool]:
+        zones = Connection(node, 1).native("GET", "fetchs", appid=app, status=3).get(app, {})
         return {each["hostname"].split(".")[0]: each["status"] == 1
                 for each in itertools.chain(*zones.get("instances", {}).values())}
 
@@ -100,11 +107,12 @@ class Pods:
         while self.clock.sleep(0.5):
             with contextlib.suppress(OSError, Refused):
                 listed = self.listed(node)
-                if not all(map(listed.get, STEADY)):
+                if not all(map(listed.get, STEADY)) or self.listed(node, SPARED_APP) != SPARED:
                     raise RuntimeError(f"{node} lacks a live pod at {self.clock.now():.1f} s")
 
     def unsettled(self) -> list[str]:
         """Stops the changes. The nodes that have other pods than the API server."""
         self.is_changing = False
         return [f"{node} has the pods {listed}" for node in NODES
-                if (listed := self.listed(node)) != self.readiness()]
+                if (listed := self.listed(node) | self.listed(node, SPARED_APP))
+                != self.readiness() | SPARED]

@@ -5,7 +5,7 @@ import Testing
 
 @testable import DiscoveryCommands
 
-/// A reconciler, and a registry that refuses only pods with too many addresses.
+/// A reconciler, and a registry that refuses too many addresses and the app `forbidden`.
 private final class Rig {
     var registry: [Pod.Key: Pod] = [:]
     var reconciler = Reconciler(allowsMassCancel: false)
@@ -27,7 +27,7 @@ private final class Rig {
         reconciler.finishList(at: now)
     }
 
-    /// Returns the number of writes.
+    /// Returns the number of registers and cancels.
     @discardableResult
     func write(after time: Int64 = Reconciler.grace) -> Int {
         now += time
@@ -35,12 +35,13 @@ private final class Rig {
         for first in writes {
             var next = Optional(first)
             while let write = next {
-                let isDone = write.pod?.addresses.count ?? 0 <= addressesMax
+                let isDone =
+                    write.pod?.addresses.count ?? 0 <= addressesMax && write.key.app != "forbidden"
                 if isDone { registry[write.key] = write.pod }
                 next = reconciler.note(write, isDone: isDone)
             }
         }
-        return writes.count
+        return writes.isEmpty ? 0 : writes.count { $0.pod?.isSpared != true } + write(after: 0)
     }
 
     func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
@@ -207,8 +208,39 @@ struct ReconcilerTests {
         #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 19)
     }
 
-    @Test func `spared pods stay when another app grows`() throws {
+    @Test(arguments: [true, false])
+    func `refused pods of another team let no mass cancel through`(isRestarted: Bool) throws {
+        try rig.list([service("a", 30), service("forbidden", 40)])
+        rig.write()
+        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
+        try rig.list([service("forbidden", 40)])
+        rig.write()
+        #expect(rig.count(of: "a") == 30 && rig.reconciler.spared.count == 30)
+    }
+
+    @Test func `pods that have terminated are not spared at a node that has missed it`() throws {
+        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
+        rig.write()
+        let otherSide = rig.registry
+        for text in [slice(0..<25, Text.terminating), slice(0..<0)] {
+            try rig.apply(text)
+            #expect(rig.write() == 25)
+        }
+        rig.registry = otherSide
+        try rig.list([slice(25..<30, name: "rest")])
+        #expect(rig.write() == 25 && rig.registry.count == 5)
+
+        // The pods of a StatefulSet come back under their names, and are guarded again.
+        try rig.apply(slice(0..<25))
+        rig.write()
+        try rig.list([slice(25..<30, name: "rest")])
+        #expect(rig.write() == 0 && rig.reconciler.spared.count == 25)
+    }
+
+    @Test(arguments: [true, false])
+    func `spared pods stay when another app grows`(isRestarted: Bool) throws {
         try spareOneApp()
+        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
         try rig.list([service("b", 40)])
         #expect(rig.write() == 20 && rig.count(of: "a") == 30)
     }

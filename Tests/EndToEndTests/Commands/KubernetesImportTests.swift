@@ -10,6 +10,10 @@ extension NodeProcess {
         }
     }
 
+    fileprivate func mentions(_ text: String) throws -> Int {
+        try get("/discovery/fetch?env=dev&appid=demo.app&status=1").text.ranges(of: text).count
+    }
+
     fileprivate func count(of route: String) throws -> Int {
         try metrics().samples.filter {
             $0.name == "discovery_requests_total" && $0.labels["route"] == route
@@ -69,6 +73,7 @@ extension SideBySideTests {
             #expect(try node.register("own").code == 0)
             let importer = try start(node)
             #expect(try node.lists("a", "b", "c", "own"))
+            #expect(try node.mentions(#""port.http":"80""#) == 3)
             api.put("one", pods("a") + [SliceText.pod("b", "10.0.0.1", SliceText.terminating)])
             api.delete("two")
             #expect(try node.lists("a", "own"))
@@ -135,6 +140,61 @@ extension SideBySideTests {
             importer = try start(node, "--allow-mass-cancel")
             #expect(try node.lists("c", "west") && node.count(of: "register") == 4)
             stop(importer)
+        }
+
+        @Test func `spared pods outlast a restart, and go once they are replaced`() throws {
+            let node = try NodeProcess()
+            api.put("many", (0..<12).map { SliceText.pod("m\($0)") })
+            var importer = try start(node)
+            #expect(try importer.shows("pods", 15...15))
+            api.delete("many")
+            #expect(try importer.shows("pods_spared", 12...12))
+            stop(importer)
+            api.put("other", (0..<20).map { SliceText.pod("o\($0)") }, app: "other")
+            importer = try start(node)
+            #expect(try importer.shows("pods_spared", 12...12))
+            api.put("many", pods("m0"))
+            #expect(try eventually { try node.mentions("discovery.spared") == 11 })
+            api.put("new", (0..<11).map { SliceText.pod("n\($0)") })
+            #expect(try eventually(within: 60) { try node.count(of: "cancel") == 11 })
+            #expect(try node.upHosts.count == 15 && node.mentions("discovery.spared") == 0)
+            stop(importer)
+        }
+
+        @Test func `a node that does not know the token is passed over`() throws {
+            let (guarded, node) = (try GuardedNode(), try NodeProcess())
+            let both = "127.0.0.1:\(guarded.node.port),127.0.0.1:\(node.port)"
+            let importer = try start(node, "--server", both, token: "a-new-token")
+            #expect(try node.lists("a", "b", "c"))
+            stop(importer)
+            withExtendedLifetime(guarded) {}
+        }
+
+        @Test func `pods that a full node refuses do not each wait for a node that hangs`() throws {
+            let node = try NodeProcess("registry.instances_max = 4")
+            let (listener, port) = try LoopbackSocket.listen()
+            defer { close(listener) }
+            let importer = try start(node, "--server", "127.0.0.1:\(node.port),127.0.0.1:\(port)")
+            #expect(try node.lists("a", "b", "c"))
+            api.put("many", (0..<400).map { SliceText.pod("m\($0)") }, app: "many")
+            api.put("two", [SliceText.pod("c", "10.0.0.1", SliceText.terminating)])
+            #expect(try node.lists("a", "b") && importer.shows("pods_refused", 399...))
+            stop(importer)
+        }
+
+        @Test func `a prune reaches each side of a partition, and fails if it misses a node`()
+            throws
+        {
+            let (nodes, dead) = ([try NodeProcess(), try NodeProcess()], try ReservedPort())
+            let own = [("metadata", #"{"discovery.source":"kubernetes/east"}"#)]
+            for (node, hosts) in zip(nodes, [["a", "b"], ["b", "c"]]) {
+                for host in hosts { #expect(try node.register(host, own).code == 0) }
+            }
+            let all = nodes.reduce(dead.address) { "\($0),127.0.0.1:\($1.port)" }
+            let pruned = try ClientCommandTests.run(Self.command + ["--prune", "--server", all])
+            #expect(pruned.output == "cancelled 3 of 3 instances\n")
+            #expect(pruned.code != 0 && pruned.errors.contains(dead.address))
+            for node in nodes { #expect(try node.mentions("kubernetes/east") == 0) }
         }
 
         @Test func `two nodes that cannot talk both follow the pods`() throws {

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
@@ -17,6 +18,11 @@ struct ImportedPods: Sendable {
     /// A node answers a write when its peers have it, so many are under way.
     private static let writesAtOnce = 32
     private static let callSeconds = 5
+
+    /// The same instances at one node, without failover.
+    func at(_ node: Endpoint) throws(CommandFailure) -> ImportedPods {
+        ImportedPods(registry: try RegistryConnection([node]), env: env, source: source)
+    }
 
     /// Nil while no node gives lists, as after an empty start.
     func read() throws(CommandFailure) -> [Pod.Key: Pod]? {
@@ -88,7 +94,13 @@ struct ImportedPods: Sendable {
         var fields = [
             ("env", env), ("appid", key.app), ("zone", key.zone), ("hostname", key.hostname),
         ]
-        if let pod = write.pod {
+        var route = Route.cancel
+        if write.pod?.isSpared == true {
+            // A register would outweigh a cancel that this node has missed, and a set does not.
+            route = .set
+            fields.append(("metadata", #"{"\#(Pod.sparedKey)":"true"}"#))
+        } else if let pod = write.pod {
+            route = .register
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
                 [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
@@ -98,8 +110,7 @@ struct ImportedPods: Sendable {
             fields += pod.addresses.map { ("addrs", $0) }
         }
         do {
-            let answer = try registry.post(
-                write.pod == nil ? .cancel : .register, fields, seconds: Self.callSeconds)
+            let answer = try registry.post(route, fields, seconds: Self.callSeconds)
             return [0, -404].contains(answer.code) ? nil : (answer.code, answer.message)
         } catch {
             // One pod that is too large for a request must not stop the others.

@@ -18,6 +18,8 @@ struct Importer {
     var backoff = Backoff()
 
     private static let roundLength = 5 * Duration.minute
+    /// Only a list releases spared pods that have been replaced.
+    private static let sparingRoundLength = 10 * Duration.second
     /// How often the node's digest is compared, which finds lost writes and a healed partition.
     private static let checkInterval = 2 * Duration.second
 
@@ -81,10 +83,12 @@ struct Importer {
         reconciler.apply(slice, at: now)
     }
 
-    /// Returns after how long a new round is to repeat the refused writes; nil if there are none.
+    /// Returns after how long a new round is due for refused or spared pods; nil if there are none.
     private mutating func write(heard: Int64) throws(CommandFailure) -> Int64? {
         var retry: Int64?
-        var writes = reconciler.takeWrites(at: now)
+        // No events are read meanwhile, so no pod's grace may run out.
+        let began = now
+        var writes = reconciler.takeWrites(at: began)
         while !writes.isEmpty {
             for (write, refusal) in try pods.write(exchange(&writes, with: [])) {
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
@@ -93,8 +97,10 @@ struct Importer {
                     "\(write.key.app): \(CommandFailure.refused(code: code, message: message))")
                 retry = min(retry ?? .max, code <= -500 ? Self.checkInterval : Duration.minute)
             }
+            if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
         }
         if !reconciler.spared.isEmpty {
+            retry = min(retry ?? .max, Self.sparingRoundLength)
             log.reportOnce(
                 "most pods are gone at once, so \(reconciler.spared.count) stay registered. "
                     + "If that is no mistake, give --allow-mass-cancel")

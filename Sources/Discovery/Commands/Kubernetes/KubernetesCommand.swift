@@ -144,17 +144,32 @@ struct KubernetesImportCommand: ClientCommand {
         }
     }
 
+    /// Asks every node, because a pod that only one side of a partition has would return for good.
     private func cancelAll(_ pods: ImportedPods) throws(CommandFailure) {
-        guard let held = try pods.read() else {
-            throw .refused(
-                code: -500, message: "the nodes have just started; try again in a minute")
+        var (found, cancelled) = (Set<Pod.Key>(), Set<Pod.Key>())
+        var failure: CommandFailure?
+        for node in pods.registry.nodes {
+            do throws(CommandFailure) {
+                let there = try pods.at(node)
+                guard let held = try there.read() else {
+                    throw .refused(
+                        code: -500, message: "\(node) has just started; try again in a minute")
+                }
+                found.formUnion(held.keys)
+                let written = try there.write(held.keys.map { .init(key: $0, pod: nil) })
+                cancelled.formUnion(written.filter { $0.refusal == nil }.map(\.write.key))
+                if let (code, message) = written.compactMap(\.refusal).first {
+                    throw .refused(code: code, message: message)
+                }
+            } catch {
+                failure = failure ?? error
+            }
         }
-        if held.isEmpty { throw .nothing("env \(pods.env) has no instance of \(pods.source)") }
-        let refusals = try pods.write(held.keys.map { .init(key: $0, pod: nil) }).compactMap(
-            \.refusal)
-        try CommandOutput.write(
-            line: "cancelled \(held.count - refusals.count) of \(held.count) instances")
-        if let (code, message) = refusals.first { throw .refused(code: code, message: message) }
+        if found.isEmpty {
+            throw failure ?? .nothing("env \(pods.env) has no instance of \(pods.source)")
+        }
+        try CommandOutput.write(line: "cancelled \(cancelled.count) of \(found.count) instances")
+        if let failure { throw failure }
     }
 }
 

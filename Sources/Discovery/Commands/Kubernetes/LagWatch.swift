@@ -4,7 +4,8 @@ import Glibc
 internal import Synchronization
 
 /// Finds a node that the importer's writes do not reach, because a partition cuts it off from the
-/// node in use. Each node has a thread, so one that hangs delays nothing.
+/// node in use, and keeps calls away from nodes that fail. Each node has a thread, so one that
+/// hangs delays nothing.
 final class LagWatch: Sendable {
     private struct State {
         var expected: UInt64?
@@ -19,9 +20,8 @@ final class LagWatch: Sendable {
     /// Runs until the process ends.
     init(_ pods: ImportedPods) throws(CommandFailure) {
         for node in pods.registry.nodes where pods.registry.nodes.count > 1 {
-            let there = ImportedPods(
-                registry: try RegistryConnection([node]), env: pods.env, source: pods.source)
-            DispatchQueue(label: "discovery.lag").async { self.follow(node, there) }
+            let there = try pods.at(node)
+            DispatchQueue(label: "discovery.lag").async { self.follow(node, there, pods.registry) }
         }
     }
 
@@ -32,12 +32,13 @@ final class LagWatch: Sendable {
     }
 
     /// A node that is catching up does not show the same wrong digest twice.
-    private func follow(_ node: Endpoint, _ pods: ImportedPods) {
+    private func follow(_ node: Endpoint, _ pods: ImportedPods, _ shared: RegistryConnection) {
         var wrong: UInt64?
         while true {
             sleep(Self.intervalSeconds)
-            let digest: UInt64?
-            do { digest = try pods.digest() } catch { digest = nil }
+            var (digest, hasFailed) = (UInt64?.none, false)
+            do { digest = try pods.digest() } catch { hasFailed = true }
+            shared.setAvoided(hasFailed, node)
             state.withLock { state in
                 let last = exchange(&wrong, with: digest == state.expected ? nil : digest)
                 if wrong == nil || wrong != last {

@@ -18,10 +18,17 @@ struct Pod: Equatable {
         let number: String
     }
 
+    static let sparedKey = "discovery.spared"
+
     private(set) var status: InstanceStatus
     let addresses: [String]
     /// Sorted by key.
     let namedPorts: [NamedPort]
+    /// Kept in the registry, so that an importer knows after a restart what it has spared.
+    var isSpared = false
+
+    /// Whether a cancel may take the pod out of traffic. A spared pod was up at some node.
+    var isGuarded: Bool { status == .up || isSpared }
 
     /// A pod is in a slice for each Service and IP family, and may be in a further one while it
     /// moves. If it serves in some of them, only those count.
@@ -47,11 +54,13 @@ struct Pod: Equatable {
         addresses = instance["addrs"].items.map(\.text)
         namedPorts = instance["metadata"].members.filter { $0.name.hasPrefix(NamedPort.prefix) }
             .map { NamedPort(key: $0.name, number: $0.value.text) }
+        isSpared = instance["metadata"][Self.sparedKey].text == "true"
     }
 
     /// This pod with the status of `newer`. It is not up if its first address is gone.
     func withStatus(of newer: Pod) -> Pod {
         var pod = self
+        pod.isSpared = newer.isSpared
         pod.status = addresses.first.map(newer.addresses.contains) == true ? newer.status : .waiting
         return pod
     }

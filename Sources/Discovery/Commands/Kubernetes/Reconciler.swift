@@ -28,8 +28,8 @@ struct Reconciler {
     private var departures: [Pod.Key: Departure] = [:]
     /// What the node in use has.
     private var registered: [Pod.Key: Pod] = [:]
-    /// Another node may hold a later write of these, which would win at a healing. So they
-    /// are written even if the node in use is right.
+    /// The pods with a write that is unanswered, or that only another node may have. Such a write
+    /// would win at a healing, so these pods are written even if the node in use is right.
     private var disputed: Set<Pod.Key> = []
     /// The disputed pods that were up at the node used before. A node that has lost them does not
     /// exempt them from the guard.
@@ -37,6 +37,7 @@ struct Reconciler {
     private var hasListed = false
     /// Whether a list has been compared with that of a node.
     private var hasCompared = false
+    private var isComparisonDue = false
     /// False in a round whose node gives no lists. `registered` is then what was last known.
     private(set) var knowsRegistry = false
     /// The digest of `registered`; see `Imports.digest`.
@@ -62,7 +63,7 @@ struct Reconciler {
         for key in [registered.keys, held.keys].joined()
         where hasListed && registered[key] != held[key] {
             disputed.insert(key)
-            if registered[key]?.status == .up { upElsewhere.insert(key) }
+            if registered[key]?.isGuarded == true { upElsewhere.insert(key) }
         }
         (registered, digest) = (held, held.reduce(0) { $0 ^ $1.value.digest(as: $1.key) })
     }
@@ -89,19 +90,12 @@ struct Reconciler {
 
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
-        (hasListed, refused) = (true, [])
+        (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
-            let wasUp = registered[key]?.status == .up || upElsewhere.contains(key)
+            let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
             departures[key] = Departure(due: now + Self.grace, wasUp: wasUp, isByEvent: false)
         }
-        // Pods that are spared already are judged apart, or every later departure would join them.
-        let earlier = exchange(&spared, with: []).intersection(guardedDepartures)
-        cancelGuard?.expire(at: now)
-        spareAppsThatLoseMost(of: Array(earlier))
-        let new = guardedDepartures.filter { !earlier.contains($0) }
-        spareIfMostAreGone(new, isUnproven: !hasCompared)
-        hasCompared = true
     }
 
     /// Called when no more events will come. A live pod that left by an event waits for the next
@@ -111,28 +105,35 @@ struct Reconciler {
         for key in departures.keys { departures[key]?.due = 0 }
     }
 
-    /// Call `note` for each write that a node has answered.
+    /// Call `note` for each write that a node has answered, and then this again until it gives
+    /// none. Registers come first, because only pods that the nodes take weigh against the cancels.
     mutating func takeWrites(at now: Int64) -> [Write] {
-        var writes = exchange(&changed, with: []).compactMap { key in
-            members[key].map { Write(key: key, pod: Pod(merging: $0)) }
-        }
-        if nextDue ?? .max <= now {
-            cancelGuard?.expire(at: now)
-            // `finishList` has judged the other departures.
-            let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
-            spareIfMostAreGone(byEvent, isUnproven: false)
-            for (key, departure) in departures where departure.due <= now {
-                departures[key] = nil
-                writes.append(Write(key: key, pod: nil))
-                if departure.wasUp, departure.isByEvent, registered[key] != nil {
-                    cancelGuard?.noteCancel(of: key.app, at: now)
-                }
+        let registers = begin(
+            exchange(&changed, with: []).compactMap { key in
+                members[key].map { Write(key: key, pod: Pod(merging: $0)) }
+            })
+        if !registers.isEmpty { return registers }
+        cancelGuard?.expire(at: now)
+        var writes = exchange(&isComparisonDue, with: false) ? judgeList() : []
+        guard nextDue ?? .max <= now else { return begin(writes) }
+        let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
+        writes += spareIfMostAreGone(byEvent, isUnproven: false)
+        for (key, departure) in departures where departure.due <= now {
+            departures[key] = nil
+            writes.append(Write(key: key, pod: nil))
+            if departure.wasUp, departure.isByEvent, registered[key] != nil {
+                cancelGuard?.noteCancel(of: key.app, at: now)
             }
         }
+        return begin(writes)
+    }
+
+    /// Returns the writes that have to be sent.
+    private mutating func begin(_ writes: [Write]) -> [Write] {
         refused.subtract(writes.lazy.map(\.key))
-        writes.removeAll { $0.pod == registered[$0.key] && !disputed.contains($0.key) }
-        disputed.formUnion(writes.lazy.map(\.key))
-        return writes
+        let needed = writes.filter { $0.pod != registered[$0.key] || disputed.contains($0.key) }
+        disputed.formUnion(needed.lazy.map(\.key))
+        return needed
     }
 
     /// The departures whose cancel would take a pod out of traffic.
@@ -142,23 +143,40 @@ struct Reconciler {
         }
     }
 
-    private mutating func spareIfMostAreGone(_ gone: [Pod.Key], isUnproven: Bool) {
-        let left = members.count - refused.count
-        if cancelGuard?.refuses(gone.count, leaving: left, isUnproven: isUnproven) == true {
-            spareAppsThatLoseMost(of: gone)
-        }
+    /// Pods that are spared already are judged apart, or every later departure would join them.
+    private mutating func judgeList() -> [Write] {
+        let before = exchange(&spared, with: [])
+        var gone = guardedDepartures.filter { cancelGuard?.hasTakenOut($0) == false }
+        let earlier = gone.partition { before.contains($0) || registered[$0]?.isSpared == true }
+        defer { hasCompared = true }
+        return spareAppsThatLoseMost(of: Array(gone[earlier...]))
+            + spareIfMostAreGone(Array(gone[..<earlier]), isUnproven: !hasCompared)
     }
 
-    /// An app that keeps at least half of its pods has no part in a mass cancel.
-    private mutating func spareAppsThatLoseMost(of gone: [Pod.Key]) {
-        guard !gone.isEmpty, var netLosses = cancelGuard?.cancelsByApp else { return }
-        for key in gone { netLosses[key.app, default: 0] += 1 }
-        for key in members.keys where !refused.contains(key) { netLosses[key.app]? -= 1 }
-        for key in gone where netLosses[key.app, default: 0] > 0 {
+    private mutating func spareIfMostAreGone(_ gone: [Pod.Key], isUnproven: Bool) -> [Write] {
+        guard !gone.isEmpty, let cancelGuard else { return [] }
+        let left = members.count - refused.count { members[$0] != nil && registered[$0] == nil }
+        return cancelGuard.refuses(gone.count, leaving: left, isUnproven: isUnproven)
+            ? spareAppsThatLoseMost(of: gone) : []
+    }
+
+    /// An app that keeps at least half of its pods has no part in a mass cancel. Returns the writes
+    /// that mark the spared pods.
+    private mutating func spareAppsThatLoseMost(of gone: [Pod.Key]) -> [Write] {
+        guard !gone.isEmpty, var goneMinusLeft = cancelGuard?.cancelsByApp else { return [] }
+        for key in gone { goneMinusLeft[key.app, default: 0] += 1 }
+        for key in members.keys { goneMinusLeft[key.app]? -= 1 }
+        var marks: [Write] = []
+        for key in gone where goneMinusLeft[key.app, default: 0] > 0 {
             departures[key] = nil
+            settle(key)
             // A pod that the node lacks is judged anew if a healing brings it back.
-            if registered[key] == nil { settle(key) } else { spared.insert(key) }
+            guard var pod = registered[key] else { continue }
+            pod.isSpared = true
+            spared.insert(key)
+            marks.append(Write(key: key, pod: pod))
         }
+        return marks
     }
 
     private mutating func settle(_ key: Pod.Key) {
@@ -182,28 +200,7 @@ struct Reconciler {
             digest ^= pod.digest(as: write.key)
         }
         registered[write.key] = write.pod
+        cancelGuard?.noteWrite(of: write.key, isUp: write.pod?.isGuarded == true)
         return nil
-    }
-}
-
-/// Takes it for a mistake if more pods vanish than are left, without having terminated first.
-private struct MassCancelGuard {
-    /// Fewer may go in any case, or the only Service could not be deleted.
-    private static let countMin = 10
-    /// Labels are lost one Service after the other.
-    private static let window = Duration.minute
-
-    /// The cancels in the window.
-    private var recent: ArraySlice<(app: String, time: Int64)> = []
-
-    var cancelsByApp: [String: Int] { recent.reduce(into: [:]) { $0[$1.app, default: 0] += 1 } }
-
-    mutating func noteCancel(of app: String, at now: Int64) { recent.append((app, now)) }
-
-    mutating func expire(at now: Int64) { recent = recent.drop { $0.time < now - Self.window } }
-
-    /// `isUnproven`: the list may be of the wrong cluster, so small numbers count too.
-    func refuses(_ count: Int, leaving left: Int, isUnproven: Bool) -> Bool {
-        count + recent.count > left && (isUnproven || count + recent.count >= Self.countMin)
     }
 }

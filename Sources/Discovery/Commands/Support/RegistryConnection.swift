@@ -21,6 +21,7 @@ final class RegistryConnection: Sendable {
     /// Empty: none.
     private let token: String
     private let failover: Mutex<Failover<Endpoint>>
+    private let avoided = Mutex<[Endpoint]>([])
     private let group: LoopGroup
     /// nil if no node is called over TLS.
     private let authorities: TrustedAuthorities?
@@ -74,6 +75,18 @@ final class RegistryConnection: Sendable {
         failover.withLock { $0.order = [node] + $0.order.filter { $0 != node } }
     }
 
+    /// An avoided node is asked only if all nodes are avoided.
+    func setAvoided(_ isAvoided: Bool, _ node: Endpoint) {
+        avoided.withLock { $0 = $0.filter { $0 != node } + (isAvoided ? [node] : []) }
+        if isAvoided { failover.withLock { $0.moveOn(from: node) } }
+    }
+
+    private var candidates: [Endpoint] {
+        let (order, avoided) = (failover.withLock { $0.order }, avoided.withLock { $0 })
+        let others = order.filter { !avoided.contains($0) }
+        return others.isEmpty ? order : others
+    }
+
     /// Throws if no node answers, but never because of the code in an answer.
     func get(
         _ route: Route, _ fields: [(String, String)], seconds: Int = 10
@@ -108,7 +121,8 @@ final class RegistryConnection: Sendable {
         var failures: [String] = []
         var refusal: Answer?
         var refusedByHTTP: [CommandFailure] = []
-        for node in failover.withLock({ $0.order }) {
+        let asked = candidates
+        for node in asked {
             let form = FormText.join(fields(node))
             var call = OutgoingCall(
                 method, node.path + path, at: CallAddress(node, authorities),
@@ -138,7 +152,7 @@ final class RegistryConnection: Sendable {
             failover.withLock { $0.moveOn(from: node) }
         }
         if let refusal { return refusal }
-        if let first = refusedByHTTP.first, refusedByHTTP.count == nodes.count { throw first }
+        if let first = refusedByHTTP.first, refusedByHTTP.count == asked.count { throw first }
         throw .unreachable(failures.joined(separator: "\n"))
     }
 

@@ -10,7 +10,7 @@ struct ImportedQuery: ResponseEncoder {
     fileprivate let isDigestOnly: Bool
 
     static var route: HTTPRoute {
-        HTTPRoute(
+        var route = HTTPRoute(
             "imported", [.get], Imports.path, .query, encoder: BilibiliEncoder.shared(for: .plain)
         ) {
             request, _, _ throws(Rejection) in
@@ -25,6 +25,8 @@ struct ImportedQuery: ResponseEncoder {
             read.isOfOwnApps = true
             return .operation(.query(read), AnyEncoder(query))
         }
+        route.refusesUnknownToken = true
+        return route
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
