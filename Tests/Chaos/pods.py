@@ -1,7 +1,7 @@
 """A real importer on a machine that the faults hit, behind a stand-in for the API server.
 
 Each second one pod comes, one stops being ready, and one goes. Those of `STEADY` never change.
-Those of `SPARED` are most of all, and their Service loses its label when the changes begin.
+Those of `SPARED` are most of all, and are in no list once the changes have begun.
 """
 import contextlib
 import itertools

@@ -245,6 +245,39 @@ struct ReconcilerTests {
         #expect(rig.write() == 20 && rig.count(of: "a") == 30)
     }
 
+    @Test func `a restart between the marks keeps all spared pods`() throws {
+        try rig.list([service("a", 30), service("b", 20)])
+        rig.write()
+        let unmarked = rig.registry.filter { $0.key.app == "a" }.prefix(15)
+        try spareOneApp()
+        for (key, pod) in unmarked { rig.registry[key] = pod }
+        rig.reconciler = Reconciler(allowsMassCancel: false)
+        try rig.list([service("b", 20)])
+        #expect(rig.write() == 0 && rig.registry.values.count(where: \.isSpared) == 30)
+    }
+
+    @Test func `spared pods stay until their app has half of its former size`() throws {
+        try rig.list([slice(0..<30)])
+        for count in [18, 10] {
+            rig.write()
+            try rig.apply(slice(0..<count))
+        }
+        #expect(rig.write() == 0 && rig.reconciler.spared.count == 8)
+        try rig.list([slice(0..<10), slice(100..<104, name: "new")])
+        #expect(rig.write(after: 2 * Duration.minute) == 4 && rig.reconciler.spared.count == 8)
+        try rig.list([slice(0..<10), slice(100..<105, name: "new")])
+        #expect(rig.write() == 9 && rig.registry.count == 15)
+    }
+
+    @Test func `pods that terminate while no node answers are not spared`() throws {
+        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
+        rig.write()
+        try rig.apply(slice(0..<25, Text.terminating))
+        _ = rig.reconciler.takeWrites(at: 0)
+        try rig.list([slice(25..<30, name: "rest")])
+        #expect(rig.write() == 25 && rig.registry.count == 5)
+    }
+
     @Test func `a pod whose update is refused follows its status with the old addresses`() throws {
         rig.addressesMax = 2
         try rig.list([Text.slice("s", [Text.pod("a")], ports: Text.ports(2))])

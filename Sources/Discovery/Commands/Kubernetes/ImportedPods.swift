@@ -95,10 +95,10 @@ struct ImportedPods: Sendable {
             ("env", env), ("appid", key.app), ("zone", key.zone), ("hostname", key.hostname),
         ]
         var route = Route.cancel
-        if write.pod?.isSpared == true {
+        if let size = write.pod?.formerAppSize {
             // A register would outweigh a cancel that this node has missed, and a set does not.
             route = .set
-            fields.append(("metadata", #"{"\#(Pod.sparedKey)":"true"}"#))
+            fields.append(("metadata", #"{"\#(Pod.sparedKey)":"\#(size)"}"#))
         } else if let pod = write.pod {
             route = .register
             // With leases, a dead importer would put all other apps under self-preservation.

@@ -18,8 +18,8 @@ struct Importer {
     var backoff = Backoff()
 
     private static let roundLength = 5 * Duration.minute
-    /// Only a list releases spared pods that have been replaced.
-    private static let sparingRoundLength = 10 * Duration.second
+    /// When a label comes back, all slices of its Service have so long to follow.
+    private static let releaseDelay = 10 * Duration.second
     /// How often the node's digest is compared, which finds lost writes and a healed partition.
     private static let checkInterval = 2 * Duration.second
 
@@ -99,8 +99,8 @@ struct Importer {
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
         }
+        if reconciler.mayRelease { retry = min(retry ?? .max, Self.releaseDelay) }
         if !reconciler.spared.isEmpty {
-            retry = min(retry ?? .max, Self.sparingRoundLength)
             log.reportOnce(
                 "most pods are gone at once, so \(reconciler.spared.count) stay registered. "
                     + "If that is no mistake, give --allow-mass-cancel")

@@ -17,10 +17,11 @@ struct MassCancelGuard {
 
     mutating func noteCancel(of app: String, at now: Int64) { recent.append((app, now)) }
 
-    mutating func noteWrite(of key: Pod.Key, isUp: Bool) {
+    /// `pod`: what is to be registered, whether or not a node will answer.
+    mutating func note(_ pod: Pod?, as key: Pod.Key) {
         let hash = key.hashValue
         takenOut.old.remove(hash)
-        if isUp { takenOut.new.remove(hash) } else { takenOut.new.insert(hash) }
+        if pod?.isGuarded == true { takenOut.new.remove(hash) } else { takenOut.new.insert(hash) }
         if takenOut.new.count >= Self.generationSize { takenOut = ([], takenOut.new) }
     }
 

@@ -24,8 +24,10 @@ struct Pod: Equatable {
     let addresses: [String]
     /// Sorted by key.
     let namedPorts: [NamedPort]
-    /// Kept in the registry, so that an importer knows after a restart what it has spared.
-    var isSpared = false
+    /// Of a spared pod, how many pods its app had. The registry keeps this for the next importer.
+    var formerAppSize: Int?
+
+    var isSpared: Bool { formerAppSize != nil }
 
     /// Whether a cancel may take the pod out of traffic. A spared pod was up at some node.
     var isGuarded: Bool { status == .up || isSpared }
@@ -54,13 +56,13 @@ struct Pod: Equatable {
         addresses = instance["addrs"].items.map(\.text)
         namedPorts = instance["metadata"].members.filter { $0.name.hasPrefix(NamedPort.prefix) }
             .map { NamedPort(key: $0.name, number: $0.value.text) }
-        isSpared = instance["metadata"][Self.sparedKey].text == "true"
+        formerAppSize = Int(instance["metadata"][Self.sparedKey].text)
     }
 
     /// This pod with the status of `newer`. It is not up if its first address is gone.
     func withStatus(of newer: Pod) -> Pod {
         var pod = self
-        pod.isSpared = newer.isSpared
+        pod.formerAppSize = newer.formerAppSize
         pod.status = addresses.first.map(newer.addresses.contains) == true ? newer.status : .waiting
         return pod
     }

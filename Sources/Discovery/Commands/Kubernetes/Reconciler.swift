@@ -5,7 +5,7 @@ internal import DiscoveryCore
 struct Reconciler {
     struct Write {
         let key: Pod.Key
-        /// Nil for a cancel.
+        /// Nil for a cancel. Of a spared pod only the mark is written.
         let pod: Pod?
     }
 
@@ -44,6 +44,10 @@ struct Reconciler {
     private(set) var digest: UInt64 = 0
     /// The pods that stay registered because too many have gone at once.
     private(set) var spared: Set<Pod.Key> = []
+    /// For each app with spared pods, how many pods it had.
+    private var formerSizes: [String: Int] = [:]
+    /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
+    private(set) var mayRelease = false
     /// The pods whose last write a node has refused.
     private(set) var refused: Set<Pod.Key> = []
 
@@ -83,14 +87,15 @@ struct Reconciler {
             slices[slice.name, default: []].append(key)
             members[key, default: []].append(member)
             departures[key] = nil
-            spared.remove(key)
+            let isGained = spared.remove(key) != nil || registered[key] == nil
+            if isGained, formerSizes[key.app] != nil { mayRelease = true }
             changed.insert(key)
         }
     }
 
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
-        (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
+        (hasListed, refused, isComparisonDue, mayRelease) = (true, [], knowsRegistry, false)
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -106,7 +111,7 @@ struct Reconciler {
     }
 
     /// Call `note` for each write that a node has answered, and then this again until it gives
-    /// none. Registers come first, because only pods that the nodes take weigh against the cancels.
+    /// none. Registers come first, because the guard must know which of them the nodes refuse.
     mutating func takeWrites(at now: Int64) -> [Write] {
         let registers = begin(
             exchange(&changed, with: []).compactMap { key in
@@ -131,6 +136,7 @@ struct Reconciler {
     /// Returns the writes that have to be sent.
     private mutating func begin(_ writes: [Write]) -> [Write] {
         refused.subtract(writes.lazy.map(\.key))
+        for write in writes { cancelGuard?.note(write.pod, as: write.key) }
         let needed = writes.filter { $0.pod != registered[$0.key] || disputed.contains($0.key) }
         disputed.formUnion(needed.lazy.map(\.key))
         return needed
@@ -145,34 +151,45 @@ struct Reconciler {
 
     /// Pods that are spared already are judged apart, or every later departure would join them.
     private mutating func judgeList() -> [Write] {
-        let before = exchange(&spared, with: [])
+        let (before, known) = (exchange(&spared, with: []), exchange(&formerSizes, with: [:]))
+        let isFirst = !exchange(&hasCompared, with: true)
         var gone = guardedDepartures.filter { cancelGuard?.hasTakenOut($0) == false }
-        let earlier = gone.partition { before.contains($0) || registered[$0]?.isSpared == true }
-        defer { hasCompared = true }
-        return spareAppsThatLoseMost(of: Array(gone[earlier...]))
-            + spareIfMostAreGone(Array(gone[..<earlier]), isUnproven: !hasCompared)
+        let marks = gone.compactMap { key in registered[key]?.formerAppSize.map { (key.app, $0) } }
+        let sizes = known.merging(marks, uniquingKeysWith: max)
+        let newCount = gone.partition { key in
+            // The last importer may have ended before it had marked all pods of an app.
+            isFirst
+                ? sizes[key.app] != nil : before.contains(key) || registered[key]?.isSpared == true
+        }
+        return spare(Array(gone[newCount...]), inAppsUnderHalfOf: sizes)
+            + spareIfMostAreGone(Array(gone[..<newCount]), isUnproven: isFirst)
     }
 
     private mutating func spareIfMostAreGone(_ gone: [Pod.Key], isUnproven: Bool) -> [Write] {
         guard !gone.isEmpty, let cancelGuard else { return [] }
         let left = members.count - refused.count { members[$0] != nil && registered[$0] == nil }
-        return cancelGuard.refuses(gone.count, leaving: left, isUnproven: isUnproven)
-            ? spareAppsThatLoseMost(of: gone) : []
+        if !cancelGuard.refuses(gone.count, leaving: left, isUnproven: isUnproven) { return [] }
+        var sizes = cancelGuard.cancelsByApp
+        for key in gone + members.keys { sizes[key.app, default: 0] += 1 }
+        return spare(gone, inAppsUnderHalfOf: sizes)
     }
 
-    /// An app that keeps at least half of its pods has no part in a mass cancel. Returns the writes
-    /// that mark the spared pods.
-    private mutating func spareAppsThatLoseMost(of gone: [Pod.Key]) -> [Write] {
-        guard !gone.isEmpty, var goneMinusLeft = cancelGuard?.cancelsByApp else { return [] }
-        for key in gone { goneMinusLeft[key.app, default: 0] += 1 }
-        for key in members.keys { goneMinusLeft[key.app]? -= 1 }
+    /// An app that has at least half of its former size has no part in a mass cancel. Returns the
+    /// writes that mark the spared pods.
+    private mutating func spare(_ gone: [Pod.Key], inAppsUnderHalfOf sizes: [String: Int])
+        -> [Write]
+    {
+        if gone.isEmpty { return [] }
+        let left = Dictionary(members.keys.lazy.map { ($0.app, 1) }, uniquingKeysWith: +)
         var marks: [Write] = []
-        for key in gone where goneMinusLeft[key.app, default: 0] > 0 {
+        for key in gone {
+            guard let size = sizes[key.app], 2 * left[key.app, default: 0] < size else { continue }
             departures[key] = nil
             settle(key)
             // A pod that the node lacks is judged anew if a healing brings it back.
             guard var pod = registered[key] else { continue }
-            pod.isSpared = true
+            pod.formerAppSize = size
+            formerSizes[key.app] = max(size, formerSizes[key.app] ?? 0)
             spared.insert(key)
             marks.append(Write(key: key, pod: pod))
         }
@@ -200,7 +217,6 @@ struct Reconciler {
             digest ^= pod.digest(as: write.key)
         }
         registered[write.key] = write.pod
-        cancelGuard?.noteWrite(of: write.key, isUp: write.pod?.isGuarded == true)
         return nil
     }
 }
