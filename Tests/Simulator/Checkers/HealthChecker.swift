@@ -4,7 +4,8 @@ import DiscoveryCore
 ///
 /// One node checks each instance, in its zone if that has such a node. All nodes show it as
 /// critical if its service fails, and as up if not: Go nodes and the earlier release too. No node
-/// takes the status that it has told those for the client's. A permanent instance is everywhere.
+/// takes the status that it has told those for the client's. A permanent instance is everywhere,
+/// and is renewed at Go nodes.
 final class HealthChecker: Checker {
     let name = "health"
 
@@ -44,6 +45,9 @@ final class HealthChecker: Checker {
         if profile.probe != nil, !isSilent, let what = misowned(provider, among: aware, world) {
             return "\(name) \(what)"
         }
+        if let host = world.hosts.first(where: { missesRenewals($0, of: provider, aware, world) }) {
+            return "\(host.name) gets no renewals of \(name), which is permanent"
+        }
         // Only crash detection finds that such an instance has died, and it may have missed that.
         if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
         // Doubt may keep it in.
@@ -76,6 +80,17 @@ final class HealthChecker: Checker {
             }
         }
         return nil
+    }
+
+    /// The eviction that follows would seldom be seen: it comes late, and a comparison repairs it.
+    private func missesRenewals(
+        _ host: Host, of provider: Provider, _ aware: [Host], _ world: World
+    ) -> Bool {
+        guard provider.profile.isPermanent, provider.profile.ttl == nil,
+            aware.contains(where: { $0.zone == host.zone }),
+            let renewed = host.go?.instances[provider.key]?.renewed
+        else { return false }
+        return host.clock.moment(at: world.now).wall - renewed > 2 * GoNode.renewalInterval
     }
 
     private func misowned(_ provider: Provider, among aware: [Host], _ world: World) -> String? {
