@@ -182,17 +182,17 @@ extension SideBySideTests {
         {
             let near = try GoNodePeer()
             let far = try GoNodePeer()
-            let isHeld = Mutex(true)
+            let isHeld = Atomic(true)
             near.answer { request in
                 guard request.route == "fetch/all" else { return nil }
-                _ = eventually { isHeld.withLock { !$0 } }
+                _ = eventually { !isHeld.load(ordering: .acquiring) }
                 return nil
             }
             let node = try NodeProcess(flags: ["--node", near.address, "--node", far.address])
             let replicated = [("from_zone", "true"), ("replication", "true")]
             #expect(try node.register("a", replicated).code == 0)
             #expect(near.writes().isEmpty)
-            isHeld.withLock { $0 = false }
+            isHeld.store(false, ordering: .releasing)
             #expect(eventually { near.writes().map(\.route) == ["register"] })
             #expect(near.writes()[0]["hostname"] == ["a"])
             #expect(far.writes().isEmpty)
