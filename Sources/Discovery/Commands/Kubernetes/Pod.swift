@@ -24,7 +24,7 @@ struct Pod: Equatable {
     let addresses: [String]
     /// Sorted by key.
     let namedPorts: [NamedPort]
-    /// Of a spared pod, how many pods its app had. The registry keeps this for the next importer.
+    /// The size that the app of a spared pod had. The registry keeps it for the next importer.
     var formerAppSize: Int?
 
     var isSpared: Bool { formerAppSize != nil }
