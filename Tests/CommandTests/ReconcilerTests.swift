@@ -36,12 +36,13 @@ private final class Rig {
             var next = Optional(first)
             while let write = next {
                 let isDone =
-                    write.pod?.addresses.count ?? 0 <= addressesMax && write.key.app != "forbidden"
-                if isDone { registry[write.key] = write.pod }
+                    write.result?.addresses.count ?? 0 <= addressesMax
+                    && write.key.app != "forbidden"
+                if isDone { registry[write.key] = write.result }
                 next = reconciler.note(write, isDone: isDone)
             }
         }
-        return writes.isEmpty ? 0 : writes.count { $0.pod?.isSpared != true } + write(after: 0)
+        return writes.isEmpty ? 0 : writes.count { $0.result?.mark == nil } + write(after: 0)
     }
 
     func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
@@ -66,7 +67,7 @@ struct ReconcilerTests {
         try rig.list([service("a", 30), service("b", 20)])
         rig.write()
         try rig.apply(service("a", 0))
-        try #require(rig.write() == 0 && rig.reconciler.spared.count == 30)
+        try #require(rig.write() == 0 && rig.reconciler.sparedCount == 30)
     }
 
     @Test(arguments: [
@@ -156,11 +157,11 @@ struct ReconcilerTests {
         try rig.list([slice(0..<30)])
         rig.write()
         try rig.apply(slice(0..<14))
-        #expect(rig.write() == 0 && rig.reconciler.spared.count == 16)
+        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 16)
         try rig.apply(slice(0..<13))
         #expect(rig.write() == 1)
         try rig.list([])
-        #expect(rig.write() == 0 && rig.reconciler.spared.count == 29)
+        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 29)
         try rig.list([slice(100..<130)])
         #expect(rig.write() == 59)
         try rig.apply(slice(100..<130, Text.terminating), slice(0..<0))
@@ -171,7 +172,7 @@ struct ReconcilerTests {
     {
         try spareOneApp()
         try rig.list([service("b", 19)], nodeGivesLists: false)
-        #expect(rig.write() == 19 && rig.registry.count == 50 && rig.reconciler.spared.count == 30)
+        #expect(rig.write() == 19 && rig.registry.count == 50 && rig.reconciler.sparedCount == 30)
         try rig.apply(service("b", 18))
         #expect(rig.write() == 1)
         try rig.list([service("b", 18)])
@@ -197,7 +198,7 @@ struct ReconcilerTests {
         rig.write()
         rig.registry = [:]
         try rig.list([service("b", 20)])
-        #expect(rig.write() == 20 && rig.reconciler.spared.isEmpty)
+        #expect(rig.write() == 20 && rig.reconciler.sparedCount == 0)
     }
 
     @Test(arguments: [true, false])
@@ -215,7 +216,7 @@ struct ReconcilerTests {
         if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
         try rig.list([service("forbidden", 40)])
         rig.write()
-        #expect(rig.count(of: "a") == 30 && rig.reconciler.spared.count == 30)
+        #expect(rig.count(of: "a") == 30 && rig.reconciler.sparedCount == 30)
     }
 
     @Test func `pods that have terminated are not spared at a node that has missed it`() throws {
@@ -234,7 +235,7 @@ struct ReconcilerTests {
         try rig.apply(slice(0..<25))
         rig.write()
         try rig.list([slice(25..<30, name: "rest")])
-        #expect(rig.write() == 0 && rig.reconciler.spared.count == 25)
+        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 25)
     }
 
     @Test(arguments: [true, false])
@@ -253,7 +254,23 @@ struct ReconcilerTests {
         for (key, pod) in unmarked { rig.registry[key] = pod }
         rig.reconciler = Reconciler(allowsMassCancel: false)
         try rig.list([service("b", 20)])
-        #expect(rig.write() == 0 && rig.registry.values.count(where: \.isSpared) == 30)
+        #expect(rig.write() == 0 && rig.registry.values.count { $0.mark != nil } == 30)
+    }
+
+    @Test func `a pod that dies during a restart does not join the spared pods of its app`() throws
+    {
+        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
+        rig.write()
+        try rig.apply(slice(0..<0))
+        rig.write()
+        rig.reconciler = Reconciler(allowsMassCancel: false)
+        try rig.list([slice(25..<29, name: "rest")])
+        #expect(rig.write() == 1 && rig.reconciler.sparedCount == 25)
+    }
+
+    @Test(arguments: [(-503, true), (429, true), (408, true), (-403, false), (413, false)])
+    func `a refusal for load is temporary`(code: Int, isTemporary: Bool) {
+        #expect(PodWrite.Refusal(code: code, message: "").isTemporary == isTemporary)
     }
 
     @Test func `spared pods stay until their app has half of its former size`() throws {
@@ -262,9 +279,9 @@ struct ReconcilerTests {
             rig.write()
             try rig.apply(slice(0..<count))
         }
-        #expect(rig.write() == 0 && rig.reconciler.spared.count == 8)
+        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 8)
         try rig.list([slice(0..<10), slice(100..<104, name: "new")])
-        #expect(rig.write(after: 2 * Duration.minute) == 4 && rig.reconciler.spared.count == 8)
+        #expect(rig.write(after: 2 * Duration.minute) == 4 && rig.reconciler.sparedCount == 8)
         try rig.list([slice(0..<10), slice(100..<105, name: "new")])
         #expect(rig.write() == 9 && rig.registry.count == 15)
     }

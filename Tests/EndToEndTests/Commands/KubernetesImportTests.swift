@@ -109,6 +109,11 @@ extension SideBySideTests {
             #expect(
                 try node.lists("a", "c", "d") && eventually { try node.count(of: "cancel") == 1 })
             #expect(importer.errors.text.contains("too old resource version"))
+            #expect(
+                try eventually {
+                    api.put("two", pods("c"))
+                    return try importer.importMetrics().sum("discovery_import_age_seconds") == 0
+                })
         }
 
         @Test func `a watch goes on from its bookmark with a new token`() throws {
@@ -185,15 +190,17 @@ extension SideBySideTests {
         @Test func `a prune reaches each side of a partition, and fails if it misses a node`()
             throws
         {
-            let (nodes, dead) = ([try NodeProcess(), try NodeProcess()], try ReservedPort())
+            let nodes = [try NodeProcess(), try NodeProcess()]
+            let dead = [try ReservedPort(), try ReservedPort()]
             let own = [("metadata", #"{"discovery.source":"kubernetes/east"}"#)]
             for (node, hosts) in zip(nodes, [["a", "b"], ["b", "c"]]) {
                 for host in hosts { #expect(try node.register(host, own).code == 0) }
             }
-            let all = nodes.reduce(dead.address) { "\($0),127.0.0.1:\($1.port)" }
+            let all = (dead.map(\.address) + nodes.map { "127.0.0.1:\($0.port)" }).joined(
+                separator: ",")
             let pruned = try ClientCommandTests.run(Self.command + ["--prune", "--server", all])
             #expect(pruned.output == "cancelled 3 of 3 instances\n")
-            #expect(pruned.code != 0 && pruned.errors.contains(dead.address))
+            #expect(pruned.code != 0 && dead.allSatisfy { pruned.errors.contains($0.address) })
             for node in nodes { #expect(try node.mentions("kubernetes/east") == 0) }
         }
 
@@ -224,6 +231,21 @@ extension SideBySideTests {
             #expect(try second.lists("a", "b"))
             #expect(try second.post("/discovery/cancel", Form.key("a.shop.east.k8s")).code == 0)
             #expect(try second.lists("a", "b"))
+            stop(importer)
+        }
+
+        @Test func `pods outlast an outage of the importer and of all nodes`() throws {
+            let flags = ["--store", folder.path(of: "store")]
+            let first = try NodeProcess(flags: flags)
+            var importer = try start(first)
+            #expect(try first.lists("a", "b", "c"))
+            stop(importer)
+            _ = first.stop(SIGTERM)
+            let second = try NodeProcess(flags: flags)
+            #expect(try second.lists("a", "b", "c"))
+            api.put("two", pods("d"))
+            importer = try start(second)
+            #expect(try second.lists("a", "b", "d") && second.count(of: "register") == 1)
             stop(importer)
         }
 

@@ -15,7 +15,7 @@ final class ImportMetrics: Sendable {
     /// `heard`: when the API server last spoke. All that it said has been written.
     func update(_ reconciler: Reconciler, heard: Int64) {
         figures.withLock {
-            $0 = (heard, reconciler.podCount, reconciler.spared.count, reconciler.refused.count)
+            $0 = (heard, reconciler.podCount, reconciler.sparedCount, reconciler.refused.count)
         }
     }
 

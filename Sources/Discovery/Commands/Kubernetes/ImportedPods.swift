@@ -7,8 +7,7 @@ internal import Synchronization
 /// The instances of one importer at the nodes.
 struct ImportedPods: Sendable {
     /// A write that a node has answered.
-    typealias Written = (write: Reconciler.Write, refusal: Refusal?)
-    typealias Refusal = (code: Int, message: String)
+    typealias Written = (write: PodWrite, refusal: PodWrite.Refusal?)
 
     let registry: RegistryConnection
     let env: String
@@ -56,15 +55,15 @@ struct ImportedPods: Sendable {
 
     /// Pods that take traffic go first, so that no app is empty in between. Throws if no node
     /// answers a write, which may or may not have taken effect.
-    func write(_ writes: [Reconciler.Write]) throws(CommandFailure) -> [Written] {
-        try writeAtOnce(writes.filter { $0.pod?.status == .up })
-            + writeAtOnce(writes.filter { $0.pod?.status != .up })
+    func write(_ writes: [PodWrite]) throws(CommandFailure) -> [Written] {
+        try writeAtOnce(writes.filter { $0.result?.status == .up })
+            + writeAtOnce(writes.filter { $0.result?.status != .up })
     }
 
-    private func writeAtOnce(_ writes: [Reconciler.Write]) throws(CommandFailure) -> [Written] {
+    private func writeAtOnce(_ writes: [PodWrite]) throws(CommandFailure) -> [Written] {
         let state = Mutex((waiting: writes, written: [Written](), failure: CommandFailure?.none))
         // An ACL refuses all pods of an app alike, and they must not hold up the others.
-        let forbidden = Mutex<[String: Refusal]>([:])
+        let forbidden = Mutex<[String: PodWrite.Refusal]>([:])
         let group = DispatchGroup()
         for _ in 0..<min(writes.count, Self.writesAtOnce) {
             // The global queue would run only as many blocked calls as there are cores.
@@ -89,17 +88,19 @@ struct ImportedPods: Sendable {
         return written
     }
 
-    private func send(_ write: Reconciler.Write) throws(CommandFailure) -> Refusal? {
+    private func send(_ write: PodWrite) throws(CommandFailure) -> PodWrite.Refusal? {
         let key = write.key
         var fields = [
             ("env", env), ("appid", key.app), ("zone", key.zone), ("hostname", key.hostname),
         ]
-        var route = Route.cancel
-        if let size = write.pod?.formerAppSize {
+        let route: Route
+        switch write {
+        case .cancel: route = .cancel
+        case .mark(_, _, let mark):
             // A register would outweigh a cancel that this node has missed, and a set does not.
             route = .set
-            fields.append(("metadata", #"{"\#(Pod.sparedKey)":"\#(size)"}"#))
-        } else if let pod = write.pod {
+            fields.append(("metadata", #"{"\#(Pod.Mark.key)":"\#(mark.text)"}"#))
+        case .register(_, let pod):
             route = .register
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
@@ -111,11 +112,12 @@ struct ImportedPods: Sendable {
         }
         do {
             let answer = try registry.post(route, fields, seconds: Self.callSeconds)
-            return [0, -404].contains(answer.code) ? nil : (answer.code, answer.message)
+            if [0, -404].contains(answer.code) { return nil }
+            return .init(code: answer.code, message: answer.message)
         } catch {
             // One pod that is too large for a request must not stop the others.
             guard case .refused(let code, let message) = error else { throw error }
-            return (code, message)
+            return .init(code: code, message: message)
         }
     }
 }

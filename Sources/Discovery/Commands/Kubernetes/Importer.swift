@@ -92,17 +92,19 @@ struct Importer {
         while !writes.isEmpty {
             for (write, refusal) in try pods.write(exchange(&writes, with: [])) {
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
-                guard let (code, message) = refusal else { continue }
-                log.reportOnce(
-                    "\(write.key.app): \(CommandFailure.refused(code: code, message: message))")
-                retry = min(retry ?? .max, code <= -500 ? Self.checkInterval : Duration.minute)
+                guard let refusal else { continue }
+                log.reportOnce("\(write.key.app): \(refusal.failure)")
+                let pause = refusal.isTemporary ? Self.checkInterval : Duration.minute
+                retry = min(retry ?? .max, pause)
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
         }
-        if reconciler.mayRelease { retry = min(retry ?? .max, Self.releaseDelay) }
-        if !reconciler.spared.isEmpty {
+        if reconciler.cancelGuard?.mayRelease == true {
+            retry = min(retry ?? .max, Self.releaseDelay)
+        }
+        if reconciler.sparedCount > 0 {
             log.reportOnce(
-                "most pods are gone at once, so \(reconciler.spared.count) stay registered. "
+                "most pods are gone at once, so \(reconciler.sparedCount) stay registered. "
                     + "If that is no mistake, give --allow-mass-cancel")
         }
         lag.expect(reconciler.digest)

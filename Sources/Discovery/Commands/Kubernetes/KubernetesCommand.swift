@@ -153,16 +153,19 @@ struct KubernetesImportCommand: ClientCommand {
                 let there = try pods.at(node)
                 guard let held = try there.read() else {
                     throw .refused(
-                        code: -500, message: "\(node) has just started; try again in a minute")
+                        code: -500, message: "the node has just started; try again in a minute")
                 }
                 found.formUnion(held.keys)
-                let written = try there.write(held.keys.map { .init(key: $0, pod: nil) })
+                let written = try there.write(held.keys.map(PodWrite.cancel))
                 cancelled.formUnion(written.filter { $0.refusal == nil }.map(\.write.key))
-                if let (code, message) = written.compactMap(\.refusal).first {
-                    throw .refused(code: code, message: message)
-                }
+                if let refusal = written.compactMap(\.refusal).first { throw refusal.failure }
             } catch {
-                failure = failure ?? error
+                // The last failure is told as the command ends.
+                failure?.tell()
+                failure = error
+                if case .refused(let code, let message) = error {
+                    failure = .refused(code: code, message: "\(message) (at \(node))")
+                }
             }
         }
         if found.isEmpty {

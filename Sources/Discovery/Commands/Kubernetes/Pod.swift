@@ -18,19 +18,26 @@ struct Pod: Equatable {
         let number: String
     }
 
-    static let sparedKey = "discovery.spared"
+    /// The metadata of a spared pod, such as `16/30`. The registry keeps it for the next importer.
+    struct Mark: Equatable {
+        static let key = "discovery.spared"
+
+        /// How many pods of the app are spared.
+        let sparedCount: Int
+        let formerAppSize: Int
+
+        var text: String { "\(sparedCount)/\(formerAppSize)" }
+    }
 
     private(set) var status: InstanceStatus
     let addresses: [String]
     /// Sorted by key.
     let namedPorts: [NamedPort]
-    /// The size that the app of a spared pod had. The registry keeps it for the next importer.
-    var formerAppSize: Int?
-
-    var isSpared: Bool { formerAppSize != nil }
+    /// Nil unless the pod is spared.
+    var mark: Mark?
 
     /// Whether a cancel may take the pod out of traffic. A spared pod was up at some node.
-    var isGuarded: Bool { status == .up || isSpared }
+    var isGuarded: Bool { status == .up || mark != nil }
 
     /// A pod is in a slice for each Service and IP family, and may be in a further one while it
     /// moves. If it serves in some of them, only those count.
@@ -56,13 +63,16 @@ struct Pod: Equatable {
         addresses = instance["addrs"].items.map(\.text)
         namedPorts = instance["metadata"].members.filter { $0.name.hasPrefix(NamedPort.prefix) }
             .map { NamedPort(key: $0.name, number: $0.value.text) }
-        formerAppSize = Int(instance["metadata"][Self.sparedKey].text)
+        let numbers = instance["metadata"][Mark.key].text.split(separator: "/").compactMap {
+            Int($0)
+        }
+        if numbers.count == 2 { mark = Mark(sparedCount: numbers[0], formerAppSize: numbers[1]) }
     }
 
     /// This pod with the status of `newer`. It is not up if its first address is gone.
     func withStatus(of newer: Pod) -> Pod {
         var pod = self
-        pod.formerAppSize = newer.formerAppSize
+        pod.mark = nil
         pod.status = addresses.first.map(newer.addresses.contains) == true ? newer.status : .waiting
         return pod
     }

@@ -3,12 +3,6 @@ internal import DiscoveryCore
 /// Works out the writes that bring the registry to a list of slices, and to the events behind it.
 /// Pure: times are monotonic nanoseconds. An event costs the size of its slice.
 struct Reconciler {
-    struct Write {
-        let key: Pod.Key
-        /// Nil for a cancel. Of a spared pod only the mark is written.
-        let pod: Pod?
-    }
-
     /// A pod that is in no slice any more.
     private struct Departure {
         var due: Int64
@@ -21,7 +15,7 @@ struct Reconciler {
     static let grace = 500 * Duration.millisecond
 
     /// Nil if any number of pods may go.
-    private var cancelGuard: MassCancelGuard?
+    private(set) var cancelGuard: MassCancelGuard?
     private var slices: [String: [Pod.Key]] = [:]
     private var members: [Pod.Key: [EndpointSlice.Member]] = [:]
     private var changed: Set<Pod.Key> = []
@@ -35,25 +29,18 @@ struct Reconciler {
     /// exempt them from the guard.
     private var upElsewhere: Set<Pod.Key> = []
     private var hasListed = false
-    /// Whether a list has been compared with that of a node.
-    private var hasCompared = false
     private var isComparisonDue = false
     /// False in a round whose node gives no lists. `registered` is then what was last known.
     private(set) var knowsRegistry = false
     /// The digest of `registered`; see `Imports.digest`.
     private(set) var digest: UInt64 = 0
-    /// The pods that stay registered because too many have gone at once.
-    private(set) var spared: Set<Pod.Key> = []
-    /// For each app with spared pods, how many pods it had.
-    private var formerSizes: [String: Int] = [:]
-    /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
-    private(set) var mayRelease = false
     /// The pods whose last write a node has refused.
     private(set) var refused: Set<Pod.Key> = []
 
     init(allowsMassCancel: Bool) { cancelGuard = allowsMassCancel ? nil : MassCancelGuard() }
 
     var podCount: Int { members.count }
+    var sparedCount: Int { cancelGuard?.spared.count ?? 0 }
     var nextDue: Int64? { departures.values.lazy.map(\.due).min() }
 
     /// Forgets all slices, so that only a new list can lead to a write.
@@ -87,15 +74,15 @@ struct Reconciler {
             slices[slice.name, default: []].append(key)
             members[key, default: []].append(member)
             departures[key] = nil
-            let isGained = spared.remove(key) != nil || registered[key] == nil
-            if isGained, formerSizes[key.app] != nil { mayRelease = true }
+            cancelGuard?.noteListed(key, isNew: registered[key] == nil)
             changed.insert(key)
         }
     }
 
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
-        (hasListed, refused, isComparisonDue, mayRelease) = (true, [], knowsRegistry, false)
+        (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
+        cancelGuard?.mayRelease = false
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -112,20 +99,27 @@ struct Reconciler {
 
     /// Call `note` for each write that a node has answered, and then this again until it gives
     /// none. Registers come first, because the guard must know which of them the nodes refuse.
-    mutating func takeWrites(at now: Int64) -> [Write] {
+    mutating func takeWrites(at now: Int64) -> [PodWrite] {
         let registers = begin(
             exchange(&changed, with: []).compactMap { key in
-                members[key].map { Write(key: key, pod: Pod(merging: $0)) }
+                members[key].map { .register(key, Pod(merging: $0)) }
             })
         if !registers.isEmpty { return registers }
         cancelGuard?.expire(at: now)
-        var writes = exchange(&isComparisonDue, with: false) ? judgeList() : []
+        var writes: [PodWrite] = []
+        if exchange(&isComparisonDue, with: false) {
+            let (missing, census) = (guardedDepartures, census)
+            writes = spare(cancelGuard?.judge(missingFromList: missing, census))
+        }
         guard nextDue ?? .max <= now else { return begin(writes) }
         let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
-        writes += spareIfMostAreGone(byEvent, isUnproven: false)
+        if !byEvent.isEmpty {
+            let census = census
+            writes += spare(cancelGuard?.judge(vanished: byEvent, census))
+        }
         for (key, departure) in departures where departure.due <= now {
             departures[key] = nil
-            writes.append(Write(key: key, pod: nil))
+            writes.append(.cancel(key))
             if departure.wasUp, departure.isByEvent, registered[key] != nil {
                 cancelGuard?.noteCancel(of: key.app, at: now)
             }
@@ -134,10 +128,10 @@ struct Reconciler {
     }
 
     /// Returns the writes that have to be sent.
-    private mutating func begin(_ writes: [Write]) -> [Write] {
+    private mutating func begin(_ writes: [PodWrite]) -> [PodWrite] {
         refused.subtract(writes.lazy.map(\.key))
-        for write in writes { cancelGuard?.note(write.pod, as: write.key) }
-        let needed = writes.filter { $0.pod != registered[$0.key] || disputed.contains($0.key) }
+        for write in writes { cancelGuard?.note(write) }
+        let needed = writes.filter { $0.result != registered[$0.key] || disputed.contains($0.key) }
         disputed.formUnion(needed.lazy.map(\.key))
         return needed
     }
@@ -149,51 +143,20 @@ struct Reconciler {
         }
     }
 
-    /// Pods that are spared already are judged apart, or every later departure would join them.
-    private mutating func judgeList() -> [Write] {
-        let (before, known) = (exchange(&spared, with: []), exchange(&formerSizes, with: [:]))
-        let isFirst = !exchange(&hasCompared, with: true)
-        var gone = guardedDepartures.filter { cancelGuard?.hasTakenOut($0) == false }
-        let marks = gone.compactMap { key in registered[key]?.formerAppSize.map { (key.app, $0) } }
-        let sizes = known.merging(marks, uniquingKeysWith: max)
-        let newCount = gone.partition { key in
-            // The last importer may have ended before it had marked all pods of an app.
-            isFirst
-                ? sizes[key.app] != nil : before.contains(key) || registered[key]?.isSpared == true
-        }
-        return spare(Array(gone[newCount...]), inAppsUnderHalfOf: sizes)
-            + spareIfMostAreGone(Array(gone[..<newCount]), isUnproven: isFirst)
+    private var census: MassCancelGuard.Census {
+        .init(
+            listed: members.keys,
+            refusedCount: refused.count { members[$0] != nil && registered[$0] == nil },
+            registered: registered)
     }
 
-    private mutating func spareIfMostAreGone(_ gone: [Pod.Key], isUnproven: Bool) -> [Write] {
-        guard !gone.isEmpty, let cancelGuard else { return [] }
-        let left = members.count - refused.count { members[$0] != nil && registered[$0] == nil }
-        if !cancelGuard.refuses(gone.count, leaving: left, isUnproven: isUnproven) { return [] }
-        var sizes = cancelGuard.cancelsByApp
-        for key in gone + members.keys { sizes[key.app, default: 0] += 1 }
-        return spare(gone, inAppsUnderHalfOf: sizes)
-    }
-
-    /// An app that has at least half of its former size has no part in a mass cancel. Returns the
-    /// writes that mark the spared pods.
-    private mutating func spare(_ gone: [Pod.Key], inAppsUnderHalfOf sizes: [String: Int])
-        -> [Write]
-    {
-        if gone.isEmpty { return [] }
-        let left = Dictionary(members.keys.lazy.map { ($0.app, 1) }, uniquingKeysWith: +)
-        var marks: [Write] = []
-        for key in gone {
-            guard let size = sizes[key.app], 2 * left[key.app, default: 0] < size else { continue }
+    /// Calls off the departures in the verdict, and returns the writes that mark those pods.
+    private mutating func spare(_ verdict: MassCancelGuard.Verdict?) -> [PodWrite] {
+        (verdict ?? [:]).compactMap { key, mark in
             departures[key] = nil
             settle(key)
-            // A pod that the node lacks is judged anew if a healing brings it back.
-            guard var pod = registered[key] else { continue }
-            pod.formerAppSize = size
-            formerSizes[key.app] = max(size, formerSizes[key.app] ?? 0)
-            spared.insert(key)
-            marks.append(Write(key: key, pod: pod))
+            return registered[key].map { .mark(key, $0, mark) }
         }
-        return marks
     }
 
     private mutating func settle(_ key: Pod.Key) {
@@ -203,20 +166,22 @@ struct Reconciler {
 
     /// Returns the write that is to follow a refused update: the new status with the registered
     /// addresses. Without it a pod that is not ready would stay up.
-    mutating func note(_ write: Write, isDone: Bool) -> Write? {
+    mutating func note(_ write: PodWrite, isDone: Bool) -> PodWrite? {
         settle(write.key)
         guard isDone else {
             refused.insert(write.key)
-            guard let wanted = write.pod, let old = registered[write.key] else { return nil }
+            guard case .register(let key, let wanted) = write, let old = registered[key] else {
+                return nil
+            }
             let fallback = old.withStatus(of: wanted)
             if fallback == old || fallback == wanted { return nil }
-            disputed.insert(write.key)
-            return Write(key: write.key, pod: fallback)
+            disputed.insert(key)
+            return .register(key, fallback)
         }
-        for case let pod? in [registered[write.key], write.pod] {
+        for case let pod? in [registered[write.key], write.result] {
             digest ^= pod.digest(as: write.key)
         }
-        registered[write.key] = write.pod
+        registered[write.key] = write.result
         return nil
     }
 }

@@ -1,0 +1,34 @@
+/// One request of an importer to a node.
+enum PodWrite {
+    case register(Pod.Key, Pod)
+    /// Gives a registered pod its mark, and changes nothing else.
+    case mark(Pod.Key, Pod, Pod.Mark)
+    case cancel(Pod.Key)
+
+    struct Refusal {
+        /// A node's code is negative, and an HTTP status positive.
+        let code: Int
+        let message: String
+
+        /// Whether the cause is the load of a node or of a proxy, and not the request.
+        var isTemporary: Bool { code <= -500 || code == 408 || code == 429 }
+        var failure: CommandFailure { .refused(code: code, message: message) }
+    }
+
+    var key: Pod.Key {
+        switch self {
+        case .register(let key, _), .mark(let key, _, _), .cancel(let key): key
+        }
+    }
+
+    /// What the registry has after this write.
+    var result: Pod? {
+        switch self {
+        case .register(_, let pod): return pod
+        case .mark(_, var pod, let mark):
+            pod.mark = mark
+            return pod
+        case .cancel: return nil
+        }
+    }
+}
