@@ -70,10 +70,17 @@ private final class SliceServer {
 
 extension Bench {
     func importing() throws -> [Row] {
-        try (options.smoke ? [200] : [20_000, 200_000]).flatMap(importing)
+        let count = options.smoke ? 100 : 20_000
+        let (few, many) = (try importing(count), try importing(10 * count))
+        let ratio = many.changeCost / max(1, few.changeCost)
+        let growth = Row(
+            what: "CPU of a change among ten times the pods", reach: "<= 2",
+            measured: "\(decimal(ratio)) times",
+            verdict: ratio <= 2 ? .reached : .missed)
+        return few.rows + many.rows + [growth]
     }
 
-    private func importing(_ count: Int) throws -> [Row] {
+    private func importing(_ count: Int) throws -> (rows: [Row], changeCost: Double) {
         let (api, store) = (try SliceServer(), try TemporaryFolder())
         let node = try launcher.node(settings: "[store]\nfolder = \"\(store.path)\"")
         let (admin, pages) = (
@@ -119,7 +126,7 @@ extension Bench {
         importer.crash()
         try node.stop()
         withExtendedLifetime(store) {}
-        return [
+        let rows = [
             Row(
                 what: "importing \(count) pods", reach: "<= \(10 * scale) s, \(100 * scale) MB",
                 measured: "\(duration(time)), \(megabytes) MB",
@@ -131,5 +138,6 @@ extension Bench {
                     "\(duration(median(delays))), \(duration(median(costs))) of the importer's CPU",
                 verdict: median(delays) <= 1e9 ? .reached : .missed),
         ]
+        return (rows, median(costs))
     }
 }
