@@ -48,6 +48,15 @@ extension SideBySideTests {
             #expect(alone.code == 1 && alone.text.contains("there is only one node"))
         }
 
+        @Test(arguments: [true, false])
+        func `an ACL does not hide whether a node serves reads`(isProtected: Bool) throws {
+            let guarded = try GuardedNode(
+                rights: "[others]\nread = [\"prod/*\"]\n", more: "enableprotect = \(isProtected)")
+            let text = try check(guarded.node).text
+            #expect(text.contains("there is only one node") && !text.contains("does not answer"))
+            #expect(text.contains("refuses reads") == isProtected, "\(text)")
+        }
+
         /// Defect: whoever went on with the next node had no node left that answered reads.
         @Test func `a node that refuses reads holds up the next restart`() throws {
             let young = try check(try NodeProcess("enableprotect = true\n"))

@@ -48,11 +48,7 @@ struct UpgradeCheckCommand: ClientCommand {
                     problems.append(
                         "\(member.address) knows \(count) nodes instead of \(members.count)")
                 }
-                // No app has this name, so a node that answers reads says -404, or -403 to whoever
-                // may not read every app.
-                let read = [("env", "any"), ("appid", "no.such.app"), ("status", "1")]
-                let answer = try node.get(.fetch, read, seconds: 3)
-                if ![-404, -403].contains(answer.code) {
+                if let answer = try Self.refusalOfReads(at: node) {
                     problems.append(
                         "\(member.address) refuses reads with \(answer.code): \(answer.message)")
                 }
@@ -90,6 +86,21 @@ struct UpgradeCheckCommand: ClientCommand {
         }
         try CommandOutput.write(
             line: "all \(members.count) nodes are healthy: the next one may be restarted")
+    }
+
+    /// Asks for an app that does not exist. Nil if the node serves reads.
+    private static func refusalOfReads(at node: RegistryConnection) throws(CommandFailure)
+        -> RegistryConnection.Answer?
+    {
+        let (env, app) = (("env", "any"), ("appid", "no.such.app"))
+        let fetched = try node.get(.fetch, [env, app, ("status", "1")], seconds: 3)
+        guard fetched.code == -403 else { return fetched.code == -404 ? nil : fetched }
+        // An ACL responds before startup protection does, but passes a poll that has an open app.
+        let start = ("latest_timestamp", "0")
+        let polled = try node.poll(seconds: 3, hold: 1_000) { _ in
+            [env, ("hostname", "upgrade-check"), ("appid", "infra.discovery"), start, app, start]
+        }
+        return [0, -304, -404].contains(polled.code) ? nil : polled
     }
 
     private static func members(
