@@ -9,7 +9,8 @@ struct XDSBootstrapCommand: ClientCommand {
         abstract: "Print the file with which a gRPC program dials xds:///APPID.",
         discussion: """
             The nodes need envoy.enabled. Give one name for all of them, or several IP addresses, \
-            which Go and Java do not take. No node is called. The file has DISCOVERY_TOKEN, if \
+            which Go and Java do not take. No node is called: without an env or a zone, the \
+            program gets that of the node that it connects to. The file has DISCOVERY_TOKEN, if \
             set, and with https:// the paths in DISCOVERY_CA, DISCOVERY_CERT and DISCOVERY_KEY.
 
             EXAMPLE

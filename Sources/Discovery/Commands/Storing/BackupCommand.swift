@@ -10,7 +10,7 @@ struct BackupCommand: ClientCommand {
         commandName: "backup",
         abstract: "Copy all that a running node holds into a file.",
         discussion: """
-            The file has the instances, drains, orders, tombstones and events of one \
+            The file has the instances, drains, traffic orders, tombstones and events of one \
             moment. The node goes on serving, and needs no store for this. An existing file is \
             replaced when the new one is complete. discovery restore makes the file the store of \
             a node.

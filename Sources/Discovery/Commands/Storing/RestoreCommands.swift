@@ -84,7 +84,7 @@ struct DowngradeStoreCommand: ClientCommand {
         guard permanent > 0 else { return }
         StandardStream.error.write(
             line: "warning: the store has permanent instances: \(permanent). Release 1.0 evicts "
-                + "them when no node of 1.1 is left, and Consul's services are among them")
+                + "them when no later node is left, and Consul's services are among them")
     }
 }
 

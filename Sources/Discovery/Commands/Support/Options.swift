@@ -96,7 +96,10 @@ struct AppOptions: ParsableArguments {
 struct HostOptions: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
-            "Name of the instance in the app, or the ID of a Consul service.", valueName: "hostname"
+            """
+            Name of the instance in the app. why, drain, undrain, set and cancel also take the ID \
+            of a Consul service.
+            """, valueName: "hostname"
         ))
     var argument: String?
 
@@ -162,7 +165,7 @@ struct ZoneOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Zone, like sh001. Default: the environment variable ZONE, else the zone of the node \
-            that answers.
+            that responds.
             """, valueName: "name"))
     var zone: String?
 

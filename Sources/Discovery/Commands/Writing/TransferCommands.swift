@@ -100,9 +100,9 @@ struct ImportCommand: ClientCommand {
         abstract: "Register all instances of an export.",
         discussion: """
             Use this command to copy the output of discovery export into another registry. The \
-            registry evicts each instance after 90 s, unless it is permanent or its program \
-            renews it. Instances that are already registered are skipped. If one line of the file \
-            cannot be read, no instance is registered. Instances with checks need their \
+            registry evicts each instance when its lease ends, unless it is permanent or its \
+            program renews it. Instances that are already registered are skipped. If one line of \
+            the file cannot be read, no instance is registered. Instances with checks need their \
             addresses in checks.allow of the nodes.
 
             EXAMPLE

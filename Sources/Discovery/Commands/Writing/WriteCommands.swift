@@ -54,10 +54,10 @@ struct RegisterCommand: ClientCommand {
         abstract: "Register an instance once, without renewing it.",
         discussion: """
             Use this command in scripts, or to try the registry. The registry evicts the instance \
-            after 90 s unless it is registered again. With --permanent it stays until it is \
-            cancelled, as a database should. To keep a program registered for as long as it runs, \
-            start the program with discovery run. A check of another machine's address needs that \
-            address in checks.allow of the nodes.
+            when its lease ends, by default after 90 s, unless it is registered again. \
+            With --permanent it stays until it is cancelled, as a database should. To keep a \
+            program registered for as long as it runs, start the program with discovery run. \
+            A check of another machine's address needs that address in checks.allow of the nodes.
 
             EXAMPLE
               $ discovery register demo.hello --addr http://10.0.0.1:8080

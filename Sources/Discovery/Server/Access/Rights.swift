@@ -76,7 +76,9 @@ final class Rights: Sendable {
     ) -> Rejection? {
         let (name, remote) = (app?.fullName ?? "the list of all apps", caller.address)
         let patterns = act == .write ? principal.write : principal.readable ?? []
-        let allowed = patterns.map(\.description).joined(separator: ", ")
+        var seen = Set<String>()
+        let allowed = patterns.map(\.description).filter { seen.insert($0).inserted }.joined(
+            separator: ", ")
         let sentence =
             "\(principal.name) may not \(act) \(name) (from \(remote)); allowed: "
             + (allowed.isEmpty ? "nothing" : allowed)

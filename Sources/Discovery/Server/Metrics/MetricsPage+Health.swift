@@ -15,7 +15,7 @@ extension MetricsPage {
             report.health.permanent)
         text.gauge(
             "discovery_instances_hidden",
-            help: "Instances that are in no list, because they have been silent for long.",
+            help: "Instances that are in no list, because they have been silent for remove_after.",
             report.health.hidden)
         text.gauge(
             "discovery_instances_suspected",

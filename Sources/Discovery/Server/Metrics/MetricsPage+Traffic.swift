@@ -16,7 +16,7 @@ extension MetricsPage {
             figures.evacuated)
         text.gauge(
             "discovery_apps_spared",
-            help: "Apps that an evacuation spares, because they would have no instance left.",
+            help: "Apps that an evacuation spares, because no other instance takes traffic.",
             figures.spared)
         let counts = figures.spilling.merging([Array(zone.utf8): 0], uniquingKeysWith: +)
         let zones = counts.map { (String(decoding: $0, as: UTF8.self), $1) }

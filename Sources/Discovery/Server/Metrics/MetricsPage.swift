@@ -77,7 +77,7 @@ struct MetricsPage: Sendable {
             help: "Tombstones dropped early, because of registry.tombstones_max.",
             UInt64(report.tombstonesDropped))
         text.gauge(
-            "discovery_drains", help: "Instances that operators keep out of traffic.",
+            "discovery_drains", help: "Drains in force.",
             report.drains)
         text.gauge(
             "discovery_instances_expected", help: "Instances that should be renewing.",
@@ -146,7 +146,7 @@ struct MetricsPage: Sendable {
         }
         writeExchanged(statistics, &text)
         text.counter(
-            "discovery_evicted_total", help: "Instances whose lease ran out.",
+            "discovery_evicted_total", help: "Instances evicted because their lease had ended.",
             UInt64(statistics.evictions))
         text.counter(
             "discovery_limit_refusals_total",
