@@ -1,56 +1,12 @@
 import DiscoveryCore
-import DiscoveryWire
 import TestSupport
 import Testing
 
 @testable import DiscoveryCommands
 
-/// A reconciler, and a registry that refuses too many addresses and the app `forbidden`.
-private final class Rig {
-    var registry: [Pod.Key: Pod] = [:]
-    var reconciler = Reconciler(allowsMassCancel: false)
-    var addressesMax = 64
-    private var now: Int64 = 0
-
-    static func slice(_ text: String) throws -> EndpointSlice {
-        EndpointSlice(try JSONTree.read(text.utf8.span, "a slice"), PodNaming(cluster: "east"))
-    }
-
-    func apply(_ texts: String...) throws {
-        for text in texts { reconciler.apply(try Self.slice(text), at: now) }
-    }
-
-    func list(_ texts: [String], nodeGivesLists: Bool = true) throws {
-        reconciler.endRound()
-        reconciler.beginRound(from: nodeGivesLists ? registry : nil)
-        for text in texts { try apply(text) }
-        reconciler.finishList(at: now)
-    }
-
-    /// Returns the number of registers and cancels.
-    @discardableResult
-    func write(after time: Int64 = Reconciler.grace) -> Int {
-        now += time
-        let writes = reconciler.takeWrites(at: now)
-        for first in writes {
-            var next = Optional(first)
-            while let write = next {
-                let isDone =
-                    write.result?.addresses.count ?? 0 <= addressesMax
-                    && write.key.app != "forbidden"
-                if isDone { registry[write.key] = write.result }
-                next = reconciler.note(write, isDone: isDone)
-            }
-        }
-        return writes.isEmpty ? 0 : writes.count { $0.result?.mark == nil } + write(after: 0)
-    }
-
-    func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
-}
-
 struct ReconcilerTests {
     private typealias Text = SliceText
-    private let rig = Rig()
+    private let rig = ImportRig()
 
     private func slice(_ numbers: Range<Int>, _ conditions: String = "", name: String = "s")
         -> String
@@ -75,7 +31,7 @@ struct ReconcilerTests {
         (SliceText.terminating, false), (#""ready":true,"serving":false"#, false),
     ])
     func `a pod is up if it serves and is not terminating`(conditions: String, isUp: Bool) throws {
-        #expect(try Rig.slice(slice(0..<1, conditions)).members.map(\.member.isUp) == [isUp])
+        #expect(try ImportRig.slice(slice(0..<1, conditions)).members.map(\.member.isUp) == [isUp])
     }
 
     @Test func `both families and all ports make one instance`() throws {
@@ -257,15 +213,55 @@ struct ReconcilerTests {
         #expect(rig.write() == 0 && rig.registry.values.count { $0.mark != nil } == 30)
     }
 
-    @Test func `a pod that dies during a restart does not join the spared pods of its app`() throws
-    {
+    @Test(arguments: [0, 1])
+    func `a pod that dies during a restart does not join the spared ones`(returned: Int) throws {
         try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
         rig.write()
         try rig.apply(slice(0..<0))
         rig.write()
         rig.reconciler = Reconciler(allowsMassCancel: false)
-        try rig.list([slice(25..<29, name: "rest")])
-        #expect(rig.write() == 1 && rig.reconciler.sparedCount == 25)
+        try rig.list([slice(0..<returned), slice(25..<29, name: "rest")])
+        #expect(rig.write() == 1 + returned && rig.reconciler.sparedCount == 25 - returned)
+    }
+
+    @Test(arguments: [true, false])
+    func `pods that are replaced by somewhat fewer are not spared`(isByEvent: Bool) throws {
+        try rig.list([slice(0..<30)])
+        rig.write()
+        for numbers in [100..<129, 200..<228] {
+            try isByEvent ? rig.apply(slice(numbers)) : rig.list([slice(numbers)])
+            rig.write()
+            #expect(rig.registry.count == numbers.count)
+        }
+    }
+
+    @Test func `labels that only lists show to be lost count together`() throws {
+        for count in (0...4).reversed() {
+            try rig.list((0..<count).map { service("app\($0)", 8) })
+            rig.write()
+        }
+        #expect(rig.registry.count == 16)
+    }
+
+    @Test func `only ready pods replace spared ones`() throws {
+        try rig.list([slice(0..<30)])
+        for text in [slice(0..<0), slice(100..<115, #""ready":false"#)] {
+            rig.write()
+            try rig.list([text])
+        }
+        #expect(rig.write() == 15 && rig.reconciler.sparedCount == 30)
+        try rig.apply(slice(100..<115))
+        #expect(rig.reconciler.cancelGuard?.mayRelease == true)
+        try rig.list([slice(100..<115)])
+        #expect(rig.write() == 45 && rig.registry.count == 15)
+    }
+
+    @Test func `pods that terminate as a round ends are not spared`() throws {
+        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
+        rig.write()
+        try rig.apply(slice(0..<25, Text.terminating), slice(0..<0))
+        try rig.list([slice(25..<30, name: "rest")])
+        #expect(rig.write() == 25 && rig.registry.count == 5)
     }
 
     @Test(arguments: [(-503, true), (429, true), (408, true), (-403, false), (413, false)])
@@ -315,7 +311,7 @@ struct ReconcilerTests {
 
     @Test func `a pod keeps the 32 best ports of a slice`() throws {
         let ports = String(Text.ports(100).dropLast()) + #",{"name":"http","port":8080}]"#
-        let slice = try Rig.slice(Text.slice("s", [Text.pod("a")], ports: ports))
+        let slice = try ImportRig.slice(Text.slice("s", [Text.pod("a")], ports: ports))
         let kept = try #require(slice.members.first).member.ports.map { Int($0.number) }
         #expect(kept == [8080] + Array(1...31))
         #expect(slice.problem == "Service shop/web: only 32 of its ports are imported")
@@ -342,7 +338,7 @@ struct ReconcilerTests {
                 try rig.apply(text)
             }
             if random.next() % 3 == 0 { continue }
-            let fresh = Rig()
+            let fresh = ImportRig()
             try fresh.list(Array(slices.values))
             for each in [rig, fresh] { each.write() }
             #expect(

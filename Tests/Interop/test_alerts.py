@@ -24,6 +24,12 @@ def test_spared_or_refused_pods_make_an_import_incomplete(tmp_path, spared, refu
         'discovery_import_pods_refused{source="a"}': f"{refused}+0x20"}, spared + refused > 0)
 
 
+def test_pods_that_are_spared_on_one_side_of_a_partition_raise_the_alert(tmp_path):
+    judge(tmp_path, "DiscoveryImportIncomplete", {
+        'discovery_import_pods_spared{source="a"}': " ".join(["3 0"] * 10),
+        'discovery_import_pods_refused{source="a"}': "0+0x20"}, True)
+
+
 def judge(tmp_path, alert, series, fires):
     (tmp_path / "test.yml").write_text(yaml.safe_dump({
         "rule_files": [str(ROOT / "config/monitoring/alerts.yml")],

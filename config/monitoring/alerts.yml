@@ -266,8 +266,11 @@ groups:
         annotations:
           summary: "{{ $labels.source }}: the importer is cut off or gone, so its pods are stale"
       - alert: DiscoveryImportIncomplete
-        expr: discovery_import_pods_spared + discovery_import_pods_refused > 0
-        for: 2m
+        # In a partition the gauges are those of each side in turn.
+        expr: >-
+          max_over_time(discovery_import_pods_spared[2m]) +
+          max_over_time(discovery_import_pods_refused[2m]) > 0
+        for: 3m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.source }}: {{ $value }} pods are wrong; see the importer's log"

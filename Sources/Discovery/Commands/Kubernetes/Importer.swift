@@ -50,9 +50,11 @@ struct Importer {
         var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
         var (watch, heard) = (try api.watch(from: version), now)
         while true {
+            // However long the writes take, the round ends only after the list's cancels.
+            let turn = now
             if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
-            if end <= now { return }
-            if nextCheck <= now {
+            if end <= turn { return }
+            if nextCheck <= turn {
                 if let node = lag.takeLagging() { pods.registry.prefer(node) }
                 // A node that begins to give lists ends the round too, so that they are compared.
                 let expected = reconciler.knowsRegistry ? reconciler.digest : nil

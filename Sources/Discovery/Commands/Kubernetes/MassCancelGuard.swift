@@ -3,7 +3,7 @@ internal import DiscoveryCore
 /// Takes it for a mistake if more pods vanish than are left, without having terminated first, and
 /// spares them.
 struct MassCancelGuard {
-    /// The pods that are not to be cancelled, each with the mark that it is to have.
+    /// The pods that are not to be cancelled, with a mark for those that the node has.
     typealias Verdict = [Pod.Key: Pod.Mark]
 
     /// What a verdict rests on.
@@ -12,6 +12,9 @@ struct MassCancelGuard {
         /// How many of the listed pods the nodes have not let in.
         let refusedCount: Int
         let registered: [Pod.Key: Pod]
+
+        /// The listed pods that take traffic. The size of an app counts only those.
+        var serving: [Pod.Key] { listed.filter { registered[$0]?.status == .up } }
     }
 
     /// Fewer may go in any case, or the only Service could not be deleted.
@@ -20,25 +23,56 @@ struct MassCancelGuard {
     private static let window = Duration.minute
     private static let generationSize = 100_000
 
-    /// The cancels in the window.
+    /// The cancels in the window, except those of replaced pods.
     private var recent: ArraySlice<(app: String, time: Int64)> = []
+    /// When pods have begun to serve, and so replace those that vanish at about that time.
+    private var arrivals: [Pod.Key: Int64] = [:]
     /// Hashes of the pods whose last write took them out of traffic, in two generations.
     private var takenOut: (new: Set<Int>, old: Set<Int>) = ([], [])
     /// False while the list may be of the wrong cluster, so that small numbers count too.
     private var hasJudgedList = false
+    /// A mark of each app whose spared pods the last importer may not all have marked.
+    private var halfMarked: [String: Pod.Mark] = [:]
     private(set) var spared: Set<Pod.Key> = []
     /// For each app with spared pods, how many pods it had.
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
-    var mayRelease = false
+    private(set) var mayRelease = false
 
-    mutating func noteCancel(of app: String, at now: Int64) { recent.append((app, now)) }
-
-    mutating func expire(at now: Int64) { recent = recent.drop { $0.time < now - Self.window } }
-
-    mutating func noteListed(_ key: Pod.Key, isNew: Bool) {
-        if spared.remove(key) != nil || isNew, formerSizes[key.app] != nil { mayRelease = true }
+    /// `held`: what the node has before any write of this round.
+    mutating func beginRound(from held: [Pod.Key: Pod]) {
+        guard !hasJudgedList else { return }
+        let marks = held.compactMapValues(\.mark)
+        let counts = Self.tally(marks.keys.map(\.app))
+        for (key, mark) in marks where mark.sparedCount > counts[key.app, default: 0] {
+            halfMarked[key.app] = mark
+        }
     }
+
+    mutating func finishList(at now: Int64) {
+        (arrivals, mayRelease) = (arrivals.mapValues { _ in now }, false)
+    }
+
+    mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Int64) {
+        let wasSpared = spared.remove(key) != nil
+        if isArrival { arrivals[key] = now }
+        if (wasSpared || isArrival) && formerSizes[key.app] != nil { mayRelease = true }
+    }
+
+    /// `keys`: pods that were up and not spared. Each arrival makes up for one of its app.
+    mutating func noteCancels(of keys: [Pod.Key], at now: Int64) {
+        var unmatched = Self.tally(arrivals.keys.lazy.map(\.app))
+        for key in keys where !hasTakenOut(key) {
+            unmatched[key.app, default: 0] -= 1
+            if unmatched[key.app, default: 0] < 0 { recent.append((key.app, now)) }
+        }
+    }
+
+    mutating func forgetCancels(at now: Int64) {
+        recent = recent.drop { $0.time < now - Self.window }
+    }
+
+    mutating func forgetArrivals(through time: Int64) { arrivals = arrivals.filter { $1 > time } }
 
     /// Called for each write, whether or not a node will answer.
     mutating func note(_ write: PodWrite) {
@@ -51,26 +85,21 @@ struct MassCancelGuard {
 
     /// Pods that are spared already are judged apart, or every later departure would join them.
     mutating func judge(missingFromList missing: [Pod.Key], _ census: Census) -> Verdict {
-        let (before, known) = (exchange(&spared, with: []), exchange(&formerSizes, with: [:]))
-        let isFirst = !exchange(&hasJudgedList, with: true)
-        var gone = missing.filter { !hasTakenOut($0) }
-        let marks = Dictionary(grouping: gone, by: \.app).mapValues { keys in
-            keys.compactMap { census.registered[$0]?.mark }
+        var sizes = exchange(&formerSizes, with: [:])
+        var (sparedBefore, vanished): ([Pod.Key], [Pod.Key]) = ([], [])
+        for key in missing where !hasTakenOut(key) {
+            let mark = census.registered[key]?.mark ?? halfMarked[key.app]
+            if let mark { sizes[key.app] = max(mark.formerAppSize, sizes[key.app] ?? 0) }
+            if mark != nil || spared.contains(key) {
+                sparedBefore.append(key)
+            } else {
+                vanished.append(key)
+            }
         }
-        let sizes = known.merging(
-            marks.compactMapValues { $0.map(\.formerAppSize).max() }, uniquingKeysWith: max)
-        // The last importer may have ended before it had marked all spared pods of an app.
-        let halfMarked = marks.filter { _, all in
-            isFirst && all.contains { $0.sparedCount > all.count }
-        }
-        let newCount = gone.partition { key in
-            before.contains(key) || census.registered[key]?.mark != nil
-                || halfMarked[key.app] != nil
-        }
-        let old = spare(Array(gone[newCount...]), inAppsUnderHalfOf: sizes, census)
-        let new = judge(
-            vanished: Array(gone[..<newCount]), census, atLeast: isFirst ? 1 : Self.countMin)
-        return old.merging(new) { $1 }
+        let least = hasJudgedList ? Self.countMin : 1
+        (spared, halfMarked, hasJudgedList) = ([], [:], true)
+        return spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
+            .merging(judge(vanished: vanished, census, atLeast: least)) { $1 }
     }
 
     mutating func judge(vanished: [Pod.Key], _ census: Census, atLeast least: Int = countMin)
@@ -80,7 +109,8 @@ struct MassCancelGuard {
         guard !vanished.isEmpty, count >= least,
             count > census.listed.count - census.refusedCount
         else { return [:] }
-        let sizes = Self.tally(recent.map(\.app) + (vanished + census.listed).map(\.app))
+        let stayed = census.serving.filter { arrivals[$0] == nil }
+        let sizes = Self.tally(recent.map(\.app) + (vanished + stayed).map(\.app))
         return spare(vanished, inAppsUnderHalfOf: sizes, census)
     }
 
@@ -89,7 +119,7 @@ struct MassCancelGuard {
         _ gone: [Pod.Key], inAppsUnderHalfOf sizes: [String: Int], _ census: Census
     ) -> Verdict {
         if gone.isEmpty { return [:] }
-        let left = Self.tally(census.listed.lazy.map(\.app))
+        let left = Self.tally(census.serving.map(\.app))
         let kept = gone.filter { 2 * left[$0.app, default: 0] < sizes[$0.app, default: 0] }
         // A pod that the node lacks is judged anew if a healing brings it back.
         for key in kept where census.registered[key] != nil {

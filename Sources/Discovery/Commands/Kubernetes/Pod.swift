@@ -36,7 +36,7 @@ struct Pod: Equatable {
     /// Nil unless the pod is spared.
     var mark: Mark?
 
-    /// Whether a cancel may take the pod out of traffic. A spared pod was up at some node.
+    /// Whether a cancel would take the pod out of traffic. A spared pod was up at some node.
     var isGuarded: Bool { status == .up || mark != nil }
 
     /// A pod is in a slice for each Service and IP family, and may be in a further one while it
@@ -69,7 +69,7 @@ struct Pod: Equatable {
         if numbers.count == 2 { mark = Mark(sparedCount: numbers[0], formerAppSize: numbers[1]) }
     }
 
-    /// This pod with the status of `newer`. It is not up if its first address is gone.
+    /// This pod unmarked, with the status of `newer`. It is not up if its first address is gone.
     func withStatus(of newer: Pod) -> Pod {
         var pod = self
         pod.mark = nil

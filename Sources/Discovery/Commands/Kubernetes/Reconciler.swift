@@ -44,13 +44,20 @@ struct Reconciler {
     var nextDue: Int64? { departures.values.lazy.map(\.due).min() }
 
     /// Forgets all slices, so that only a new list can lead to a write.
-    mutating func endRound() { (slices, members, changed, departures) = ([:], [:], [], [:]) }
+    mutating func endRound() {
+        // The next list must not take a pod that was seen to terminate for one that has vanished.
+        for (key, departure) in departures where departure.isByEvent && !departure.wasUp {
+            cancelGuard?.note(.cancel(key))
+        }
+        (slices, members, changed, departures) = ([:], [:], [], [:])
+    }
 
     /// `held`: what the node in use has now. Nil if it gives no lists: it may have everything or
     /// nothing, so it is sent every pod, and only events lead to cancels.
     mutating func beginRound(from held: [Pod.Key: Pod]?) {
         knowsRegistry = held != nil
         guard let held else { return disputed.formUnion(registered.keys) }
+        cancelGuard?.beginRound(from: held)
         for key in [registered.keys, held.keys].joined()
         where hasListed && registered[key] != held[key] {
             disputed.insert(key)
@@ -74,7 +81,8 @@ struct Reconciler {
             slices[slice.name, default: []].append(key)
             members[key, default: []].append(member)
             departures[key] = nil
-            cancelGuard?.noteListed(key, isNew: registered[key] == nil)
+            let wasUp = registered[key]?.status == .up || upElsewhere.contains(key)
+            cancelGuard?.noteListed(key, isArrival: member.isUp && !wasUp, at: now)
             changed.insert(key)
         }
     }
@@ -82,7 +90,7 @@ struct Reconciler {
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
         (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
-        cancelGuard?.mayRelease = false
+        cancelGuard?.finishList(at: now)
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -105,26 +113,27 @@ struct Reconciler {
                 members[key].map { .register(key, Pod(merging: $0)) }
             })
         if !registers.isEmpty { return registers }
-        cancelGuard?.expire(at: now)
+        cancelGuard?.forgetCancels(at: now)
+        defer { cancelGuard?.forgetArrivals(through: now - Self.grace) }
         var writes: [PodWrite] = []
         if exchange(&isComparisonDue, with: false) {
+            // The arguments read `self`, which the call holds exclusively.
             let (missing, census) = (guardedDepartures, census)
-            writes = spare(cancelGuard?.judge(missingFromList: missing, census))
+            writes = follow(cancelGuard?.judge(missingFromList: missing, census))
         }
         guard nextDue ?? .max <= now else { return begin(writes) }
         let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
         if !byEvent.isEmpty {
             let census = census
-            writes += spare(cancelGuard?.judge(vanished: byEvent, census))
+            writes += follow(cancelGuard?.judge(vanished: byEvent, census))
         }
-        for (key, departure) in departures where departure.due <= now {
-            departures[key] = nil
-            writes.append(.cancel(key))
-            if departure.wasUp, departure.isByEvent, registered[key] != nil {
-                cancelGuard?.noteCancel(of: key.app, at: now)
-            }
+        let due = departures.filter { $1.due <= now }
+        for key in due.keys { departures[key] = nil }
+        let counted = due.filter {
+            $1.wasUp && registered[$0] != nil && registered[$0]?.mark == nil
         }
-        return begin(writes)
+        cancelGuard?.noteCancels(of: Array(counted.keys), at: now)
+        return begin(writes + due.keys.map(PodWrite.cancel))
     }
 
     /// Returns the writes that have to be sent.
@@ -151,7 +160,7 @@ struct Reconciler {
     }
 
     /// Calls off the departures in the verdict, and returns the writes that mark those pods.
-    private mutating func spare(_ verdict: MassCancelGuard.Verdict?) -> [PodWrite] {
+    private mutating func follow(_ verdict: MassCancelGuard.Verdict?) -> [PodWrite] {
         (verdict ?? [:]).compactMap { key, mark in
             departures[key] = nil
             settle(key)

@@ -1,0 +1,46 @@
+import DiscoveryWire
+
+@testable import DiscoveryCommands
+
+/// A reconciler, and a registry that refuses too many addresses and the app `forbidden`.
+final class ImportRig {
+    var registry: [Pod.Key: Pod] = [:]
+    var reconciler = Reconciler(allowsMassCancel: false)
+    var addressesMax = 64
+    private var now: Int64 = 0
+
+    static func slice(_ text: String) throws -> EndpointSlice {
+        EndpointSlice(try JSONTree.read(text.utf8.span, "a slice"), PodNaming(cluster: "east"))
+    }
+
+    func apply(_ texts: String...) throws {
+        for text in texts { reconciler.apply(try Self.slice(text), at: now) }
+    }
+
+    func list(_ texts: [String], nodeGivesLists: Bool = true) throws {
+        reconciler.endRound()
+        reconciler.beginRound(from: nodeGivesLists ? registry : nil)
+        for text in texts { try apply(text) }
+        reconciler.finishList(at: now)
+    }
+
+    /// Returns the number of registers and cancels.
+    @discardableResult
+    func write(after time: Int64 = Reconciler.grace) -> Int {
+        now += time
+        let writes = reconciler.takeWrites(at: now)
+        for first in writes {
+            var next = Optional(first)
+            while let write = next {
+                let isDone =
+                    write.result?.addresses.count ?? 0 <= addressesMax
+                    && write.key.app != "forbidden"
+                if isDone { registry[write.key] = write.result }
+                next = reconciler.note(write, isDone: isDone)
+            }
+        }
+        return writes.isEmpty ? 0 : writes.count { $0.result?.mark == nil } + write(after: 0)
+    }
+
+    func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
+}
