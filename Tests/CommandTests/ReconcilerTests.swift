@@ -235,6 +235,23 @@ struct ReconcilerTests {
         }
     }
 
+    @Test func `replacements count although they came just before`() throws {
+        try rig.list([slice(0..<30)])
+        rig.write()
+        for text in [slice(100..<128, name: "new"), slice(0..<0)] {
+            try rig.apply(text)
+            rig.write(after: Reconciler.grace * 2 / 3)
+        }
+        #expect(rig.write() == 30)
+    }
+
+    @Test func `a pod that vanishes twice counts once`() throws {
+        for count in [8, 0, 8, 0] {
+            try rig.list([slice(0..<count)])
+            #expect(rig.write() == 8)
+        }
+    }
+
     @Test func `labels that only lists show to be lost count together`() throws {
         for count in (0...4).reversed() {
             try rig.list((0..<count).map { service("app\($0)", 8) })

@@ -50,7 +50,8 @@ struct Importer {
         var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
         var (watch, heard) = (try api.watch(from: version), now)
         while true {
-            // However long the writes take, the round ends only after the list's cancels.
+            // The list's cancels are due before `earliestEnd`, so a turn that begins later has sent
+            // them. Only such a turn may end the round, however long the writes take.
             let turn = now
             if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
             if end <= turn { return }

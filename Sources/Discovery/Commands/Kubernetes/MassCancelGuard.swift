@@ -13,7 +13,7 @@ struct MassCancelGuard {
         let refusedCount: Int
         let registered: [Pod.Key: Pod]
 
-        /// The listed pods that take traffic. The size of an app counts only those.
+        /// The listed pods that take traffic. Scans all pods.
         var serving: [Pod.Key] { listed.filter { registered[$0]?.status == .up } }
     }
 
@@ -23,11 +23,12 @@ struct MassCancelGuard {
     private static let window = Duration.minute
     private static let generationSize = 100_000
 
-    /// The cancels in the window, except those of replaced pods.
-    private var recent: ArraySlice<(app: String, time: Int64)> = []
+    /// When pods were cancelled in the window, unless they were replaced or have returned.
+    private var recent: [Pod.Key: Int64] = [:]
+    private var nextSweep = Int64.min
     /// When pods have begun to serve, and so replace those that vanish at about that time.
     private var arrivals: [Pod.Key: Int64] = [:]
-    /// Hashes of the pods whose last write took them out of traffic, in two generations.
+    /// Hashes of the pods that the importer has taken out of traffic, in two generations.
     private var takenOut: (new: Set<Int>, old: Set<Int>) = ([], [])
     /// False while the list may be of the wrong cluster, so that small numbers count too.
     private var hasJudgedList = false
@@ -49,37 +50,40 @@ struct MassCancelGuard {
         }
     }
 
+    /// However long a list took, its arrivals and its departures are of one moment.
     mutating func finishList(at now: Int64) {
         (arrivals, mayRelease) = (arrivals.mapValues { _ in now }, false)
     }
 
     mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Int64) {
         let wasSpared = spared.remove(key) != nil
+        recent[key] = nil
         if isArrival { arrivals[key] = now }
         if (wasSpared || isArrival) && formerSizes[key.app] != nil { mayRelease = true }
     }
 
-    /// `keys`: pods that were up and not spared. Each arrival makes up for one of its app.
+    /// `keys`: pods that were up and not spared. An app's arrivals make up for as many.
     mutating func noteCancels(of keys: [Pod.Key], at now: Int64) {
         var unmatched = Self.tally(arrivals.keys.lazy.map(\.app))
         for key in keys where !hasTakenOut(key) {
             unmatched[key.app, default: 0] -= 1
-            if unmatched[key.app, default: 0] < 0 { recent.append((key.app, now)) }
+            if unmatched[key.app, default: 0] < 0 { recent[key] = now }
         }
     }
 
+    /// Sweeps once a second, so that an event does not cost all recent cancels.
     mutating func forgetCancels(at now: Int64) {
-        recent = recent.drop { $0.time < now - Self.window }
+        guard nextSweep <= now else { return }
+        (recent, nextSweep) = (recent.filter { $1 >= now - Self.window }, now + Duration.second)
     }
 
     mutating func forgetArrivals(through time: Int64) { arrivals = arrivals.filter { $1 > time } }
 
-    /// Called for each write, whether or not a node will answer.
-    mutating func note(_ write: PodWrite) {
-        let hash = write.key.hashValue
+    /// Records what the importer wants of a pod, whether or not a node will hear of it.
+    mutating func note(_ key: Pod.Key, isTakenOut: Bool) {
+        let hash = key.hashValue
         takenOut.old.remove(hash)
-        takenOut.new.remove(hash)
-        if write.result?.isGuarded != true { takenOut.new.insert(hash) }
+        if isTakenOut { takenOut.new.insert(hash) } else { takenOut.new.remove(hash) }
         if takenOut.new.count >= Self.generationSize { takenOut = ([], takenOut.new) }
     }
 
@@ -110,7 +114,7 @@ struct MassCancelGuard {
             count > census.listed.count - census.refusedCount
         else { return [:] }
         let stayed = census.serving.filter { arrivals[$0] == nil }
-        let sizes = Self.tally(recent.map(\.app) + (vanished + stayed).map(\.app))
+        let sizes = Self.tally(recent.keys.map(\.app) + (vanished + stayed).map(\.app))
         return spare(vanished, inAppsUnderHalfOf: sizes, census)
     }
 

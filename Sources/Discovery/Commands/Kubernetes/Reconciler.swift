@@ -47,7 +47,7 @@ struct Reconciler {
     mutating func endRound() {
         // The next list must not take a pod that was seen to terminate for one that has vanished.
         for (key, departure) in departures where departure.isByEvent && !departure.wasUp {
-            cancelGuard?.note(.cancel(key))
+            cancelGuard?.note(key, isTakenOut: true)
         }
         (slices, members, changed, departures) = ([:], [:], [], [:])
     }
@@ -114,7 +114,11 @@ struct Reconciler {
             })
         if !registers.isEmpty { return registers }
         cancelGuard?.forgetCancels(at: now)
-        defer { cancelGuard?.forgetArrivals(through: now - Self.grace) }
+        defer {
+            // A pending departure may be replaced by a pod that came within a grace before it.
+            let earliestDeparture = nextDue.map { $0 - Self.grace } ?? now
+            cancelGuard?.forgetArrivals(through: earliestDeparture - Self.grace)
+        }
         var writes: [PodWrite] = []
         if exchange(&isComparisonDue, with: false) {
             // The arguments read `self`, which the call holds exclusively.
@@ -139,7 +143,9 @@ struct Reconciler {
     /// Returns the writes that have to be sent.
     private mutating func begin(_ writes: [PodWrite]) -> [PodWrite] {
         refused.subtract(writes.lazy.map(\.key))
-        for write in writes { cancelGuard?.note(write) }
+        for write in writes {
+            cancelGuard?.note(write.key, isTakenOut: write.result?.isGuarded != true)
+        }
         let needed = writes.filter { $0.result != registered[$0.key] || disputed.contains($0.key) }
         disputed.formUnion(needed.lazy.map(\.key))
         return needed

@@ -95,10 +95,11 @@ struct UpgradeCheckCommand: ClientCommand {
         let (env, app) = (("env", "any"), ("appid", "no.such.app"))
         let fetched = try node.get(.fetch, [env, app, ("status", "1")], seconds: 3)
         guard fetched.code == -403 else { return fetched.code == -404 ? nil : fetched }
-        // An ACL responds before startup protection does, but passes a poll that has an open app.
-        let start = ("latest_timestamp", "0")
+        // The ACL has responded before startup protection could. Beside an open app, a hidden one
+        // passes the ACL in a poll, and meets the protection.
+        let apps = [("appid", "infra.discovery"), app].flatMap { [$0, ("latest_timestamp", "0")] }
         let polled = try node.poll(seconds: 3, hold: 1_000) { _ in
-            [env, ("hostname", "upgrade-check"), ("appid", "infra.discovery"), start, app, start]
+            [env, ("hostname", "upgrade-check")] + apps
         }
         return [0, -304, -404].contains(polled.code) ? nil : polled
     }
