@@ -44,6 +44,7 @@ BUILD_PROGRAM = $(SWIFT) build $(TEST_FLAGS) --product discovery
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
 ASAN := --sanitize=address --scratch-path .build-asan
 TSAN := --sanitize=thread --scratch-path .build-tsan
+TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 
 # These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
@@ -197,12 +198,16 @@ asan: deps
 
 # Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
-	$(SWIFT) build --build-tests $(TSAN)
+	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
+	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/tsan-mutex.c -o .build-tsan/mutex.o
+	$(SWIFT) build --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
+	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
-	export TSAN_OPTIONS="suppressions='$(CURDIR)/Tests/tsan.supp' \
-	    external_symbolizer_path='$(dir $(realpath $(shell command -v $(SWIFT))))llvm-symbolizer'" \
-	    && Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
-	        --skip '^ClusterTests\.|a key of any depth')
+	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
+	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
+	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
+	        --skip '^ClusterTests\.|a key of any depth'); \
+	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
