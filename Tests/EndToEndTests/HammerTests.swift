@@ -9,6 +9,8 @@ extension EndToEndTests.UnderLoad {
     @Suite struct HammerTests {
         static let threads = 8
         static let seconds = 3.0
+        /// For each thread, however long a slow machine takes for them.
+        static let answersMin = 64
 
         @Test(arguments: [1, 2])
         func `a node under a storm of requests keeps count`(_ loops: Int) throws {
@@ -32,7 +34,6 @@ extension EndToEndTests.UnderLoad {
             #expect(done.wait(timeout: .now() + 30) == .success)
             let total = tally.withLock { $0 }
             #expect(total.failures == [])
-            #expect(total.answered > 500, "\(total.answered)")
             // The polls that were left behind are forgotten.
             #expect(try node.holds(0))
             #expect(try eventually { try node.metric("discovery_connections") == 1 })
@@ -91,7 +92,9 @@ extension EndToEndTests.UnderLoad {
         mutating func run(for seconds: Double) -> Tally {
             let end = DispatchTime.now() + seconds
             do {
-                while DispatchTime.now() < end { try step() }
+                while DispatchTime.now() < end || tally.answered < HammerTests.answersMin {
+                    try step()
+                }
                 client = nil
             } catch {
                 tally.failures.append("worker \(index): \(error)")
