@@ -9,7 +9,8 @@ extension Connection {
     ///   └──────────────────────────── writing ◀──────┘
     ///
     ///  answering ◀──▶ postponed                  reading ── HTTP/2 ──▶ multiplexed
-    ///  reading ── a violation ──▶ lingering        any state ──▶ closed
+    ///  reading ◀── 100 Continue ──▶ writing      any state ──▶ closed
+    ///  reading ── a violation ──▶ writing ──▶ lingering
     /// ```
     enum State {
         /// A request is awaited, or the rest of one. In a busy turn the rest waits in line.
@@ -22,12 +23,22 @@ extension Connection {
         case answering
         /// The request is held unanswered beyond its turn.
         case parked
-        /// The socket has not taken the whole reply yet.
+        /// The socket has not taken the whole `Output` yet.
         case writing
         /// The request was refused. Further bytes are thrown away until the client closes.
         case lingering
         /// The client speaks HTTP/2, and `streams` serves it.
         case multiplexed
         case closed
+    }
+
+    /// What a connection writes, which decides its next state. The shortest output may have to
+    /// wait too, because the reply before it can leave the socket full.
+    enum Output {
+        case reply
+        /// `100 Continue`.
+        case continuation
+        /// The answer to a `Violation`.
+        case refusal
     }
 }

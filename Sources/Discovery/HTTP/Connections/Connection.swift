@@ -11,6 +11,7 @@ internal import Glibc
     /// 0 unless the delegate is to be told when the connection ends.
     private var watchID: UInt32 = 0
     private(set) var state = State.reading
+    private var output = Output.reply
     private(set) var replyOptions = ReplyOptions()
     /// The number of the latest ticket. A new connection draws one too, so that it has an `age`.
     private(set) var number: UInt32
@@ -202,7 +203,7 @@ internal import Glibc
         if isNew { startRequestTimeout() }
         if isInBody, request.frames.head.expectsContinue, request.frames.head.isHTTP11 {
             request.frames.head.expectsContinue = false
-            _ = send(Self.continuation.span)
+            write(Self.continuation, as: .continuation)
         }
     }
 
@@ -295,15 +296,20 @@ internal import Glibc
 
     private func beginReply(_ head: ReplyHead) {
         if state == .parked { loop.statistics.parked -= 1 }
-        state = .writing
+        (state, output) = (.writing, .reply)
         if head.closes || tls?.needsNewCheck(by: listener.certificate) == true {
             replyOptions.closes = true
         }
     }
 
+    private func write(_ bytes: [UInt8], as kind: Output) {
+        (state, output) = (.writing, kind)
+        continueReply(after: send(bytes.span))
+    }
+
     private func continueReply(after sent: Sent) {
         switch sent {
-        case .all: replySent()
+        case .all: outputSent()
         case .part:
             loop.statistics.slowReplies &+= 1
             wake(when: .writable)
@@ -315,9 +321,20 @@ internal import Glibc
 
     private func writeUnsent() {
         switch sendUnsent() {
-        case .all: replySent()
+        case .all: outputSent()
         case .part: break
         case .failed: close(byClient: true)
+        }
+    }
+
+    private func outputSent() {
+        switch output {
+        case .reply: replySent()
+        case .refusal: linger()
+        case .continuation:
+            state = .reading
+            wake(when: .readable)
+            startRequestTimeout()
         }
     }
 
@@ -335,16 +352,16 @@ internal import Glibc
     override func timedOut() { timeoutExpired() }
 
     /// Answers a bad message in place of evhttp.
-    ///
-    /// A plain close with unread bytes makes the kernel send a reset, which destroys the answer
-    /// before the client has read it. So only this side is shut down, and what still comes is
-    /// thrown away until the client closes or a limit is reached.
     func refuse(_ violation: Violation) {
         loop.statistics.countRejection(violation)
         if violation.isLimit { LoopLog.limitReached(violation.sentence(loop.limits), by: source) }
-        // The answer has a few hundred bytes at most. If the socket does not take them, the client
-        // does not read, and loses nothing that it would have seen.
-        _ = send(violation.answer(loop.limits).span)
+        write(violation.answer(loop.limits), as: .refusal)
+    }
+
+    /// A plain close with unread bytes makes the kernel send a reset, which destroys the answer
+    /// before the client has read it. So only this side is shut down, and what still comes is
+    /// thrown away until the client closes or a limit is reached.
+    private func linger() {
         endSending()
         state = .lingering
         wake(when: .readable)
