@@ -54,13 +54,15 @@ struct ImportedPods: Sendable {
     }
 
     /// Pods that take traffic go first, so that no app is empty in between. Throws if no node
-    /// answers a write, which may or may not have taken effect.
-    func write(_ writes: [PodWrite]) throws(CommandFailure) -> [Written] {
-        try writeAtOnce(writes.filter { $0.result?.status == .up })
-            + writeAtOnce(writes.filter { $0.result?.status != .up })
+    /// answers a write, which may or may not have taken effect. Before that, `note` gets every
+    /// answered write, on the caller's thread.
+    func write(_ writes: [PodWrite], note: (Written) -> Void) throws(CommandFailure) {
+        try writeAtOnce(writes.filter { $0.result?.status == .up }, note)
+        try writeAtOnce(writes.filter { $0.result?.status != .up }, note)
     }
 
-    private func writeAtOnce(_ writes: [PodWrite]) throws(CommandFailure) -> [Written] {
+    private func writeAtOnce(_ writes: [PodWrite], _ note: (Written) -> Void) throws(CommandFailure)
+    {
         let state = Mutex((waiting: writes, written: [Written](), failure: CommandFailure?.none))
         // An ACL refuses all pods of an app alike, and they must not hold up the others.
         let forbidden = Mutex<[String: PodWrite.Refusal]>([:])
@@ -84,8 +86,8 @@ struct ImportedPods: Sendable {
         }
         group.wait()
         let (_, written, failure) = state.withLock { $0 }
+        for answered in written { note(answered) }
         if let failure { throw failure }
-        return written
     }
 
     private func send(_ write: PodWrite) throws(CommandFailure) -> PodWrite.Refusal? {

@@ -93,9 +93,9 @@ struct Importer {
         let began = now
         var writes = reconciler.takeWrites(at: began)
         while !writes.isEmpty {
-            for (write, refusal) in try pods.write(exchange(&writes, with: [])) {
+            try pods.write(exchange(&writes, with: [])) { write, refusal in
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
-                guard let refusal else { continue }
+                guard let refusal else { return }
                 log.reportOnce("\(write.key.app): \(refusal.failure)")
                 let pause = refusal.isTemporary ? Self.checkInterval : Duration.minute
                 retry = min(retry ?? .max, pause)

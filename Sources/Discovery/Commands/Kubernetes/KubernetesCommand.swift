@@ -156,9 +156,11 @@ struct KubernetesImportCommand: ClientCommand {
                         code: -500, message: "the node has just started; try again in a minute")
                 }
                 found.formUnion(held.keys)
-                let written = try there.write(held.keys.map(PodWrite.cancel))
-                cancelled.formUnion(written.filter { $0.refusal == nil }.map(\.write.key))
-                if let refusal = written.compactMap(\.refusal).first { throw refusal.failure }
+                var refusals: [PodWrite.Refusal] = []
+                try there.write(held.keys.map(PodWrite.cancel)) { write, refusal in
+                    if let refusal { refusals.append(refusal) } else { cancelled.insert(write.key) }
+                }
+                if let refusal = refusals.first { throw refusal.failure }
             } catch {
                 // The last failure is told as the command ends.
                 failure?.tell()
