@@ -5,25 +5,17 @@ import Testing
 @testable import DiscoveryCommands
 
 struct ReconcilerTests {
-    private typealias Text = SliceText
-    private let rig = ImportRig()
+    typealias Text = SliceText
+    let rig = ImportRig()
 
-    private func slice(_ numbers: Range<Int>, _ conditions: String = "", name: String = "s")
+    func slice(_ numbers: Range<Int>, _ conditions: String = "", name: String = "s")
         -> String
     {
         Text.slice(name, numbers.map { Text.pod("p\($0)", "10.0.0.\($0)", conditions) })
     }
 
-    private func service(_ app: String, _ count: Int) -> String {
+    func service(_ app: String, _ count: Int) -> String {
         Text.slice(app, (0..<count).map { Text.pod("p\($0)") }, app: app)
-    }
-
-    /// Leaves 30 pods of the app a spared, and 20 of b alive.
-    private func spareOneApp() throws {
-        try rig.list([service("a", 30), service("b", 20)])
-        rig.write()
-        try rig.apply(service("a", 0))
-        try #require(rig.write() == 0 && rig.reconciler.sparedCount == 30)
     }
 
     @Test(arguments: [
@@ -81,22 +73,6 @@ struct ReconcilerTests {
         #expect(rig.write() == 0 && rig.registry.count == 3)
     }
 
-    @Test func `labels that are lost one by one count together`() throws {
-        try rig.list((0..<20).map { slice($0..<$0 + 1, name: "s\($0)") })
-        for number in 0..<20 {
-            rig.write()
-            try rig.apply(slice(0..<0, name: "s\(number)"))
-        }
-        #expect(rig.write() == 0 && rig.registry.count == 10)
-    }
-
-    @Test func `a few pods may go during an outage of the API server`() throws {
-        try rig.list([slice(0..<3)])
-        rig.write()
-        try rig.list([slice(0..<1)])
-        #expect(rig.write() == 2)
-    }
-
     /// The writes at the first node are newer, and would win at the healing.
     @Test func `a node behind a partition is written to although it is right by chance`() throws {
         try rig.list([slice(0..<3)])
@@ -109,203 +85,9 @@ struct ReconcilerTests {
         #expect(rig.write() == 2 && rig.registry == otherSide)
     }
 
-    @Test func `most pods do not go at once, unless they were out or are replaced`() throws {
-        try rig.list([slice(0..<30)])
-        rig.write()
-        try rig.apply(slice(0..<14))
-        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 16)
-        try rig.apply(slice(0..<13))
-        #expect(rig.write() == 1)
-        try rig.list([])
-        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 29)
-        try rig.list([slice(100..<130)])
-        #expect(rig.write() == 59)
-        try rig.apply(slice(100..<130, Text.terminating), slice(0..<0))
-        #expect(rig.write() == 30 && rig.registry.isEmpty)
-    }
-
-    @Test func `a node that gives no lists is sent every pod, and no cancel by comparison`() throws
-    {
-        try spareOneApp()
-        try rig.list([service("b", 19)], nodeGivesLists: false)
-        #expect(rig.write() == 19 && rig.registry.count == 50 && rig.reconciler.sparedCount == 30)
-        try rig.apply(service("b", 18))
-        #expect(rig.write() == 1)
-        try rig.list([service("b", 18)])
-        #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 18)
-    }
-
-    @Test func `the first comparison is distrusted, also after a round without lists`() throws {
-        try rig.list([service("a", 3)])
-        rig.write()
-        rig.reconciler = Reconciler(allowsMassCancel: false)
-        for nodeGivesLists in [false, true] {
-            try rig.list([], nodeGivesLists: nodeGivesLists)
-            #expect(rig.write() == 0)
-        }
-    }
-
-    /// The cancels would reach the nodes that still have the pods.
-    @Test(arguments: [true, false])
-    func `a node that has lost its pods lets no mass cancel through`(wereSpared: Bool) throws {
-        try rig.list([service("a", 30), service("b", 20)])
-        rig.write()
-        if wereSpared { try rig.apply(service("a", 0)) }
-        rig.write()
-        rig.registry = [:]
-        try rig.list([service("b", 20)])
-        #expect(rig.write() == 20 && rig.reconciler.sparedCount == 0)
-    }
-
-    @Test(arguments: [true, false])
-    func `spared pods keep no dead pod of another app`(isRestarted: Bool) throws {
-        try spareOneApp()
-        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
-        try rig.list([service("b", 19)])
-        #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 19)
-    }
-
-    @Test(arguments: [true, false])
-    func `refused pods of another team let no mass cancel through`(isRestarted: Bool) throws {
-        try rig.list([service("a", 30), service("forbidden", 40)])
-        rig.write()
-        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
-        try rig.list([service("forbidden", 40)])
-        rig.write()
-        #expect(rig.count(of: "a") == 30 && rig.reconciler.sparedCount == 30)
-    }
-
-    @Test func `pods that have terminated are not spared at a node that has missed it`() throws {
-        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
-        rig.write()
-        let otherSide = rig.registry
-        for text in [slice(0..<25, Text.terminating), slice(0..<0)] {
-            try rig.apply(text)
-            #expect(rig.write() == 25)
-        }
-        rig.registry = otherSide
-        try rig.list([slice(25..<30, name: "rest")])
-        #expect(rig.write() == 25 && rig.registry.count == 5)
-
-        // The pods of a StatefulSet come back under their names, and are guarded again.
-        try rig.apply(slice(0..<25))
-        rig.write()
-        try rig.list([slice(25..<30, name: "rest")])
-        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 25)
-    }
-
-    @Test(arguments: [true, false])
-    func `spared pods stay when another app grows`(isRestarted: Bool) throws {
-        try spareOneApp()
-        if isRestarted { rig.reconciler = Reconciler(allowsMassCancel: false) }
-        try rig.list([service("b", 40)])
-        #expect(rig.write() == 20 && rig.count(of: "a") == 30)
-    }
-
-    @Test func `a restart between the marks keeps all spared pods`() throws {
-        try rig.list([service("a", 30), service("b", 20)])
-        rig.write()
-        let unmarked = rig.registry.filter { $0.key.app == "a" }.prefix(15)
-        try spareOneApp()
-        for (key, pod) in unmarked { rig.registry[key] = pod }
-        rig.reconciler = Reconciler(allowsMassCancel: false)
-        try rig.list([service("b", 20)])
-        #expect(rig.write() == 0 && rig.registry.values.count { $0.mark != nil } == 30)
-    }
-
-    @Test(arguments: [0, 1])
-    func `a pod that dies during a restart does not join the spared ones`(returned: Int) throws {
-        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
-        rig.write()
-        try rig.apply(slice(0..<0))
-        rig.write()
-        rig.reconciler = Reconciler(allowsMassCancel: false)
-        try rig.list([slice(0..<returned), slice(25..<29, name: "rest")])
-        #expect(rig.write() == 1 + returned && rig.reconciler.sparedCount == 25 - returned)
-    }
-
-    @Test(arguments: [true, false])
-    func `pods that are replaced by somewhat fewer are not spared`(isByEvent: Bool) throws {
-        try rig.list([slice(0..<30)])
-        rig.write()
-        for numbers in [100..<129, 200..<228] {
-            try isByEvent ? rig.apply(slice(numbers)) : rig.list([slice(numbers)])
-            rig.write()
-            #expect(rig.registry.count == numbers.count)
-        }
-    }
-
-    @Test func `replacements count although they came just before`() throws {
-        try rig.list([slice(0..<30)])
-        rig.write()
-        for text in [slice(100..<128, name: "new"), slice(0..<0)] {
-            try rig.apply(text)
-            rig.write(after: Reconciler.grace * 2 / 3)
-        }
-        #expect(rig.write() == 30)
-    }
-
-    @Test func `a pod that vanishes twice counts once`() throws {
-        for count in [8, 0, 8, 0] {
-            try rig.list([slice(0..<count)])
-            #expect(rig.write() == 8)
-        }
-    }
-
-    @Test func `labels that only lists show to be lost count together`() throws {
-        for count in (0...4).reversed() {
-            try rig.list((0..<count).map { service("app\($0)", 8) })
-            rig.write()
-        }
-        #expect(rig.registry.count == 16)
-    }
-
-    @Test func `only ready pods replace spared ones`() throws {
-        try rig.list([slice(0..<30)])
-        for text in [slice(0..<0), slice(100..<115, #""ready":false"#)] {
-            rig.write()
-            try rig.list([text])
-        }
-        #expect(rig.write() == 15 && rig.reconciler.sparedCount == 30)
-        try rig.apply(slice(100..<115))
-        #expect(rig.reconciler.cancelGuard?.mayRelease == true)
-        try rig.list([slice(100..<115)])
-        #expect(rig.write() == 45 && rig.registry.count == 15)
-    }
-
-    @Test func `pods that terminate as a round ends are not spared`() throws {
-        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
-        rig.write()
-        try rig.apply(slice(0..<25, Text.terminating), slice(0..<0))
-        try rig.list([slice(25..<30, name: "rest")])
-        #expect(rig.write() == 25 && rig.registry.count == 5)
-    }
-
     @Test(arguments: [(-503, true), (429, true), (408, true), (-403, false), (413, false)])
     func `a refusal for load is temporary`(code: Int, isTemporary: Bool) {
         #expect(PodWrite.Refusal(code: code, message: "").isTemporary == isTemporary)
-    }
-
-    @Test func `spared pods stay until their app has half of its former size`() throws {
-        try rig.list([slice(0..<30)])
-        for count in [18, 10] {
-            rig.write()
-            try rig.apply(slice(0..<count))
-        }
-        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 8)
-        try rig.list([slice(0..<10), slice(100..<104, name: "new")])
-        #expect(rig.write(after: 2 * Duration.minute) == 4 && rig.reconciler.sparedCount == 8)
-        try rig.list([slice(0..<10), slice(100..<105, name: "new")])
-        #expect(rig.write() == 9 && rig.registry.count == 15)
-    }
-
-    @Test func `pods that terminate while no node answers are not spared`() throws {
-        try rig.list([slice(0..<25), slice(25..<30, name: "rest")])
-        rig.write()
-        try rig.apply(slice(0..<25, Text.terminating))
-        _ = rig.reconciler.takeWrites(at: 0)
-        try rig.list([slice(25..<30, name: "rest")])
-        #expect(rig.write() == 25 && rig.registry.count == 5)
     }
 
     @Test func `a pod whose update is refused follows its status with the old addresses`() throws {

@@ -8,6 +8,7 @@ struct MassCancelGuard {
 
     /// What a verdict rests on.
     struct Census {
+        let time: Int64
         let listed: [Pod.Key: [EndpointSlice.Member]].Keys
         /// How many of the listed pods the nodes have not let in.
         let refusedCount: Int
@@ -28,13 +29,17 @@ struct MassCancelGuard {
     private var nextSweep = Int64.min
     /// When pods have begun to serve, and so replace those that vanish at about that time.
     private var arrivals: [Pod.Key: Int64] = [:]
+    /// The arrivals of earlier rounds whose departures the next list will show again.
+    private var carriedArrivals: Set<Pod.Key> = []
     /// Hashes of the pods that the importer has taken out of traffic, in two generations.
     private var takenOut: (new: Set<Int>, old: Set<Int>) = ([], [])
     /// False while the list may be of the wrong cluster, so that small numbers count too.
     private var hasJudgedList = false
     /// A mark of each app whose spared pods the last importer may not all have marked.
     private var halfMarked: [String: Pod.Mark] = [:]
-    private(set) var spared: Set<Pod.Key> = []
+    /// Since when pods are spared. Those of the last importer count from the first list, because
+    /// that importer may have stopped in the midst of a mass cancel.
+    private(set) var spared: [Pod.Key: Int64] = [:]
     /// For each app with spared pods, how many pods it had.
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
@@ -50,13 +55,21 @@ struct MassCancelGuard {
         }
     }
 
+    /// `apps`: those with pending departures. Other arrivals replace nothing that vanishes later.
+    mutating func carryArrivals(of apps: Set<String>) {
+        carriedArrivals.formUnion(arrivals.keys.filter { apps.contains($0.app) })
+    }
+
     /// However long a list took, its arrivals and its departures are of one moment.
-    mutating func finishList(at now: Int64) {
-        (arrivals, mayRelease) = (arrivals.mapValues { _ in now }, false)
+    mutating func finishList(_ census: Census) {
+        for key in carriedArrivals.union(arrivals.keys) where census.listed.contains(key) {
+            arrivals[key] = census.time
+        }
+        (carriedArrivals, mayRelease) = ([], false)
     }
 
     mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Int64) {
-        let wasSpared = spared.remove(key) != nil
+        let wasSpared = spared.removeValue(forKey: key) != nil
         recent[key] = nil
         if isArrival { arrivals[key] = now }
         if (wasSpared || isArrival) && formerSizes[key.app] != nil { mayRelease = true }
@@ -89,27 +102,32 @@ struct MassCancelGuard {
 
     /// Pods that are spared already are judged apart, or every later departure would join them.
     mutating func judge(missingFromList missing: [Pod.Key], _ census: Census) -> Verdict {
+        let earlier = exchange(&spared, with: [:])
         var sizes = exchange(&formerSizes, with: [:])
         var (sparedBefore, vanished): ([Pod.Key], [Pod.Key]) = ([], [])
         for key in missing where !hasTakenOut(key) {
             let mark = census.registered[key]?.mark ?? halfMarked[key.app]
             if let mark { sizes[key.app] = max(mark.formerAppSize, sizes[key.app] ?? 0) }
-            if mark != nil || spared.contains(key) {
+            if mark != nil || earlier[key] != nil {
                 sparedBefore.append(key)
             } else {
                 vanished.append(key)
             }
         }
         let least = hasJudgedList ? Self.countMin : 1
-        (spared, halfMarked, hasJudgedList) = ([], [:], true)
-        return spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
-            .merging(judge(vanished: vanished, census, atLeast: least)) { $1 }
+        (halfMarked, hasJudgedList) = ([:], true)
+        let upheld = spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
+        for (key, since) in earlier where spared[key] != nil { spared[key] = since }
+        // The upheld pods count in this verdict, so they come first.
+        let added = judge(vanished: vanished, census, atLeast: least)
+        return upheld.merging(added) { $1 }
     }
 
     mutating func judge(vanished: [Pod.Key], _ census: Census, atLeast least: Int = countMin)
         -> Verdict
     {
-        let count = vanished.count + recent.count
+        let recentlySpared = spared.values.count { $0 >= census.time - Self.window }
+        let count = vanished.count + recent.count + recentlySpared
         guard !vanished.isEmpty, count >= least,
             count > census.listed.count - census.refusedCount
         else { return [:] }
@@ -127,10 +145,10 @@ struct MassCancelGuard {
         let kept = gone.filter { 2 * left[$0.app, default: 0] < sizes[$0.app, default: 0] }
         // A pod that the node lacks is judged anew if a healing brings it back.
         for key in kept where census.registered[key] != nil {
-            spared.insert(key)
+            spared[key] = census.time
             formerSizes[key.app] = max(sizes[key.app, default: 0], formerSizes[key.app] ?? 0)
         }
-        let counts = Self.tally(spared.lazy.map(\.app))
+        let counts = Self.tally(spared.keys.lazy.map(\.app))
         return kept.reduce(into: [:]) { verdict, key in
             verdict[key] = Pod.Mark(
                 sparedCount: counts[key.app, default: 0], formerAppSize: sizes[key.app, default: 0])

@@ -49,6 +49,8 @@ struct Reconciler {
         for (key, departure) in departures where departure.isByEvent && !departure.wasUp {
             cancelGuard?.note(key, isTakenOut: true)
         }
+        carryArrivals()
+        cancelGuard?.forgetArrivals(through: .max)
         (slices, members, changed, departures) = ([:], [:], [], [:])
     }
 
@@ -90,7 +92,8 @@ struct Reconciler {
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
     mutating func finishList(at now: Int64) {
         (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
-        cancelGuard?.finishList(at: now)
+        let census = census(at: now)
+        cancelGuard?.finishList(census)
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -101,8 +104,15 @@ struct Reconciler {
     /// Called when no more events will come. A live pod that left by an event waits for the next
     /// list. The others go now, or an importer whose watches all fail would never cancel.
     mutating func finishWatch() {
+        carryArrivals()
         departures = departures.filter { !($1.wasUp && $1.isByEvent) }
         for key in departures.keys { departures[key]?.due = 0 }
+    }
+
+    /// Called before departures are left to the next list.
+    private mutating func carryArrivals() {
+        let apps = Set(guardedDepartures.lazy.map(\.app))
+        cancelGuard?.carryArrivals(of: apps)
     }
 
     /// Call `note` for each write that a node has answered, and then this again until it gives
@@ -114,21 +124,25 @@ struct Reconciler {
             })
         if !registers.isEmpty { return registers }
         cancelGuard?.forgetCancels(at: now)
-        defer {
-            // A pending departure may be replaced by a pod that came within a grace before it.
-            let earliestDeparture = nextDue.map { $0 - Self.grace } ?? now
-            cancelGuard?.forgetArrivals(through: earliestDeparture - Self.grace)
-        }
+        let writes = settleDepartures(at: now)
+        // A pending departure may be replaced by a pod that came within a grace before it.
+        let earliestDeparture = nextDue.map { $0 - Self.grace } ?? now
+        cancelGuard?.forgetArrivals(through: earliestDeparture - Self.grace)
+        return begin(writes)
+    }
+
+    /// Returns marks for the departures that the guard calls off, and cancels for those now due.
+    private mutating func settleDepartures(at now: Int64) -> [PodWrite] {
         var writes: [PodWrite] = []
         if exchange(&isComparisonDue, with: false) {
             // The arguments read `self`, which the call holds exclusively.
-            let (missing, census) = (guardedDepartures, census)
+            let (missing, census) = (guardedDepartures, census(at: now))
             writes = follow(cancelGuard?.judge(missingFromList: missing, census))
         }
-        guard nextDue ?? .max <= now else { return begin(writes) }
+        guard nextDue ?? .max <= now else { return writes }
         let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
         if !byEvent.isEmpty {
-            let census = census
+            let census = census(at: now)
             writes += follow(cancelGuard?.judge(vanished: byEvent, census))
         }
         let due = departures.filter { $1.due <= now }
@@ -137,7 +151,7 @@ struct Reconciler {
             $1.wasUp && registered[$0] != nil && registered[$0]?.mark == nil
         }
         cancelGuard?.noteCancels(of: Array(counted.keys), at: now)
-        return begin(writes + due.keys.map(PodWrite.cancel))
+        return writes + due.keys.map(PodWrite.cancel)
     }
 
     /// Returns the writes that have to be sent.
@@ -158,9 +172,9 @@ struct Reconciler {
         }
     }
 
-    private var census: MassCancelGuard.Census {
+    private func census(at now: Int64) -> MassCancelGuard.Census {
         .init(
-            listed: members.keys,
+            time: now, listed: members.keys,
             refusedCount: refused.count { members[$0] != nil && registered[$0] == nil },
             registered: registered)
     }
