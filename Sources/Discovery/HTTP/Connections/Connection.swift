@@ -286,12 +286,12 @@ internal import Glibc
 
     func reply(_ head: ReplyHead, _ body: Span<UInt8>) {
         beginReply(head)
-        continueReply(after: loop.replyWriter.send(head, body, to: self))
+        continueOutput(after: loop.replyWriter.send(head, body, to: self))
     }
 
     func reply(_ head: ReplyHead, _ body: SharedBody) {
         beginReply(head)
-        continueReply(after: loop.replyWriter.send(head, body, to: self))
+        continueOutput(after: loop.replyWriter.send(head, body, to: self))
     }
 
     private func beginReply(_ head: ReplyHead) {
@@ -304,10 +304,10 @@ internal import Glibc
 
     private func write(_ bytes: [UInt8], as kind: Output) {
         (state, output) = (.writing, kind)
-        continueReply(after: send(bytes.span))
+        continueOutput(after: send(bytes.span))
     }
 
-    private func continueReply(after sent: Sent) {
+    private func continueOutput(after sent: Sent) {
         switch sent {
         case .all: outputSent()
         case .part:
@@ -328,6 +328,7 @@ internal import Glibc
     }
 
     private func outputSent() {
+        if ownCount > 0 { countOwn() }
         switch output {
         case .reply: replySent()
         case .refusal: linger()
@@ -341,7 +342,6 @@ internal import Glibc
     private func replySent() {
         if replyOptions.closes { return close() }
         state = .reading
-        if ownCount > 0 { countOwn() }
         wake(when: .readable)
         (timeLimit, lastReply) = (.idle, loop.monotonicNanoseconds)
         if !ahead.isEmpty { wakeSoon() }
