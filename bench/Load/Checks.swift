@@ -61,6 +61,10 @@ extension Bench {
             services.serve(seconds: interval / Double(count) / 10)
         }
         services.serve(seconds: interval)
+        func probeCount() throws -> Int {
+            try Gauge.sum(of: "discovery_probes_total", with: "result=", node.admin)
+        }
+        let probesBefore = try probeCount()
         var (shares, runs) = ([Double](), 0)
         for _ in 0..<3 {
             let before = node.cpuNanoseconds()
@@ -72,6 +76,10 @@ extension Bench {
             of: "discovery_check_runs_total", with: "result=\"passed\"", node.admin)
         guard runs >= 2 * count, passed >= runs else {
             throw BenchError("\(runs) runs of \(count) checks in three intervals, \(passed) passed")
+        }
+        let probes = try probeCount() - probesBefore
+        guard options.smoke || probes == 0 else {
+            throw BenchError("\(probes) probes of crash detection were measured with the checks")
         }
         try node.stop()
         return [

@@ -117,12 +117,13 @@ struct Fleet {
             form: "addrs=grpc%3A%2F%2F127.0.0.1%3A\(port)&\(identity)&status=1")
     }
 
-    /// `check`: percent-encoded.
+    /// A permanent instance, which needs no renewals. `check`: percent-encoded.
     func register(port: UInt16, check: String) -> RequestTemplate {
         SDK.post(
             "/discovery/register",
             form: "addrs=http%3A%2F%2F127.0.0.1%3A\(port)&\(identity)&status=1"
-                + "&metadata=%7B%22discovery.check%22%3A%22\(check)%22%7D")
+                + "&metadata=%7B%22discovery.check%22%3A%22\(check)%22"
+                + "%2C%22discovery.lease%22%3A%22permanent%22%7D")
     }
 
     var renew: RequestTemplate { SDK.post("/discovery/renew", form: identity) }
