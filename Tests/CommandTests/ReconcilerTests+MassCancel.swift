@@ -224,21 +224,26 @@ extension ReconcilerTests {
         #expect(rig.write() == 25 && rig.registry.count == 5)
     }
 
-    @Test(arguments: [(2, 8), (61, 0)])
-    func `spared pods count for a minute when the next label is lost`(seconds: Int64, kept: Int)
-        throws
-    {
+    @Test(arguments: [(2, 8), (61, 0)], 0...2)
+    func `spared pods count for a minute when the next label is lost`(
+        _ row: (seconds: Int64, kept: Int), nodeChanges: Int
+    ) throws {
         let others = [service("b", 8), service("c", 12)]
         for texts in [[service("a", 30)] + others, others] {
             try rig.list(texts)
             rig.write()
         }
-        rig.write(after: seconds * Duration.second)
-        try rig.list(others)
-        rig.write()
+        rig.write(after: row.seconds * Duration.second)
+        // The node on the other side of a partition has never had the app a.
+        let sides = [rig.registry, rig.registry.filter { $0.key.app != "a" }]
+        for round in 0...nodeChanges {
+            rig.registry = sides[round % 2]
+            try rig.list(others)
+            rig.write()
+        }
         try rig.apply(service("b", 0), service("c", 11))
         rig.write()
-        #expect(["a", "b", "c"].map(rig.count) == [30, kept, 11])
+        #expect(["b", "c"].map(rig.count) == [row.kept, 11])
     }
 
     @Test(arguments: [1, 20, 30])
@@ -254,13 +259,14 @@ extension ReconcilerTests {
         #expect(rig.write() == 0 && rig.reconciler.sparedCount == 32)
     }
 
-    @Test func `pods that came before an outage replace none that vanish in it`() throws {
-        try rig.list([slice(0..<16)])
+    @Test(arguments: [0, 1])
+    func `pods that came before an outage replace none that vanish in it`(leaving: Int) throws {
+        try rig.list([slice(0..<16 + leaving)])
         rig.write()
-        try rig.apply(slice(16..<30, name: "second"))
+        try rig.apply(slice(100..<114, name: "second"), slice(0..<16))
         rig.write(after: 0)
-        try rig.list([slice(16..<30, name: "second")])
-        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 16)
+        try rig.list([slice(100..<114, name: "second")])
+        #expect(rig.write() == 0 && rig.reconciler.sparedCount == 16 + leaving)
     }
 
     @Test(arguments: [true, false])

@@ -37,9 +37,10 @@ struct MassCancelGuard {
     private var hasJudgedList = false
     /// A mark of each app whose spared pods the last importer may not all have marked.
     private var halfMarked: [String: Pod.Mark] = [:]
-    /// Since when pods are spared. Those of the last importer count from the first list, because
-    /// that importer may have stopped in the midst of a mass cancel.
-    private(set) var spared: [Pod.Key: Int64] = [:]
+    private(set) var spared: Set<Pod.Key> = []
+    /// When pods were spared in the window, at whichever node. The last importer may have stopped
+    /// in the midst of a mass cancel, so its pods count from the first list.
+    private var recentlySpared: [Pod.Key: Int64] = [:]
     /// For each app with spared pods, how many pods it had.
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
@@ -55,9 +56,13 @@ struct MassCancelGuard {
         }
     }
 
-    /// `apps`: those with pending departures. Other arrivals replace nothing that vanishes later.
-    mutating func carryArrivals(of apps: Set<String>) {
-        carriedArrivals.formUnion(arrivals.keys.filter { apps.contains($0.app) })
+    /// Keeps one arrival of its app for each departure that is left to the next list.
+    mutating func carryArrivals(replacing departures: [Pod.Key]) {
+        var unmatched = Self.tally(departures.map(\.app))
+        for key in arrivals.keys where unmatched[key.app, default: 0] > 0 {
+            unmatched[key.app, default: 0] -= 1
+            carriedArrivals.insert(key)
+        }
     }
 
     /// However long a list took, its arrivals and its departures are of one moment.
@@ -69,8 +74,8 @@ struct MassCancelGuard {
     }
 
     mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Int64) {
-        let wasSpared = spared.removeValue(forKey: key) != nil
-        recent[key] = nil
+        let wasSpared = spared.remove(key) != nil
+        (recent[key], recentlySpared[key]) = (nil, nil)
         if isArrival { arrivals[key] = now }
         if (wasSpared || isArrival) && formerSizes[key.app] != nil { mayRelease = true }
     }
@@ -85,9 +90,11 @@ struct MassCancelGuard {
     }
 
     /// Sweeps once a second, so that an event does not cost all recent cancels.
-    mutating func forgetCancels(at now: Int64) {
+    mutating func slideWindow(to now: Int64) {
         guard nextSweep <= now else { return }
-        (recent, nextSweep) = (recent.filter { $1 >= now - Self.window }, now + Duration.second)
+        nextSweep = now + Duration.second
+        recent = recent.filter { $1 >= now - Self.window }
+        recentlySpared = recentlySpared.filter { $1 >= now - Self.window }
     }
 
     mutating func forgetArrivals(through time: Int64) { arrivals = arrivals.filter { $1 > time } }
@@ -102,38 +109,38 @@ struct MassCancelGuard {
 
     /// Pods that are spared already are judged apart, or every later departure would join them.
     mutating func judge(missingFromList missing: [Pod.Key], _ census: Census) -> Verdict {
-        let earlier = exchange(&spared, with: [:])
         var sizes = exchange(&formerSizes, with: [:])
         var (sparedBefore, vanished): ([Pod.Key], [Pod.Key]) = ([], [])
         for key in missing where !hasTakenOut(key) {
             let mark = census.registered[key]?.mark ?? halfMarked[key.app]
             if let mark { sizes[key.app] = max(mark.formerAppSize, sizes[key.app] ?? 0) }
-            if mark != nil || earlier[key] != nil {
+            if mark != nil || spared.contains(key) {
                 sparedBefore.append(key)
             } else {
                 vanished.append(key)
             }
         }
-        let least = hasJudgedList ? Self.countMin : 1
-        (halfMarked, hasJudgedList) = ([:], true)
+        let isFirst = !hasJudgedList
+        (spared, halfMarked, hasJudgedList) = ([], [:], true)
         let upheld = spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
-        for (key, since) in earlier where spared[key] != nil { spared[key] = since }
-        // The upheld pods count in this verdict, so they come first.
-        let added = judge(vanished: vanished, census, atLeast: least)
+        for key in missing where upheld[key] == nil { recentlySpared[key] = nil }
+        for key in upheld.keys where isFirst { recentlySpared[key] = census.time }
+        let added = judge(vanished: vanished, census, atLeast: isFirst ? 1 : Self.countMin)
         return upheld.merging(added) { $1 }
     }
 
     mutating func judge(vanished: [Pod.Key], _ census: Census, atLeast least: Int = countMin)
         -> Verdict
     {
-        let recentlySpared = spared.values.count { $0 >= census.time - Self.window }
-        let count = vanished.count + recent.count + recentlySpared
+        let count = vanished.count + recent.count + recentlySpared.count
         guard !vanished.isEmpty, count >= least,
             count > census.listed.count - census.refusedCount
         else { return [:] }
         let stayed = census.serving.filter { arrivals[$0] == nil }
         let sizes = Self.tally(recent.keys.map(\.app) + (vanished + stayed).map(\.app))
-        return spare(vanished, inAppsUnderHalfOf: sizes, census)
+        let verdict = spare(vanished, inAppsUnderHalfOf: sizes, census)
+        for key in verdict.keys { recentlySpared[key] = census.time }
+        return verdict
     }
 
     /// An app that has at least half of its former size has no part in a mass cancel.
@@ -145,10 +152,10 @@ struct MassCancelGuard {
         let kept = gone.filter { 2 * left[$0.app, default: 0] < sizes[$0.app, default: 0] }
         // A pod that the node lacks is judged anew if a healing brings it back.
         for key in kept where census.registered[key] != nil {
-            spared[key] = census.time
+            spared.insert(key)
             formerSizes[key.app] = max(sizes[key.app, default: 0], formerSizes[key.app] ?? 0)
         }
-        let counts = Self.tally(spared.keys.lazy.map(\.app))
+        let counts = Self.tally(spared.lazy.map(\.app))
         return kept.reduce(into: [:]) { verdict, key in
             verdict[key] = Pod.Mark(
                 sparedCount: counts[key.app, default: 0], formerAppSize: sizes[key.app, default: 0])

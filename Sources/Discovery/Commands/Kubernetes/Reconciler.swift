@@ -49,7 +49,9 @@ struct Reconciler {
         for (key, departure) in departures where departure.isByEvent && !departure.wasUp {
             cancelGuard?.note(key, isTakenOut: true)
         }
-        carryArrivals()
+        let pending = guardedDepartures
+        cancelGuard?.carryArrivals(replacing: pending)
+        // The other arrivals replace nothing that vanishes in an outage.
         cancelGuard?.forgetArrivals(through: .max)
         (slices, members, changed, departures) = ([:], [:], [], [:])
     }
@@ -104,15 +106,10 @@ struct Reconciler {
     /// Called when no more events will come. A live pod that left by an event waits for the next
     /// list. The others go now, or an importer whose watches all fail would never cancel.
     mutating func finishWatch() {
-        carryArrivals()
+        let pending = guardedDeparturesByEvent
+        cancelGuard?.carryArrivals(replacing: pending)
         departures = departures.filter { !($1.wasUp && $1.isByEvent) }
         for key in departures.keys { departures[key]?.due = 0 }
-    }
-
-    /// Called before departures are left to the next list.
-    private mutating func carryArrivals() {
-        let apps = Set(guardedDepartures.lazy.map(\.app))
-        cancelGuard?.carryArrivals(of: apps)
     }
 
     /// Call `note` for each write that a node has answered, and then this again until it gives
@@ -123,7 +120,7 @@ struct Reconciler {
                 members[key].map { .register(key, Pod(merging: $0)) }
             })
         if !registers.isEmpty { return registers }
-        cancelGuard?.forgetCancels(at: now)
+        cancelGuard?.slideWindow(to: now)
         let writes = settleDepartures(at: now)
         // A pending departure may be replaced by a pod that came within a grace before it.
         let earliestDeparture = nextDue.map { $0 - Self.grace } ?? now
@@ -140,7 +137,7 @@ struct Reconciler {
             writes = follow(cancelGuard?.judge(missingFromList: missing, census))
         }
         guard nextDue ?? .max <= now else { return writes }
-        let byEvent = guardedDepartures.filter { departures[$0]?.isByEvent == true }
+        let byEvent = guardedDeparturesByEvent
         if !byEvent.isEmpty {
             let census = census(at: now)
             writes += follow(cancelGuard?.judge(vanished: byEvent, census))
@@ -170,6 +167,10 @@ struct Reconciler {
         departures.compactMap { key, departure in
             departure.wasUp && (registered[key] != nil || upElsewhere.contains(key)) ? key : nil
         }
+    }
+
+    private var guardedDeparturesByEvent: [Pod.Key] {
+        guardedDepartures.filter { departures[$0]?.isByEvent == true }
     }
 
     private func census(at now: Int64) -> MassCancelGuard.Census {
