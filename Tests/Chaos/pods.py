@@ -1,7 +1,8 @@
 """A real importer on a machine that the faults hit, behind a stand-in for the API server.
 
 Each second one pod comes, one stops being ready, and one goes. Those of `STEADY` never change.
-Those of `SPARED` are most of all, and are in no list once the changes have begun.
+Those of `SPARED` are most of all, and are in no list once the changes have begun. Beside the
+importer runs a newcomer: a node without store or peers whose startup protection outlasts the round.
 """
 import contextlib
 import itertools
@@ -10,13 +11,14 @@ import socket
 import subprocess
 from functools import partial
 
-from cast import ENV, NODES, SHARED_MACHINES, ZONES
+from cast import ENV, NODE_PORT, NODES, SHARED_MACHINES, ZONES
 from clock import Clock
 from processes import Launcher, addresses
 from web import Connection, Refused
 
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
+NEWCOMER = f"127.0.0.1:{NODE_PORT}"
 STEADY = {"steady-1", "steady-2", "steady-3"}
 SPARED_APP = "spared-pods"
 SPARED = {f"spared-{number}": True for number in range(12)}
@@ -31,11 +33,18 @@ class Pods:
         with launcher.network.on(MACHINE):
             self.listener = socket.create_server(("127.0.0.1", 0))
         clock.spawn(self.accept)
-        self.importer = self.launch()
+        self.newcomer, self.importer = self.launch_newcomer(), self.launch()
+
+    def launch_newcomer(self) -> subprocess.Popen[bytes]:
+        settings = self.launcher.folder / "newcomer.toml"
+        settings.write_text("enableprotect = true\nregistry.startup_protection_seconds = 3600\n")
+        return self.launcher.start(
+            MACHINE, "newcomer", "serve", "--config", str(settings), "--listen", NEWCOMER,
+            "--zone", ZONES[0], "--env", ENV)
 
     def launch(self) -> subprocess.Popen[bytes]:
         """Each start begins at another node, so that the writes land on both sides of a cut."""
-        nodes = [address for zone in ZONES for address in addresses(zone)]
+        nodes = [address for zone in ZONES for address in addresses(zone)] + [NEWCOMER]
         first = self.steps % len(nodes)
         return self.launcher.start(
             MACHINE, "importer", "kubernetes", "import", "--cluster", "chaos", "--env", ENV,
@@ -43,13 +52,15 @@ class Pods:
             "--api", f"http://127.0.0.1:{self.listener.getsockname()[1]}")
 
     def step(self) -> None:
-        """Called at each moment of the plan. Every ninth kills the importer."""
+        """Called at each moment of the plan. Every ninth kills the importer and the newcomer."""
         if self.importer.poll() is not None:
             raise RuntimeError(f"the importer has ended by itself, with {self.importer.returncode}")
         self.steps += 1
         if self.steps % 9 == 0:
-            self.importer.kill()
-            self.importer = self.launch()
+            for process in (self.importer, self.newcomer):
+                process.kill()
+                process.wait()
+            self.newcomer, self.importer = self.launch_newcomer(), self.launch()
 
     def play(self) -> None:
         self.is_changing = True
@@ -109,6 +120,15 @@ class Pods:
                 listed = self.listed(node)
                 if not all(map(listed.get, STEADY)) or self.listed(node, SPARED_APP) != SPARED:
                     raise RuntimeError(f"{node} lacks a live pod at {self.clock.now():.1f} s")
+
+    def unfilled(self) -> list[str]:
+        """After `unsettled`: the newcomer, if it has other pods than the API server."""
+        with self.launcher.network.on(MACHINE):
+            held = Connection(MACHINE, 1, over_loopback=True).native(
+                "GET", "imported", source="kubernetes/chaos", partial="true")["instances"]
+        pods = {each["hostname"].split(".")[0]: each["status"] == 1
+                for each in held if each["appid"] == APP}
+        return [] if pods == self.readiness() else [f"the newcomer has the pods {pods}"]
 
     def unsettled(self) -> list[str]:
         """Stops the changes. The nodes that have other pods than the API server."""

@@ -123,6 +123,7 @@ class Stage:
         self.wait_for(self.operators.disobedient)
         self.wait_for(self.steering.unsettled)
         self.wait_for(self.pods.unsettled)
+        self.wait_for(self.pods.unfilled)
 
     def step(self, moment: float) -> None:
         self.require_running()

@@ -56,6 +56,31 @@ extension ReconcilerTests {
         #expect(rig.write() == 1 && rig.count(of: "a") == 30 && rig.count(of: "b") == 18)
     }
 
+    @Test func `a backfill cancels only what the guard has let go`() throws {
+        let earlier = ImportRig()
+        try earlier.list([service("unknown", 2)])
+        earlier.write()
+        try spareOneApp()
+        let held = rig.registry.merging(earlier.registry) { $1 }
+        try rig.apply(service("b", 19))
+        #expect(rig.reconciler.backfill(for: held).isEmpty, "a pod in its grace stays")
+        rig.write()
+        let writes = rig.reconciler.backfill(for: held)
+        #expect(writes.map(\.key.app) == ["b"] && writes.allSatisfy { $0.result == nil })
+        #expect(
+            rig.reconciler.backfill(for: [:]).map(\.key.app) == Array(repeating: "b", count: 19))
+    }
+
+    @Test func `a backfill has the status that the node in use has refused`() throws {
+        try rig.list([slice(0..<1)])
+        rig.write()
+        rig.addressesMax = 0
+        try rig.apply(slice(0..<1, Text.terminating))
+        rig.write()
+        #expect(rig.registry.values.map(\.status) == [.up])
+        #expect(rig.reconciler.backfill(for: [:]).map(\.result?.status) == [.waiting])
+    }
+
     @Test func `the first comparison is distrusted, also after a round without lists`() throws {
         try rig.list([service("a", 3)])
         rig.write()

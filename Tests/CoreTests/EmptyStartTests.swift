@@ -85,6 +85,21 @@ import Testing
         #expect(reads() == nothing && code(.changes(env: env)) == 0)
     }
 
+    @Test func `an importer may backfill once the providers have had their turn`() {
+        func codes() -> [Int?] {
+            [false, true].map { isPartial in
+                var query = Query(.catalog(env: env))
+                (query.isOfOwnApps, query.acceptsPartial) = (true, isPartial)
+                return test.take(ask(query))?.code
+            }
+        }
+        _ = test.renew("unknown")
+        test.wait(39 * Duration.second)
+        #expect(codes() == [-500, -500])
+        test.wait(Duration.second)
+        #expect(codes() == [-500, 0] && reads() == refused)
+    }
+
     @Test func `what clients have learnt from this node is no sign`() {
         _ = test.register("h1", metadata: [(ExternalIDs.idsKey, "ttl")])
         let full = test.latest()

@@ -214,6 +214,19 @@ extension SideBySideTests {
             stop(importer)
         }
 
+        @Test func `a cut-off node follows the pods before its protection ends`() throws {
+            let protection = "enableprotect = true\nregistry.startup_protection_seconds = 3600\n"
+            let (node, cutOff) = (try NodeProcess(), try NodeProcess(protection))
+            let both = "127.0.0.1:\(node.port),127.0.0.1:\(cutOff.port)"
+            let importer = try start(node, "--server", both)
+            try #require(try eventually(within: 30) { try cutOff.count(of: "register") == 3 })
+            api.delete("two")
+            #expect(try eventually(within: 30) { try cutOff.count(of: "cancel") >= 1 })
+            #expect(try node.lists("a", "b"))
+            #expect(try cutOff.get("/discovery/fetch?env=dev&appid=demo.app&status=1").code == -500)
+            stop(importer)
+        }
+
         @Test func `nodes that come back empty get the living pods again`() throws {
             let port = try ReservedPort()
             let first = try NodeProcess(flags: ["--listen", port.address])

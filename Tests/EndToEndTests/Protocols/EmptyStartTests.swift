@@ -77,6 +77,14 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `an importer's read does not explain a Eureka client's call for a delta`() throws
+        {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.register("h1").code == 0)
+            #expect(try node.get("/discovery/imported?env=dev&source=east").code == 0)
+            #expect(try node.get("/eureka/apps/delta").status == 503)
+        }
+
         @Test func `the clients of a new node are never refused`() throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try node.eureka("e").status == 204 && node.get("/eureka/apps").status == 200)

@@ -15,7 +15,7 @@ struct ImportedPods: Sendable {
     let source: String
 
     /// A node answers a write when its peers have it, so many are under way.
-    private static let writesAtOnce = 32
+    static let writesAtOnce = 32
     private static let callSeconds = 5
 
     /// The same instances at one node, without failover.
@@ -23,10 +23,12 @@ struct ImportedPods: Sendable {
         ImportedPods(registry: try RegistryConnection([node]), env: env, source: source)
     }
 
-    /// Nil while no node gives lists, as after an empty start.
-    func read() throws(CommandFailure) -> [Pod.Key: Pod]? {
-        guard let items = try get([], seconds: 30)?["instances"].items else { return nil }
-        let pods = items.lazy.map {
+    /// Nil while no node gives lists, as after an empty start. `partial`: such a node gives what it
+    /// has so far.
+    func read(partial: Bool = false) throws(CommandFailure) -> [Pod.Key: Pod]? {
+        let seconds = partial ? Self.callSeconds : 30
+        guard let data = try get([("partial", "\(partial)")], seconds: seconds) else { return nil }
+        let pods = data["instances"].items.lazy.map {
             (
                 Pod.Key(
                     app: $0["appid"].text, zone: $0["zone"].text, hostname: $0["hostname"].text),
@@ -37,8 +39,8 @@ struct ImportedPods: Sendable {
     }
 
     /// Nil as for `read`.
-    func digest() throws(CommandFailure) -> UInt64? {
-        try get([("digest_only", "true")], seconds: Self.callSeconds)
+    func digest(partial: Bool = false) throws(CommandFailure) -> UInt64? {
+        try get([("digest_only", "true"), ("partial", "\(partial)")], seconds: Self.callSeconds)
             .flatMap { UInt64($0["digest"].text, radix: 16) }
     }
 

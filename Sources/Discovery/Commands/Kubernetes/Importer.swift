@@ -5,8 +5,8 @@ import Glibc
 
 /// Keeps the registry in step with Kubernetes, in rounds: read the registry, list, then watch.
 ///
-/// Every failure ends the round. So each write follows from a complete, fresh list or an event,
-/// and an importer that is cut off neither removes a live pod nor brings back a dead one.
+/// Every failure but a backfill's ends the round. So each write follows from a complete, fresh list
+/// or an event, and an importer that is cut off neither removes a live pod nor revives a dead one.
 struct Importer {
     let api: KubernetesAPI
     let pods: ImportedPods
@@ -22,6 +22,7 @@ struct Importer {
     private static let releaseDelay = 10 * Duration.second
     /// How often the node's digest is compared, which finds lost writes and a healed partition.
     private static let checkInterval = 2 * Duration.second
+    private static let backfillTime = 750 * Duration.millisecond
 
     private var now: Int64 { Int64(clamping: Clocks.monotonic) }
 
@@ -56,7 +57,7 @@ struct Importer {
             if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
             if end <= turn { return }
             if nextCheck <= turn {
-                if let node = lag.takeLagging() { pods.registry.prefer(node) }
+                if let lagging = lag.takeLagging() { serve(lagging) }
                 // A node that begins to give lists ends the round too, so that they are compared.
                 let expected = reconciler.knowsRegistry ? reconciler.digest : nil
                 guard try pods.digest() == expected else { return }
@@ -70,6 +71,36 @@ struct Importer {
                 reconciler.finishWatch()
                 _ = try write(heard: heard)
                 throw error
+            }
+        }
+    }
+
+    /// A node that gives lists gets the next round. One that does not yet must have the pods before
+    /// its consumers ask, but knows too little for the guard to judge by, so it is only backfilled.
+    private mutating func serve(_ lagging: LagWatch.Lagging) {
+        do {
+            if try lagging.pods.digest() == nil {
+                try backfill(lagging)
+            } else {
+                pods.registry.prefer(lagging.node)
+            }
+        } catch {
+            log.reportOnce("\(error)")
+        }
+    }
+
+    /// Events wait meanwhile, so that no write here is later than a newer one elsewhere. What does
+    /// not fit into `backfillTime` follows when the node is next found lagging.
+    private mutating func backfill(_ lagging: LagWatch.Lagging) throws(CommandFailure) {
+        guard let held = try lagging.pods.read(partial: true) else { return }
+        var writes = reconciler.backfill(for: held)[...]
+        let end = now + Self.backfillTime
+        while !writes.isEmpty, now < end {
+            let batch = Array(writes.prefix(ImportedPods.writesAtOnce))
+            writes.removeFirst(batch.count)
+            try lagging.pods.write(batch) { write, refusal in
+                guard let refusal else { return }
+                log.reportOnce("\(write.key.app): \(refusal.failure) (at \(lagging.node))")
             }
         }
     }

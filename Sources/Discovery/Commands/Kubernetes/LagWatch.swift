@@ -7,10 +7,13 @@ internal import Synchronization
 /// node in use, and keeps calls away from nodes that fail. Each node has a thread, so one that
 /// hangs delays nothing.
 final class LagWatch: Sendable {
+    /// A node, and the pods there without failover.
+    typealias Lagging = (node: Endpoint, pods: ImportedPods)
+
     private struct State {
         var expected: UInt64?
         /// The longest waiting first.
-        var lagging: [Endpoint] = []
+        var lagging: [Lagging] = []
     }
 
     private static let intervalSeconds: UInt32 = 2
@@ -27,7 +30,7 @@ final class LagWatch: Sendable {
 
     func expect(_ digest: UInt64) { state.withLock { $0.expected = digest } }
 
-    func takeLagging() -> Endpoint? {
+    func takeLagging() -> Lagging? {
         state.withLock { $0.lagging.isEmpty ? nil : $0.lagging.removeFirst() }
     }
 
@@ -37,14 +40,14 @@ final class LagWatch: Sendable {
         while true {
             sleep(Self.intervalSeconds)
             var (digest, hasFailed) = (UInt64?.none, false)
-            do { digest = try pods.digest() } catch { hasFailed = true }
+            do { digest = try pods.digest(partial: true) } catch { hasFailed = true }
             shared.setAvoided(hasFailed, node)
             state.withLock { state in
                 let last = exchange(&wrong, with: digest == state.expected ? nil : digest)
                 if wrong == nil || wrong != last {
-                    state.lagging.removeAll { $0 == node }
-                } else if !state.lagging.contains(node) {
-                    state.lagging.append(node)
+                    state.lagging.removeAll { $0.node == node }
+                } else if !state.lagging.contains(where: { $0.node == node }) {
+                    state.lagging.append((node, pods))
                 }
             }
         }

@@ -163,7 +163,7 @@ struct MassCancelGuard {
     }
 
     /// A node at which such a pod is up has missed a write: the pod has not vanished.
-    private func hasTakenOut(_ key: Pod.Key) -> Bool {
+    func hasTakenOut(_ key: Pod.Key) -> Bool {
         takenOut.new.contains(key.hashValue) || takenOut.old.contains(key.hashValue)
     }
 

@@ -128,6 +128,20 @@ struct Reconciler {
         return begin(writes)
     }
 
+    /// Brings another node, which has `held`, to the listed pods of the node in use. A pod that the
+    /// guard has not let go is never cancelled.
+    func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
+        let registers: [PodWrite] = members.compactMap { key, all in
+            guard var pod = registered[key] else { return nil }
+            if refused.contains(key) { pod = pod.withStatus(of: Pod(merging: all)) }
+            return pod == held[key] ? nil : .register(key, pod)
+        }
+        let gone = held.keys.filter {
+            members[$0] == nil && registered[$0] == nil && (cancelGuard?.hasTakenOut($0) ?? true)
+        }
+        return registers + gone.map(PodWrite.cancel)
+    }
+
     /// Returns marks for the departures that the guard calls off, and cancels for those now due.
     private mutating func settleDepartures(at now: Int64) -> [PodWrite] {
         var writes: [PodWrite] = []

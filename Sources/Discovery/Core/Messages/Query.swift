@@ -85,6 +85,8 @@ package struct Query: Sendable {
     package var needsAllInstances: Bool
     /// Under ACLs the catalog has only the apps that the caller may write.
     package var isOfOwnApps = false
+    /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
+    package var acceptsPartial = false
 
     package init(_ scope: Scope, wait: Wait? = nil, needsAllInstances: Bool = false) {
         self.scope = scope

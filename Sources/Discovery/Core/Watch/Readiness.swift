@@ -7,8 +7,9 @@
 struct Readiness {
     /// Providers renew every 30 s, so each has had two chances to register again.
     private static let emptyStartLength = Duration.minute
+    private static let backfillLead = 20 * Duration.second
 
-    /// Until when all reads are refused after the start; nil once that is over.
+    /// Until when consumers' reads are refused after the start; nil once that is over.
     private(set) var protectedUntil: Instant?
     /// Whether the store had nearly everything that the node held before its start.
     private(set) var hasRestoredAll = false
@@ -47,6 +48,11 @@ struct Readiness {
 
     @inline(__always)
     func withholdsEmpty(at now: Instant) -> Bool { now < withholdsEmptyUntil }
+
+    /// Without protection the first pod would open the catalog to consumers, so providers go first.
+    func wantsBackfill(at now: Instant) -> Bool {
+        isProtected || !withholdsEmpty(at: now.addingSaturated(Self.backfillLead))
+    }
 
     /// Whether a client may hear that its list has become empty.
     @inline(__always)

@@ -39,6 +39,17 @@ extension Watches {
         return nil
     }
 
+    /// The caller is no consumer, so its read tells `Readiness` nothing about their catalogs.
+    mutating func readOwnCatalog(
+        of env: [UInt8], partial: Bool, _ registry: Registry, at now: Instant
+    ) -> Outcome {
+        let index = catalogs.ensure(env)
+        defer { catalogs.tidy(index) }
+        let isReady = !readiness.isProtected && !isWithheld(index, from: 0, registry, at: now)
+        guard isReady || (partial && readiness.wantsBackfill(at: now)) else { return .notReady }
+        return catalog(index, registry, at: now)
+    }
+
     /// If the changes do not lead to the node's catalog, the client takes that instead. After an
     /// empty start it would lose each app that has not registered again.
     mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {

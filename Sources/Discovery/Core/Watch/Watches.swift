@@ -170,6 +170,8 @@ struct Watches {
                 return fetch(apps, filter, batch, &registry, at: step.now)
             }
             return poll(id, apps, filter, wait, batch, &registry, in: &step)
+        case .catalog(let env, _) where query.isOfOwnApps:
+            return readOwnCatalog(of: env, partial: query.acceptsPartial, registry, at: step.now)
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query.wait, registry, in: &step)
         case .changes(let env): return readChanges(of: env, registry, at: step.now)

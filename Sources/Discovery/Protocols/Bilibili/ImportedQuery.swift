@@ -23,6 +23,7 @@ struct ImportedQuery: ResponseEncoder {
             // Any team can put this source on its own instances.
             var read = Query(.catalog(env: env))
             read.isOfOwnApps = true
+            read.acceptsPartial = parameters.text("partial") == "true"
             return .operation(.query(read), AnyEncoder(query))
         }
         route.refusesUnknownToken = true
