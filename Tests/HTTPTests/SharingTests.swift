@@ -28,7 +28,8 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             newcomer.close()
         }
         #expect(own.sendAndReceive(get)?.status == 200)
-        #expect(greedy.count { $0.isReadable(within: 0) } >= 13, "they were closed")
+        // A process that another test spawns holds the closed sockets until its exec.
+        #expect(eventually { greedy.count { $0.isReadable(within: 0) } >= 13 }, "they were closed")
     }
 
     @Test func `who holds requests on all connections locks nobody out`() throws {
