@@ -56,7 +56,7 @@ final class TestServer: Sendable {
         let socket = TestSocket(
             port: port ?? self.port, ipv6: ipv6, receiveBufferBytes: receiveBufferBytes,
             source: source)
-        if isSecure { precondition(socket.startTLS(), "no TLS") }
+        if isSecure { precondition(socket.startTLS(), "no TLS, errno \(errno)") }
         return socket
     }
 

@@ -71,7 +71,17 @@ import Glibc
             unsafe tls = SSL_new(context)
             unsafe SSL_set_fd(tls, descriptor)
         }
-        return unsafe SSL_connect(tls) == 1
+        return Self.restarting { Int(unsafe SSL_connect(tls)) } == 1
+    }
+
+    /// The kernel restarts no call on a socket with a time-out, not even after the SIGCHLD of
+    /// another test's process.
+    private static func restarting(_ call: () -> Int) -> Int {
+        while true {
+            errno = 0
+            let result = call()
+            if result >= 0 || errno != EINTR { return result }
+        }
     }
 
     /// Shakes hands with these protocols in ALPN. Returns the server's choice, "" if it has made
@@ -131,12 +141,15 @@ import Glibc
     package func send(_ bytes: [UInt8]) -> Bool {
         var sent = 0
         while sent < bytes.count {
-            let count = unsafe bytes[sent...].withUnsafeBytes {
-                if let tls = unsafe tls {
-                    return Int(unsafe SSL_write(tls, $0.baseAddress, Int32($0.count)))
+            let count = Self.restarting {
+                unsafe bytes[sent...].withUnsafeBytes {
+                    if let tls = unsafe tls {
+                        return Int(unsafe SSL_write(tls, $0.baseAddress, Int32($0.count)))
+                    }
+                    return unsafe Glibc.send(
+                        descriptor, $0.baseAddress, $0.count,
+                        Int32(truncatingIfNeeded: MSG_NOSIGNAL))
                 }
-                return unsafe Glibc.send(
-                    descriptor, $0.baseAddress, $0.count, Int32(truncatingIfNeeded: MSG_NOSIGNAL))
             }
             if count <= 0 { return false }
             sent += count
@@ -152,11 +165,13 @@ import Glibc
     {
         guard isReadable(within: milliseconds) else { return nil }
         var bytes = [UInt8](repeating: 0, count: count)
-        let received = unsafe bytes.withUnsafeMutableBytes {
-            if let tls = unsafe tls {
-                return Int(unsafe SSL_read(tls, $0.baseAddress, Int32($0.count)))
+        let received = Self.restarting {
+            unsafe bytes.withUnsafeMutableBytes {
+                if let tls = unsafe tls {
+                    return Int(unsafe SSL_read(tls, $0.baseAddress, Int32($0.count)))
+                }
+                return unsafe recv(descriptor, $0.baseAddress, $0.count, 0)
             }
-            return unsafe recv(descriptor, $0.baseAddress, $0.count, 0)
         }
         return received > 0 ? Array(bytes.prefix(received)) : nil
     }
