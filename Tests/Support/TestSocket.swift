@@ -76,7 +76,7 @@ import Glibc
 
     /// The kernel restarts no call on a socket with a time-out, not even after the SIGCHLD of
     /// another test's process.
-    private static func restarting(_ call: () -> Int) -> Int {
+    package static func restarting(_ call: () -> Int) -> Int {
         while true {
             errno = 0
             let result = call()

@@ -28,7 +28,7 @@ import TestSupport
     /// The next message; empty if none comes within ten seconds.
     func receive() -> String {
         var bytes = [UInt8](repeating: 0, count: 4096)
-        let count = unsafe recv(descriptor, &bytes, bytes.count, 0)
+        let count = TestSocket.restarting { unsafe recv(descriptor, &bytes, bytes.count, 0) }
         return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
     }
 }
