@@ -28,6 +28,8 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             newcomer.close()
         }
         #expect(own.sendAndReceive(get)?.status == 200)
+        let counts = server.statistics { _ in true }
+        #expect(counts.connectionsGivenUp + counts.connectionsRefused >= 13, "not by a time-out")
         // A process that another test spawns holds the closed sockets until its exec.
         #expect(eventually { greedy.count { $0.isReadable(within: 0) } >= 13 }, "they were closed")
     }
