@@ -1,9 +1,9 @@
 """What the tests with foreign programs share. `run.sh` gives them a network of their own."""
 import http.server
+import itertools
 import json
 import os
 import shutil
-import socket
 import socketserver
 import subprocess
 import threading
@@ -25,6 +25,7 @@ DISCOVERY = os.environ["DISCOVERY_PROGRAM"]
 # This process's address on the bridge that all hosts are attached to.
 GATEWAY = "10.77.0.1"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+PORTS = itertools.count(23000)
 
 
 def eventually(condition, seconds=10):
@@ -44,9 +45,8 @@ def eventually(condition, seconds=10):
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """Each run has its own network, where Linux gives no socket a port below 32768 unasked."""
+    return next(PORTS)
 
 
 def get(url, headers=None):

@@ -2,9 +2,11 @@ import Glibc
 
 /// Sockets on loopback as bare descriptors, for the tests' own servers and for `TestSocket`.
 package enum LoopbackSocket {
-    /// Binds to a port that is free, and returns it.
-    package static func bind(_ descriptor: Int32, host: String = "127.0.0.1") throws -> UInt16 {
-        var address = Self.address(host, port: 0)
+    /// Returns the bound port. With 0 the system chooses a free one.
+    package static func bind(_ descriptor: Int32, host: String = "127.0.0.1", port: UInt16 = 0)
+        throws -> UInt16
+    {
+        var address = Self.address(host, port: port)
         var size = socklen_t(MemoryLayout<sockaddr_in>.size)
         let status = unsafe withUnsafeMutableBytes(of: &address) { bytes in
             guard let pointer = unsafe bytes.assumingMemoryBound(to: sockaddr.self).baseAddress,

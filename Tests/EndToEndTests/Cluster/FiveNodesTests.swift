@@ -89,15 +89,18 @@ extension SideBySideTests {
         @Test func `what listens everywhere advertises an address`() throws {
             let group = try NodeGroup(["sh001", "sh001"], starts: false)
             let seats = group.seats
-            let listening = try NodeGroup(seats, starts: false) { seat in
-                NodeGroup.settings(of: seat, among: seats)
+            let client = TestSocket()
+            #expect(throws: Failure.self, "the port is reserved at every address") {
+                try LoopbackSocket.bind(
+                    client.descriptor, host: "127.0.0.2", port: seats[0].port.number)
             }
             let node = try NodeProcess(
                 NodeGroup.settings(of: seats[0], among: seats),
                 flags: ["--listen", "0.0.0.0:\(seats[0].port.number)"], identity: [],
                 waits: false)
             defer { _ = node.stop(SIGKILL) }
-            let other = try listening.start(1)
+            let other = try group.start(1)
+            try node.waitUntilListening()
             let names = ["node1", "node2"]
             #expect(try eventually { try other.hostnames("infra.discovery") == names })
             let text = try other.get(NodeProcess.fetch("infra.discovery")).text
