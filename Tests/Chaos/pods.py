@@ -19,7 +19,7 @@ from web import Connection, Refused
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
 NEWCOMER = f"127.0.0.1:{NODE_PORT}"
-STEADY = {"steady-1", "steady-2", "steady-3"}
+STEADY = {"steady-1", "steady-2", "steady-3", "steady-4"}
 SPARED_APP = "spared-pods"
 SPARED = {f"spared-{number}": True for number in range(12)}
 # Of each so many seconds, the API server fails in the last three.
@@ -52,15 +52,18 @@ class Pods:
             "--api", f"http://127.0.0.1:{self.listener.getsockname()[1]}")
 
     def step(self) -> None:
-        """Called at each moment of the plan. Every ninth kills the importer and the newcomer."""
+        """Called at each moment of the plan. The newcomer outlives every other importer."""
         if self.importer.poll() is not None:
             raise RuntimeError(f"the importer has ended by itself, with {self.importer.returncode}")
         self.steps += 1
+        if self.steps % 18 == 9:
+            self.newcomer.kill()
+            self.newcomer.wait()
+            self.newcomer = self.launch_newcomer()
         if self.steps % 9 == 0:
-            for process in (self.importer, self.newcomer):
-                process.kill()
-                process.wait()
-            self.newcomer, self.importer = self.launch_newcomer(), self.launch()
+            self.importer.kill()
+            self.importer.wait()
+            self.importer = self.launch()
 
     def play(self) -> None:
         self.is_changing = True

@@ -4,7 +4,7 @@ import Testing
 
 extension NodeProcess {
     /// Whether just these pods and hosts come to take traffic.
-    fileprivate func lists(_ names: String...) throws -> Bool {
+    func lists(_ names: String...) throws -> Bool {
         try eventually(within: 30) {
             try upHosts.map { String($0.prefix { $0 != "." }) }.sorted() == names
         }
@@ -14,7 +14,7 @@ extension NodeProcess {
         try get("/discovery/fetch?env=dev&appid=demo.app&status=1").text.ranges(of: text).count
     }
 
-    fileprivate func count(of route: String) throws -> Int {
+    func count(of route: String) throws -> Int {
         try metrics().samples.filter {
             $0.name == "discovery_requests_total" && $0.labels["route"] == route
         }
@@ -38,7 +38,7 @@ extension SideBySideTests {
     @Suite(.serialized) struct KubernetesImportTests {
         private static let command = ["kubernetes", "import", "--env", "dev", "--cluster", "east"]
 
-        private let api: APIServer
+        let api: APIServer
         private let folder: TemporaryFolder
 
         init() throws {
@@ -48,9 +48,9 @@ extension SideBySideTests {
             api.put("two", pods("c"))
         }
 
-        private func pods(_ names: String...) -> [String] { names.map { SliceText.pod($0) } }
+        func pods(_ names: String...) -> [String] { names.map { SliceText.pod($0) } }
 
-        private func start(_ node: NodeProcess, _ more: String..., token: String = "") throws
+        func start(_ node: NodeProcess, _ more: String..., token: String = "") throws
             -> ChildProcess
         {
             let flags = [
@@ -61,7 +61,7 @@ extension SideBySideTests {
             return try ClientCommandTests.start(Self.command + flags + more, node, token: token)
         }
 
-        private func stop(_ importer: ChildProcess) {
+        func stop(_ importer: ChildProcess) {
             importer.send(SIGTERM)
             #expect(importer.waitForEnd(within: 10) != .none)
         }
@@ -211,19 +211,6 @@ extension SideBySideTests {
             for node in nodes { #expect(try node.lists("a", "b", "c")) }
             api.put("two", pods("d"))
             for node in nodes { #expect(try node.lists("a", "b", "d")) }
-            stop(importer)
-        }
-
-        @Test func `a cut-off node follows the pods before its protection ends`() throws {
-            let protection = "enableprotect = true\nregistry.startup_protection_seconds = 3600\n"
-            let (node, cutOff) = (try NodeProcess(), try NodeProcess(protection))
-            let both = "127.0.0.1:\(node.port),127.0.0.1:\(cutOff.port)"
-            let importer = try start(node, "--server", both)
-            try #require(try eventually(within: 30) { try cutOff.count(of: "register") == 3 })
-            api.delete("two")
-            #expect(try eventually(within: 30) { try cutOff.count(of: "cancel") >= 1 })
-            #expect(try node.lists("a", "b"))
-            #expect(try cutOff.get("/discovery/fetch?env=dev&appid=demo.app&status=1").code == -500)
             stop(importer)
         }
 

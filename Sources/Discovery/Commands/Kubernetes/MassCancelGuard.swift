@@ -18,6 +18,9 @@ struct MassCancelGuard {
         var serving: [Pod.Key] { listed.filter { registered[$0]?.status == .up } }
     }
 
+    /// The pods that an earlier importer has left. The first node in use may have none of them.
+    private enum Inheritance { case unseen, found, judged }
+
     /// Fewer may go in any case, or the only Service could not be deleted.
     private static let countMin = 10
     /// Labels are lost one Service after the other.
@@ -33,22 +36,26 @@ struct MassCancelGuard {
     private var carriedArrivals: Set<Pod.Key> = []
     /// Hashes of the pods that the importer has taken out of traffic, in two generations.
     private var takenOut: (new: Set<Int>, old: Set<Int>) = ([], [])
-    /// False while the list may be of the wrong cluster, so that small numbers count too.
-    private var hasJudgedList = false
+    /// While `found`, the list may be of the wrong cluster, so that small numbers count too.
+    private var inheritance = Inheritance.unseen
     /// A mark of each app whose spared pods the last importer may not all have marked.
     private var halfMarked: [String: Pod.Mark] = [:]
     private(set) var spared: Set<Pod.Key> = []
     /// When pods were spared in the window, at whichever node. The last importer may have stopped
-    /// in the midst of a mass cancel, so its pods count from the first list.
+    /// in the midst of a mass cancel, so its pods count from when they are found.
     private var recentlySpared: [Pod.Key: Int64] = [:]
     /// For each app with spared pods, how many pods it had.
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
     private(set) var mayRelease = false
 
-    /// `held`: what the node has before any write of this round.
-    mutating func beginRound(from held: [Pod.Key: Pod]) {
-        guard !hasJudgedList else { return }
+    /// `held`: what the node has before any write of this round. `isKnown`: whether the importer
+    /// has reason to expect a pod there.
+    mutating func beginRound(from held: [Pod.Key: Pod], isKnown: (Pod.Key) -> Bool) {
+        guard inheritance != .judged,
+            held.keys.contains(where: { !isKnown($0) && !hasTakenOut($0) })
+        else { return }
+        inheritance = .found
         let marks = held.compactMapValues(\.mark)
         let counts = Self.tally(marks.keys.map(\.app))
         for (key, mark) in marks where mark.sparedCount > counts[key.app, default: 0] {
@@ -120,8 +127,10 @@ struct MassCancelGuard {
                 vanished.append(key)
             }
         }
-        let isFirst = !hasJudgedList
-        (spared, halfMarked, hasJudgedList) = ([], [:], true)
+        let isFirst = inheritance == .found
+        // Pods that were spared here would look inherited after a round at a node that lacks them.
+        if isFirst || !spared.isEmpty { inheritance = .judged }
+        (spared, halfMarked) = ([], [:])
         let upheld = spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
         for key in missing where upheld[key] == nil { recentlySpared[key] = nil }
         for key in upheld.keys where isFirst { recentlySpared[key] = census.time }

@@ -61,7 +61,9 @@ struct Reconciler {
     mutating func beginRound(from held: [Pod.Key: Pod]?) {
         knowsRegistry = held != nil
         guard let held else { return disputed.formUnion(registered.keys) }
-        cancelGuard?.beginRound(from: held)
+        cancelGuard?.beginRound(from: held) { [registered, disputed] in
+            registered[$0] != nil || disputed.contains($0)
+        }
         for key in [registered.keys, held.keys].joined()
         where hasListed && registered[key] != held[key] {
             disputed.insert(key)
@@ -96,6 +98,8 @@ struct Reconciler {
         (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
         let census = census(at: now)
         cancelGuard?.finishList(census)
+        let strays = disputed.filter { isStray($0) && !upElsewhere.contains($0) }
+        disputed.subtract(strays.subtracting(expendable(strays)))
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -128,18 +132,34 @@ struct Reconciler {
         return begin(writes)
     }
 
-    /// Brings another node, which has `held`, to the listed pods of the node in use. A pod that the
-    /// guard has not let go is never cancelled.
+    /// Brings another node, which has `held`, to the listed pods of the node in use.
     func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
         let registers: [PodWrite] = members.compactMap { key, all in
             guard var pod = registered[key] else { return nil }
             if refused.contains(key) { pod = pod.withStatus(of: Pod(merging: all)) }
             return pod == held[key] ? nil : .register(key, pod)
         }
-        let gone = held.keys.filter {
-            members[$0] == nil && registered[$0] == nil && (cancelGuard?.hasTakenOut($0) ?? true)
+        let strays = Set(held.keys.filter(isStray))
+        var gone = strays.filter { cancelGuard?.hasTakenOut($0) ?? true }
+        if knowsRegistry {
+            gone.formUnion(expendable(strays.subtracting(gone)).filter { held[$0]?.mark == nil })
         }
         return registers + gone.map(PodWrite.cancel)
+    }
+
+    /// A stray is in no slice and not at the node in use, so the guard has no count to judge it by.
+    private func isStray(_ key: Pod.Key) -> Bool { members[key] == nil && registered[key] == nil }
+
+    /// The strays whose app has at least as many ready pods. The others are left to a round at a
+    /// node that has them.
+    private func expendable(_ strays: Set<Pod.Key>) -> Set<Pod.Key> {
+        if strays.isEmpty { return [] }
+        var surplus: [String: Int] = [:]
+        for (key, all) in members where all.contains(where: \.isUp) {
+            surplus[key.app, default: 0] += 1
+        }
+        for key in strays { surplus[key.app, default: 0] -= 1 }
+        return strays.filter { surplus[$0.app, default: 0] >= 0 }
     }
 
     /// Returns marks for the departures that the guard calls off, and cancels for those now due.
