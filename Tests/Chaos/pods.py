@@ -19,6 +19,7 @@ from web import Connection, Refused
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
 NEWCOMER = f"127.0.0.1:{NODE_PORT}"
+# With these, seven pods are ready: as many as a backfill may find dead, so it cancels them all.
 STEADY = {"steady-1", "steady-2", "steady-3", "steady-4"}
 SPARED_APP = "spared-pods"
 SPARED = {f"spared-{number}": True for number in range(12)}
@@ -52,7 +53,7 @@ class Pods:
             "--api", f"http://127.0.0.1:{self.listener.getsockname()[1]}")
 
     def step(self) -> None:
-        """Called at each moment of the plan. The newcomer outlives every other importer."""
+        """Called at each moment of the plan. The newcomer outlives every second importer."""
         if self.importer.poll() is not None:
             raise RuntimeError(f"the importer has ended by itself, with {self.importer.returncode}")
         self.steps += 1

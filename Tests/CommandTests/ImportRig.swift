@@ -42,5 +42,9 @@ final class ImportRig {
         return writes.isEmpty ? 0 : writes.count { $0.result?.mark == nil } + write(after: 0)
     }
 
+    func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
+        reconciler.backfill(for: held, at: now)
+    }
+
     func count(of app: String) -> Int { registry.keys.count { $0.app == app } }
 }

@@ -63,12 +63,12 @@ extension ReconcilerTests {
         try spareOneApp()
         let held = rig.registry.merging(earlier.registry) { $1 }
         try rig.apply(service("b", 19))
-        #expect(rig.reconciler.backfill(for: held).isEmpty, "a pod in its grace stays")
+        #expect(rig.backfill(for: held).isEmpty, "a pod in its grace stays")
         rig.write()
-        let writes = rig.reconciler.backfill(for: held)
+        let writes = rig.backfill(for: held)
         #expect(writes.map(\.key.app) == ["b"] && writes.allSatisfy { $0.result == nil })
         #expect(
-            rig.reconciler.backfill(for: [:]).map(\.key.app) == Array(repeating: "b", count: 19))
+            rig.backfill(for: [:]).map(\.key.app) == Array(repeating: "b", count: 19))
     }
 
     @Test func `a backfill has the status that the node in use has refused`() throws {
@@ -78,7 +78,7 @@ extension ReconcilerTests {
         try rig.apply(slice(0..<1, Text.terminating))
         rig.write()
         #expect(rig.registry.values.map(\.status) == [.up])
-        #expect(rig.reconciler.backfill(for: [:]).map(\.result?.status) == [.waiting])
+        #expect(rig.backfill(for: [:]).map(\.result?.status) == [.waiting])
     }
 
     @Test func `the first comparison is distrusted, also after a round without lists`() throws {

@@ -6,12 +6,14 @@ import Testing
 
 /// Unlisted pods that the node in use lacks, and another node may have.
 extension ReconcilerTests {
-    @Test func `a start at an empty node does not lower the guard at the next node`() throws {
+    @Test(arguments: [true, false])
+    func `an empty node does not lower the guard at the next node`(hasListFailed: Bool) throws {
         try rig.list([service("a", 5)])
         rig.write()
         let otherSide = exchange(&rig.registry, with: [:])
         rig.reconciler = Reconciler(allowsMassCancel: false)
         for _ in 0..<2 {
+            if hasListFailed { rig.reconciler.beginRound(from: otherSide) }
             try rig.list([service("b", 1)])
             rig.write()
         }
@@ -21,24 +23,64 @@ extension ReconcilerTests {
         #expect(rig.count(of: "a") == 5 && rig.reconciler.sparedCount == 5)
     }
 
-    @Test(arguments: [(0, 0), (14, 0), (15, 15), (29, 1)])
-    func `pods with unanswered registers are cancelled only if half of their app is left`(
-        left: Int, cancels: Int
-    ) throws {
-        try rig.list([slice(0..<30)])
-        _ = rig.reconciler.takeWrites(at: 0)
-        try rig.list([slice(0..<left)])
-        #expect(rig.write() == left + cancels)
+    /// Returns what the node has that took these writes without answering.
+    private func writeUnanswered() -> [Pod.Key: Pod] {
+        rig.reconciler.takeWrites(at: 0).reduce(into: [:]) { $0[$1.key] = $1.result }
     }
 
-    @Test(arguments: [true, false])
-    func `unanswered registers do not pile up`(nodeGivesLists: Bool) throws {
-        for first in stride(from: 0, to: 200, by: 10) {
-            try rig.list([slice(first..<first + 10)], nodeGivesLists: nodeGivesLists)
-            _ = rig.reconciler.takeWrites(at: 0)
+    @Test(arguments: [(30, 0, 0), (30, 14, 0), (30, 15, 15), (30, 29, 1), (9, 0, 9)])
+    func `pods with unanswered registers are guarded too`(size: Int, left: Int, cancels: Int) throws
+    {
+        try rig.list([slice(0..<size)])
+        let otherSide = writeUnanswered()
+        try rig.list([slice(0..<left)])
+        #expect(rig.write() == left + cancels)
+        rig.registry = otherSide
+        try rig.list([slice(0..<left)])
+        rig.write()
+        #expect(rig.registry.count == size - cancels)
+    }
+
+    @Test func `strays that were seen to terminate are cancelled`() throws {
+        for conditions in ["", Text.terminating] {
+            try rig.list([slice(0..<30, conditions)])
+            _ = writeUnanswered()
         }
-        try rig.list([slice(200..<210)])
-        #expect(rig.write() <= 20 && rig.registry.count == 10)
+        try rig.list([])
+        #expect(rig.write() == 30)
+    }
+
+    @Test func `unanswered registers do not pile up`() throws {
+        rig.reconciler = Reconciler(allowsMassCancel: true)
+        for number in 0..<11 {
+            try rig.list([service("app\(number)", 1000)])
+            _ = writeUnanswered()
+        }
+        try rig.list([])
+        #expect(rig.write() == 10_000)
+    }
+
+    @Test(arguments: [16, 22])
+    func `a backfill counts the pods that have vanished at the node in use`(held: Int) throws {
+        let earlier = ImportRig()
+        try earlier.list([slice(0..<held + 8)])
+        earlier.write()
+        for count in [held, 10] {
+            try rig.list([slice(0..<count)])
+            rig.write()
+        }
+        let cancels = rig.backfill(for: earlier.registry).count { $0.result == nil }
+        #expect(cancels == held - rig.registry.count)
+    }
+
+    @Test func `refused pods replace none in a backfill`() throws {
+        let earlier = ImportRig()
+        try earlier.list([slice(0..<30)])
+        earlier.write()
+        rig.addressesMax = 0
+        try rig.list([slice(100..<130)])
+        rig.write()
+        #expect(rig.backfill(for: earlier.registry).isEmpty)
     }
 
     @Test(arguments: [(0, 0), (14, 0), (15, 15), (29, 1)])
@@ -51,7 +93,7 @@ extension ReconcilerTests {
         for nodeGivesLists in [false, true] {
             try rig.list([slice(0..<left), service("other", 40)], nodeGivesLists: nodeGivesLists)
             rig.write()
-            let writes = rig.reconciler.backfill(for: earlier.registry)
+            let writes = rig.backfill(for: earlier.registry)
             #expect(writes.count { $0.result == nil } == (nodeGivesLists ? cancels : 0))
         }
     }

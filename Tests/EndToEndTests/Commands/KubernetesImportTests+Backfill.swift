@@ -4,24 +4,25 @@ import Testing
 
 /// A node that starts empty and cut off, and gives no lists during its startup protection.
 extension SideBySideTests.KubernetesImportTests {
-    private func protection(seconds: Int = 3600) -> String {
-        "enableprotect = true\nregistry.startup_protection_seconds = \(seconds)\n"
-    }
+    private static let protection =
+        "enableprotect = true\nregistry.startup_protection_seconds = 3600\n"
 
     private func start(_ node: NodeProcess, backfilling port: UInt16) throws -> ChildProcess {
         try start(node, "--server", "127.0.0.1:\(node.port),127.0.0.1:\(port)")
     }
 
-    @Test func `a cut-off node has the pods when its protection ends`() throws {
-        let (node, cutOff) = (try NodeProcess(), try NodeProcess(protection(seconds: 12)))
+    @Test func `a cut-off node follows the pods before its protection ends`() throws {
+        let (node, cutOff) = (try NodeProcess(), try NodeProcess(Self.protection))
         let importer = try start(node, backfilling: cutOff.port)
         try #require(try eventually(within: 30) { try cutOff.count(of: "register") >= 3 })
+        api.delete("two")
+        #expect(try eventually(within: 30) { try cutOff.count(of: "cancel") >= 1 })
+        #expect(try node.lists("a", "b") && !cutOff.givesLists)
         stop(importer)
-        try #require(try eventually(within: 30) { try cutOff.givesLists })
-        #expect(try cutOff.upHosts.count == 3)
     }
 
-    @Test func `a backfill goes on after a restart, and the healing revives no pod`() throws {
+    @Test func `a backfill goes on after a restart, and the node opens with the right pods`() throws
+    {
         let ports = [try ReservedPort(), try ReservedPort()]
         let links = try ports.map { try TCPProxy(to: $0.number) }
         for link in links { link.set(.broken) }
@@ -29,7 +30,7 @@ extension SideBySideTests.KubernetesImportTests {
             .seats
         // Only a peer that has run for a lease can end the protection.
         let group = try NodeGroup(seats) { seat in
-            "registry.lease_seconds = 5\n" + (seat.name == "node2" ? protection() : "")
+            "registry.lease_seconds = 5\n" + (seat.name == "node2" ? Self.protection : "")
                 + NodeGroup.settings(of: seat, among: seats)
         }
         let (node, cutOff) = (try group[0], try group[1])
@@ -52,12 +53,13 @@ extension SideBySideTests.KubernetesImportTests {
         stop(importer)
         for link in links { link.set(.open) }
         try #require(try eventually(within: 30) { try cutOff.givesLists })
-        try group.waitUntilMet()
-        #expect(try cutOff.lists("a", "d", "e") && node.lists("a", "d", "e"))
+        for each in [cutOff, node] {
+            #expect(try each.upHosts.sorted() == ["a", "d", "e"].map { "\($0).shop.east.k8s" })
+        }
     }
 
     @Test func `an event does not wait for the whole backfill of a slow node`() throws {
-        let (node, cutOff) = (try NodeProcess(), try NodeProcess(protection()))
+        let (node, cutOff) = (try NodeProcess(), try NodeProcess(Self.protection))
         let link = try TCPProxy(to: cutOff.port)
         link.set(.slow(milliseconds: 400))
         api.put("many", (0..<400).map { SliceText.pod("m\($0)") }, app: "many")

@@ -93,7 +93,7 @@ struct Importer {
     /// not fit into `backfillTime` follows when the node is next found lagging.
     private mutating func backfill(_ lagging: LagWatch.Lagging) throws(CommandFailure) {
         guard let held = try lagging.pods.read(partial: true) else { return }
-        var writes = reconciler.backfill(for: held)[...]
+        var writes = reconciler.backfill(for: held, at: now)[...]
         let end = now + Self.backfillTime
         while !writes.isEmpty, now < end {
             let batch = Array(writes.prefix(ImportedPods.writesAtOnce))

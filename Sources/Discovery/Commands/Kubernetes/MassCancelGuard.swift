@@ -18,9 +18,6 @@ struct MassCancelGuard {
         var serving: [Pod.Key] { listed.filter { registered[$0]?.status == .up } }
     }
 
-    /// The pods that an earlier importer has left. The first node in use may have none of them.
-    private enum Inheritance { case unseen, found, judged }
-
     /// Fewer may go in any case, or the only Service could not be deleted.
     private static let countMin = 10
     /// Labels are lost one Service after the other.
@@ -36,8 +33,11 @@ struct MassCancelGuard {
     private var carriedArrivals: Set<Pod.Key> = []
     /// Hashes of the pods that the importer has taken out of traffic, in two generations.
     private var takenOut: (new: Set<Int>, old: Set<Int>) = ([], [])
-    /// While `found`, the list may be of the wrong cluster, so that small numbers count too.
-    private var inheritance = Inheritance.unseen
+    /// An earlier importer's pods, from when a node shows them until a list is judged. That list
+    /// may be of the wrong cluster, so small numbers count too.
+    private var inherited: Set<Pod.Key> = []
+    /// The first node in use may be empty, so the search goes on at the next ones.
+    private var looksForInherited = true
     /// A mark of each app whose spared pods the last importer may not all have marked.
     private var halfMarked: [String: Pod.Mark] = [:]
     private(set) var spared: Set<Pod.Key> = []
@@ -52,10 +52,8 @@ struct MassCancelGuard {
     /// `held`: what the node has before any write of this round. `isKnown`: whether the importer
     /// has reason to expect a pod there.
     mutating func beginRound(from held: [Pod.Key: Pod], isKnown: (Pod.Key) -> Bool) {
-        guard inheritance != .judged,
-            held.keys.contains(where: { !isKnown($0) && !hasTakenOut($0) })
-        else { return }
-        inheritance = .found
+        guard looksForInherited else { return }
+        inherited.formUnion(held.keys.filter { !isKnown($0) && !hasTakenOut($0) })
         let marks = held.compactMapValues(\.mark)
         let counts = Self.tally(marks.keys.map(\.app))
         for (key, mark) in marks where mark.sparedCount > counts[key.app, default: 0] {
@@ -127,10 +125,9 @@ struct MassCancelGuard {
                 vanished.append(key)
             }
         }
-        let isFirst = inheritance == .found
-        // Pods that were spared here would look inherited after a round at a node that lacks them.
-        if isFirst || !spared.isEmpty { inheritance = .judged }
-        (spared, halfMarked) = ([], [:])
+        let isFirst = !inherited.isEmpty
+        if isFirst { looksForInherited = inherited.contains { census.registered[$0] == nil } }
+        (spared, halfMarked, inherited) = ([], [:], [])
         let upheld = spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
         for key in missing where upheld[key] == nil { recentlySpared[key] = nil }
         for key in upheld.keys where isFirst { recentlySpared[key] = census.time }
@@ -152,6 +149,18 @@ struct MassCancelGuard {
         return verdict
     }
 
+    /// The strays that must not be cancelled, because their app has lost more pods than it has
+    /// left. They get no mark: a round at a node that has them judges anew.
+    func withhold(strays: [Pod.Key], _ census: Census, atLeast least: Int = countMin) -> [Pod.Key] {
+        let vanished = strays.filter { !hasTakenOut($0) }
+        if vanished.isEmpty { return [] }
+        let all = spared.union(recent.keys).union(vanished)
+        let (lost, left) = (Self.tally(all.map(\.app)), Self.tally(census.serving.map(\.app)))
+        return vanished.filter {
+            all.count >= least && lost[$0.app, default: 0] > left[$0.app, default: 0]
+        }
+    }
+
     /// An app that has at least half of its former size has no part in a mass cancel.
     private mutating func spare(
         _ gone: [Pod.Key], inAppsUnderHalfOf sizes: [String: Int], _ census: Census
@@ -162,6 +171,8 @@ struct MassCancelGuard {
         // A pod that the node lacks is judged anew if a healing brings it back.
         for key in kept where census.registered[key] != nil {
             spared.insert(key)
+            // After a round at a node that lacks this pod, it would pass for an inherited one.
+            looksForInherited = false
             formerSizes[key.app] = max(sizes[key.app, default: 0], formerSizes[key.app] ?? 0)
         }
         let counts = Self.tally(spared.lazy.map(\.app))

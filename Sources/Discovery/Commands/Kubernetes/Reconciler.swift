@@ -13,6 +13,8 @@ struct Reconciler {
 
     /// A pod that moves to another slice may leave its old one first.
     static let grace = 500 * Duration.millisecond
+    /// Bounds memory while no write is answered. A comparison finds the pods that are forgotten.
+    private static let straysMax = 10_000
 
     /// Nil if any number of pods may go.
     private(set) var cancelGuard: MassCancelGuard?
@@ -98,8 +100,7 @@ struct Reconciler {
         (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
         let census = census(at: now)
         cancelGuard?.finishList(census)
-        let strays = disputed.filter { isStray($0) && !upElsewhere.contains($0) }
-        disputed.subtract(strays.subtracting(expendable(strays)))
+        disputed.subtract(disputedStrays.dropFirst(Self.straysMax))
         guard knowsRegistry else { return }
         for key in disputed.union(registered.keys) where members[key] == nil {
             let wasUp = registered[key]?.isGuarded == true || upElsewhere.contains(key)
@@ -133,33 +134,29 @@ struct Reconciler {
     }
 
     /// Brings another node, which has `held`, to the listed pods of the node in use.
-    func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
+    func backfill(for held: [Pod.Key: Pod], at now: Int64) -> [PodWrite] {
         let registers: [PodWrite] = members.compactMap { key, all in
             guard var pod = registered[key] else { return nil }
             if refused.contains(key) { pod = pod.withStatus(of: Pod(merging: all)) }
             return pod == held[key] ? nil : .register(key, pod)
         }
-        let strays = Set(held.keys.filter(isStray))
-        var gone = strays.filter { cancelGuard?.hasTakenOut($0) ?? true }
-        if knowsRegistry {
-            gone.formUnion(expendable(strays.subtracting(gone)).filter { held[$0]?.mark == nil })
+        var gone = Set(held.keys.filter(isStray))
+        if let cancelGuard {
+            // The node may have only a few of many, so small numbers count too.
+            gone.subtract(cancelGuard.withhold(strays: Array(gone), census(at: now), atLeast: 1))
+            gone = gone.filter {
+                cancelGuard.hasTakenOut($0) || knowsRegistry && held[$0]?.mark == nil
+            }
         }
         return registers + gone.map(PodWrite.cancel)
     }
 
-    /// A stray is in no slice and not at the node in use, so the guard has no count to judge it by.
+    /// A stray is in no slice and not at the node in use, but may be at another node.
     private func isStray(_ key: Pod.Key) -> Bool { members[key] == nil && registered[key] == nil }
 
-    /// The strays whose app has at least as many ready pods. The others are left to a round at a
-    /// node that has them.
-    private func expendable(_ strays: Set<Pod.Key>) -> Set<Pod.Key> {
-        if strays.isEmpty { return [] }
-        var surplus: [String: Int] = [:]
-        for (key, all) in members where all.contains(where: \.isUp) {
-            surplus[key.app, default: 0] += 1
-        }
-        for key in strays { surplus[key.app, default: 0] -= 1 }
-        return strays.filter { surplus[$0.app, default: 0] >= 0 }
+    /// The strays that no node is known to have had up, as after an unanswered register.
+    private var disputedStrays: [Pod.Key] {
+        disputed.filter { isStray($0) && !upElsewhere.contains($0) }
     }
 
     /// Returns marks for the departures that the guard calls off, and cancels for those now due.
@@ -169,6 +166,10 @@ struct Reconciler {
             // The arguments read `self`, which the call holds exclusively.
             let (missing, census) = (guardedDepartures, census(at: now))
             writes = follow(cancelGuard?.judge(missingFromList: missing, census))
+            for key in cancelGuard?.withhold(strays: disputedStrays, census) ?? [] {
+                departures[key] = nil
+                settle(key)
+            }
         }
         guard nextDue ?? .max <= now else { return writes }
         let byEvent = guardedDeparturesByEvent
