@@ -19,7 +19,7 @@ from web import Connection, Refused
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
 NEWCOMER = f"127.0.0.1:{NODE_PORT}"
-# With these, seven pods are ready: as many as a backfill may find dead, so it cancels them all.
+# A backfill cancels no more pods than are ready: 4 steady + 3 others, for 11 names - 4 listed.
 STEADY = {"steady-1", "steady-2", "steady-3", "steady-4"}
 SPARED_APP = "spared-pods"
 SPARED = {f"spared-{number}": True for number in range(12)}

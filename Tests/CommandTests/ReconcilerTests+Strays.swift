@@ -69,8 +69,46 @@ extension ReconcilerTests {
             try rig.list([slice(0..<count)])
             rig.write()
         }
-        let cancels = rig.backfill(for: earlier.registry).count { $0.result == nil }
-        #expect(cancels == held - rig.registry.count)
+        for pause in [0, 2 * Duration.minute] {
+            rig.write(after: pause)
+            let cancels = rig.backfill(for: earlier.registry).count { $0.result == nil }
+            #expect(cancels == held - rig.registry.count)
+        }
+    }
+
+    @Test func `a backfill keeps spared pods until their app has half of its former size`() throws {
+        try rig.list([slice(22..<30)])
+        rig.write()
+        let part = rig.registry
+        for count in [30, 14] {
+            try rig.list([slice(0..<count)])
+            rig.write()
+        }
+        rig.registry = [:]
+        for (count, cancels) in [(14, 0), (15, 8)] {
+            try rig.list([slice(0..<count)])
+            rig.write()
+            #expect(rig.backfill(for: part).count { $0.result == nil } == cancels)
+        }
+    }
+
+    @Test func `pods that an empty node got first replace inherited ones`() throws {
+        try rig.list([slice(0..<5)])
+        rig.write()
+        rig.reconciler = Reconciler(allowsMassCancel: false)
+        for held in [[:], rig.registry] {
+            rig.registry = held
+            try rig.list([slice(100..<103)])
+            rig.write()
+        }
+        #expect(rig.registry.count == 3)
+    }
+
+    @Test func `strays are cancelled if most other pods are left`() throws {
+        try rig.list([service("a", 10), service("b", 20)])
+        _ = writeUnanswered()
+        try rig.list([service("b", 20)])
+        #expect(rig.write() == 30)
     }
 
     @Test func `refused pods replace none in a backfill`() throws {

@@ -56,6 +56,7 @@ extension SideBySideTests.KubernetesImportTests {
         for each in [cutOff, node] {
             #expect(try each.upHosts.sorted() == ["a", "d", "e"].map { "\($0).shop.east.k8s" })
         }
+        withExtendedLifetime(links) {}
     }
 
     @Test func `an event does not wait for the whole backfill of a slow node`() throws {

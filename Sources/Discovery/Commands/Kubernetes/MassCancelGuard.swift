@@ -16,6 +16,10 @@ struct MassCancelGuard {
 
         /// The listed pods that take traffic. Scans all pods.
         var serving: [Pod.Key] { listed.filter { registered[$0]?.status == .up } }
+
+        func isMass(_ vanishedCount: Int, atLeast least: Int) -> Bool {
+            vanishedCount >= least && vanishedCount > listed.count - refusedCount
+        }
     }
 
     /// Fewer may go in any case, or the only Service could not be deleted.
@@ -48,12 +52,18 @@ struct MassCancelGuard {
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
     private(set) var mayRelease = false
+    /// The former sizes of the apps whose strays stay. Outlasts the window and a change of node.
+    private var halvedApps: [String: Int] = [:]
 
-    /// `held`: what the node has before any write of this round. `isKnown`: whether the importer
-    /// has reason to expect a pod there.
-    mutating func beginRound(from held: [Pod.Key: Pod], isKnown: (Pod.Key) -> Bool) {
+    /// `held`: what the node has before any write of this round. `known`: the pods that the
+    /// importer has seen at a node or sent to one.
+    mutating func beginRound(from held: [Pod.Key: Pod], known: Set<Pod.Key>) {
         guard looksForInherited else { return }
-        inherited.formUnion(held.keys.filter { !isKnown($0) && !hasTakenOut($0) })
+        let found = held.keys.filter { !known.contains($0) && !hasTakenOut($0) }
+        if found.isEmpty { return }
+        inherited.formUnion(found)
+        // Pods that this node lacks are newer than the inherited ones, and may replace them.
+        carriedArrivals.formUnion(known.subtracting(held.keys))
         let marks = held.compactMapValues(\.mark)
         let counts = Self.tally(marks.keys.map(\.app))
         for (key, mark) in marks where mark.sparedCount > counts[key.app, default: 0] {
@@ -125,13 +135,14 @@ struct MassCancelGuard {
                 vanished.append(key)
             }
         }
-        let isFirst = !inherited.isEmpty
-        if isFirst { looksForInherited = inherited.contains { census.registered[$0] == nil } }
+        let hasInherited = !inherited.isEmpty
+        // Inherited pods that this node lacks have to be found again.
+        if hasInherited { looksForInherited = inherited.contains { census.registered[$0] == nil } }
         (spared, halfMarked, inherited) = ([], [:], [])
         let upheld = spare(sparedBefore, inAppsUnderHalfOf: sizes, census)
         for key in missing where upheld[key] == nil { recentlySpared[key] = nil }
-        for key in upheld.keys where isFirst { recentlySpared[key] = census.time }
-        let added = judge(vanished: vanished, census, atLeast: isFirst ? 1 : Self.countMin)
+        for key in upheld.keys where hasInherited { recentlySpared[key] = census.time }
+        let added = judge(vanished: vanished, census, atLeast: hasInherited ? 1 : Self.countMin)
         return upheld.merging(added) { $1 }
     }
 
@@ -139,9 +150,7 @@ struct MassCancelGuard {
         -> Verdict
     {
         let count = vanished.count + recent.count + recentlySpared.count
-        guard !vanished.isEmpty, count >= least,
-            count > census.listed.count - census.refusedCount
-        else { return [:] }
+        guard !vanished.isEmpty, census.isMass(count, atLeast: least) else { return [:] }
         let stayed = census.serving.filter { arrivals[$0] == nil }
         let sizes = Self.tally(recent.keys.map(\.app) + (vanished + stayed).map(\.app))
         let verdict = spare(vanished, inAppsUnderHalfOf: sizes, census)
@@ -149,16 +158,21 @@ struct MassCancelGuard {
         return verdict
     }
 
-    /// The strays that must not be cancelled, because their app has lost more pods than it has
-    /// left. They get no mark: a round at a node that has them judges anew.
-    func withhold(strays: [Pod.Key], _ census: Census, atLeast least: Int = countMin) -> [Pod.Key] {
+    /// The strays that must not be cancelled. They get no mark: a round at a node that has them
+    /// judges anew. `mayBeMore`: they may be a few of many, so their app alone decides.
+    mutating func withhold(strays: [Pod.Key], mayBeMore: Bool, _ census: Census) -> [Pod.Key] {
         let vanished = strays.filter { !hasTakenOut($0) }
-        if vanished.isEmpty { return [] }
-        let all = spared.union(recent.keys).union(vanished)
-        let (lost, left) = (Self.tally(all.map(\.app)), Self.tally(census.serving.map(\.app)))
-        return vanished.filter {
-            all.count >= least && lost[$0.app, default: 0] > left[$0.app, default: 0]
+        let lost = spared.union(recent.keys).union(vanished)
+        let left = Self.tally(census.serving.map(\.app))
+        if !vanished.isEmpty, mayBeMore || census.isMass(lost.count, atLeast: Self.countMin) {
+            let counts = Self.tally(lost.map(\.app))
+            for app in vanished.map(\.app) {
+                let size = counts[app, default: 0] + left[app, default: 0]
+                halvedApps[app] = max(size, halvedApps[app] ?? 0)
+            }
         }
+        halvedApps = halvedApps.filter { 2 * left[$0, default: 0] < $1 }
+        return vanished.filter { halvedApps[$0.app] != nil }
     }
 
     /// An app that has at least half of its former size has no part in a mass cancel.
@@ -168,6 +182,7 @@ struct MassCancelGuard {
         if gone.isEmpty { return [:] }
         let left = Self.tally(census.serving.map(\.app))
         let kept = gone.filter { 2 * left[$0.app, default: 0] < sizes[$0.app, default: 0] }
+        halvedApps.merge(kept.map { ($0.app, sizes[$0.app, default: 0]) }, uniquingKeysWith: max)
         // A pod that the node lacks is judged anew if a healing brings it back.
         for key in kept where census.registered[key] != nil {
             spared.insert(key)

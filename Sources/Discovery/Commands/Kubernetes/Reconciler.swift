@@ -63,9 +63,8 @@ struct Reconciler {
     mutating func beginRound(from held: [Pod.Key: Pod]?) {
         knowsRegistry = held != nil
         guard let held else { return disputed.formUnion(registered.keys) }
-        cancelGuard?.beginRound(from: held) { [registered, disputed] in
-            registered[$0] != nil || disputed.contains($0)
-        }
+        let known = disputed.union(registered.keys)
+        cancelGuard?.beginRound(from: held, known: known)
         for key in [registered.keys, held.keys].joined()
         where hasListed && registered[key] != held[key] {
             disputed.insert(key)
@@ -134,19 +133,18 @@ struct Reconciler {
     }
 
     /// Brings another node, which has `held`, to the listed pods of the node in use.
-    func backfill(for held: [Pod.Key: Pod], at now: Int64) -> [PodWrite] {
+    mutating func backfill(for held: [Pod.Key: Pod], at now: Int64) -> [PodWrite] {
         let registers: [PodWrite] = members.compactMap { key, all in
             guard var pod = registered[key] else { return nil }
             if refused.contains(key) { pod = pod.withStatus(of: Pod(merging: all)) }
             return pod == held[key] ? nil : .register(key, pod)
         }
-        var gone = Set(held.keys.filter(isStray))
-        if let cancelGuard {
-            // The node may have only a few of many, so small numbers count too.
-            gone.subtract(cancelGuard.withhold(strays: Array(gone), census(at: now), atLeast: 1))
-            gone = gone.filter {
-                cancelGuard.hasTakenOut($0) || knowsRegistry && held[$0]?.mark == nil
-            }
+        let (strays, census) = (held.keys.filter(isStray), census(at: now))
+        let withheld = Set(cancelGuard?.withhold(strays: strays, mayBeMore: true, census) ?? [])
+        let gone = strays.filter { key in
+            if cancelGuard?.hasTakenOut(key) ?? true { return true }
+            // Without a node's list, it is unknown what an earlier importer has spared.
+            return knowsRegistry && held[key]?.mark == nil && !withheld.contains(key)
         }
         return registers + gone.map(PodWrite.cancel)
     }
@@ -166,7 +164,8 @@ struct Reconciler {
             // The arguments read `self`, which the call holds exclusively.
             let (missing, census) = (guardedDepartures, census(at: now))
             writes = follow(cancelGuard?.judge(missingFromList: missing, census))
-            for key in cancelGuard?.withhold(strays: disputedStrays, census) ?? [] {
+            let strays = disputedStrays
+            for key in cancelGuard?.withhold(strays: strays, mayBeMore: false, census) ?? [] {
                 departures[key] = nil
                 settle(key)
             }
