@@ -24,6 +24,8 @@ FROM ?= 1
 # How long the chaos test runs, in seconds, and its first seed; without one it draws them.
 CHAOS_SECONDS ?= 1800
 SEED ?=
+# With MIXED=1, some nodes of the chaos test run release 1.2. Needs git history.
+MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
 INTEROP ?=
 # Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
@@ -32,6 +34,7 @@ EXAMPLE_BUILD ?= .build-example
 # The commits of the releases that upgrades start from, 1.0.0 and 1.1.0, and their programs.
 RELEASED := b72df83 c9872b8
 released_program = .build-released/$(1)/.build/release/discovery
+CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
@@ -118,9 +121,10 @@ test-interop: deps .build-interop/installed
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
-chaos: deps .build-interop/installed
+chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM=.build/debug/discovery INTEROP_TOOLS=.build-interop \
+	    DISCOVERY_RELEASED=$(CHAOS_RELEASED) \
 	    Tests/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
 .build-interop/installed: Tests/Interop/install.sh

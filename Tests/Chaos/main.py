@@ -26,6 +26,8 @@ from stage import Stage
 
 ROUND_SECONDS = 120
 LEAST_SECONDS = 60
+# The program of release 1.2 for some of the nodes. If empty, all nodes run the program under test.
+RELEASED_PROGRAM = os.environ.get("DISCOVERY_RELEASED", "")
 
 
 @dataclass
@@ -66,7 +68,8 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
     stage, outcome = Stage(plan, os.environ["DISCOVERY_PROGRAM"], folder), Outcome()
     try:
         try:
-            stage.set_up(LIBRARY_CLIENTS if os.environ.get("INTEROP_TOOLS") else OWN_CLIENTS)
+            stage.set_up(LIBRARY_CLIENTS if os.environ.get("INTEROP_TOOLS") else OWN_CLIENTS,
+                         RELEASED_PROGRAM)
             stage.play()
         except RuntimeError as error:
             outcome.errors.append(str(error))
@@ -89,8 +92,9 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
 
 
 def run_round(seed: int, seconds: int, keep: Path | None) -> Outcome:
-    plan = Plan(seed, seconds)
-    print(f"seed {seed}: {seconds} s, shape {plan.shape}, crowd {plan.crowd}", flush=True)
+    plan = Plan(seed, seconds, is_mixed=bool(RELEASED_PROGRAM))
+    mix = f", release 1.2 at {' '.join(plan.released)}" if plan.released else ""
+    print(f"seed {seed}: {seconds} s, shape {plan.shape}, crowd {plan.crowd}{mix}", flush=True)
     receiving, sending = multiprocessing.Pipe(duplex=False)
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder:
         process = multiprocessing.get_context("fork").Process(
@@ -110,7 +114,8 @@ def run_round(seed: int, seconds: int, keep: Path | None) -> Outcome:
 
 def repetition(seed: int, seconds: int) -> str:
     variables = [f"{name}={shlex.quote(os.environ[name])}"
-                 for name in ("DISCOVERY_PROGRAM", "INTEROP_TOOLS") if os.environ.get(name)]
+                 for name in ("DISCOVERY_PROGRAM", "DISCOVERY_RELEASED", "INTEROP_TOOLS")
+                 if os.environ.get(name)]
     return f"{' '.join(variables)} Tests/Chaos/run.sh --seed {seed} --seconds {seconds}"
 
 

@@ -32,7 +32,7 @@ def draw_pair(draw: random.Random, nodes: Sequence[str]) -> Link:
 
 
 class Plan:
-    def __init__(self, seed: int, seconds: int) -> None:
+    def __init__(self, seed: int, seconds: int, is_mixed: bool = False) -> None:
         self.draw = random.Random(seed)
         self.seconds = seconds
         self.instances = draw_instances(self.draw)
@@ -58,6 +58,15 @@ class Plan:
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
         self.faults.sort(key=lambda fault: fault.begin)
         self.turns = {lever.app: self.draw_turns() for lever in LEVERS}
+        # Drawn last, so that a seed has the same faults in a mixed cluster.
+        self.released = self.draw_released() if is_mixed else ()
+
+    def draw_released(self) -> tuple[str, ...]:
+        """The nodes that run release 1.2. Each zone has both programs."""
+        released: list[str] = []
+        for nodes in (within(zone, NODES) for zone in ZONES):
+            released += self.draw.sample(nodes, self.draw.randrange(1, len(nodes)))
+        return tuple(sorted(released))
 
     def add_episodes(self, begin: float, end: float) -> None:
         draw = self.draw

@@ -20,10 +20,11 @@ class Launcher:
         self.program, self.network, self.folder = program, network, folder
         self.started: list[subprocess.Popen[bytes]] = []
 
-    def start(self, host: str, name: str, *words: str) -> subprocess.Popen[bytes]:
+    def start(self, host: str, name: str, *words: str,
+              program: str = "") -> subprocess.Popen[bytes]:
         with self.network.on(host), (self.folder / f"{name}.log").open("ab") as log:
             self.started.append(subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", self.program, *words],
+                ["setpriv", "--pdeathsig", "KILL", program or self.program, *words],
                 stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True))
         return self.started[-1]
 
@@ -35,8 +36,8 @@ class Launcher:
 
 
 class Node:
-    def __init__(self, name: str, launcher: Launcher) -> None:
-        self.name, self.launcher = name, launcher
+    def __init__(self, name: str, launcher: Launcher, program: str) -> None:
+        self.name, self.launcher, self.program = name, launcher, program
         self.disk = launcher.folder / name
         self.disk.mkdir()
         command("mount", "-t", "tmpfs", "-o", "size=16m", "chaos", str(self.disk))
@@ -58,7 +59,8 @@ class Node:
         self.is_killed = False
 
     def launch(self) -> subprocess.Popen[bytes]:
-        return self.launcher.start(self.name, self.name, "serve", "--config", str(self.settings))
+        return self.launcher.start(
+            self.name, self.name, "serve", "--config", str(self.settings), program=self.program)
 
     def require_alive(self) -> None:
         if not self.is_killed and self.process.poll() is not None:

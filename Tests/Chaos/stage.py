@@ -44,8 +44,10 @@ class Stage:
         self.active: dict[Fault, float] = {}
         self.wall_zero = time.time()
 
-    def set_up(self, clients: Clients) -> None:
-        self.nodes = {name: Node(name, self.launcher) for name in NODES}
+    def set_up(self, clients: Clients, released_program: str) -> None:
+        for name in NODES:
+            program = released_program if name in self.plan.released else self.launcher.program
+            self.nodes[name] = Node(name, self.launcher, program)
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.wait_for(self.strangers)
