@@ -2,7 +2,8 @@
 import enum
 import itertools
 import random
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, field
 
 APP = "shop"
 ENV = "dev"
@@ -18,7 +19,18 @@ HEIR_MACHINE = "am7"
 # The machine of the one instance that is evacuated.
 EVACUATED_MACHINE = "am8"
 SHARED_MACHINES = ("am1", "am2", "am3", "am4", "am5", "bm1", "bm2", "bm3", "bm4")
-MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE, EVACUATED_MACHINE)
+# These lose power together.
+RACK = ("br1", "br2")
+# A scale-down ends these. They are most machines of their zone, so that is a mass time-out.
+SCALED_DOWN = tuple(f"bs{number}" for number in range(1, 9))
+# It dies during that mass time-out.
+BYSTANDER = "bx1"
+# Their heartbeats get lost, while their ports accept. Four are enough for self-preservation.
+MUTED = ("aq1", "aq2", "aq3", "aq4")
+# Its zone has no nodes, so that an evacuation of the zone concerns one app only.
+REFUGE = "fm1"
+MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE, EVACUATED_MACHINE,
+            *RACK, *SCALED_DOWN, BYSTANDER, *MUTED, REFUGE)
 HOSTS = NODES + MACHINES
 SUBNET = "10.78.0"
 
@@ -101,6 +113,8 @@ KINDS = {kind.name: kind for kind in (
 LONE_KIND = Kind("consul-machine", "consul", "http", starts_critical=True)
 HEIR_KIND = Kind("consul-heir", "consul", "http", starts_critical=True)
 EVACUATED_KIND = Kind("evacuated", "native", "http")
+# Its address is a name, and no node probes a name.
+UNPROBEABLE_KIND = Kind("unprobeable", "native", permanent=False)
 
 
 @dataclass(frozen=True)
@@ -113,18 +127,21 @@ class Instance:
     remove_after: int | None = None
     # Any other state lasts the whole round: the instance never passes.
     born: State = State.HEALTHY
+    app: str = APP
+    weight: int = 10
 
     @property
     def zone(self) -> str:
         return zone_of(self.machine)
 
     def address(self, port: int) -> str:
-        return f"{ip_of(self.machine)}:{port}"
+        host = f"{self.machine}.invalid" if self.kind == UNPROBEABLE_KIND else ip_of(self.machine)
+        return f"{host}:{port}"
 
 
 @dataclass(frozen=True)
 class Lever:
-    """A traffic order that is given and ended in turn, and an app that only it concerns."""
+    """A traffic rule that is given and ended in turn, and an app that only it concerns."""
 
     app: str
     # The weight of the app's one instance in each zone. These zones have no nodes.
@@ -146,10 +163,67 @@ LEVERS = (
     Lever("cleared-schedule", {"d": 10, "e": 10}, "schedule",
           {"env": ENV, "appid": "cleared-schedule"}, {"callers": "d", "shares": "d=1,e=3"},
           "d", on={"d": 0.25, "e": 0.75}, off={"d": 1}),
-    # The mark is 20, so d keeps half.
+    # The threshold is 20, so d keeps half.
     Lever("spill-over", {"d": 10, "e": 70}, "schedule",
           {"env": ENV, "appid": "spill-over", "spill_over": "50"}, {},
           "d", on={"d": 0.5, "e": 0.5}, off={"d": 1}),
+)
+
+
+@dataclass(frozen=True)
+class Target:
+    """An app that outages hit. Its callers must then get exactly the instances that are alive."""
+
+    app: str
+    kind: Kind
+    callers: str
+    # The app has one instance on each machine.
+    machines: tuple[str, ...]
+    # A traffic rule for the whole round, and the zone that gets no requests while all are alive.
+    route: str = ""
+    rule: dict[str, str] = field(default_factory=dict)
+    idle_zone: str = ""
+    # By machine, where the weight is not 10.
+    weights: dict[str, int] = field(default_factory=dict)
+
+    @property
+    def instances(self) -> list[Instance]:
+        port = 25000 + 10 * TARGETS.index(self)
+        return [Instance(f"{self.app}-{machine}", self.kind, machine, port, app=self.app,
+                         weight=self.weights.get(machine, 10)) for machine in self.machines]
+
+    def addresses(self, machines: Iterable[str]) -> frozenset[str]:
+        wanted = set(machines)
+        return frozenset(
+            each.address(each.port) for each in self.instances if each.machine in wanted)
+
+    @property
+    def usual(self) -> frozenset[str]:
+        return self.addresses(each for each in self.machines if zone_of(each) != self.idle_zone)
+
+
+HALF_TO_B = {"env": ENV, "callers": "a", "shares": "a=1,b=1"}
+SPILL_OVER = {"env": ENV, "spill_over": "50"}
+TARGETS = (
+    Target("rack-leases", KINDS["lease"], "b", ("bm1", "bm2", *RACK)),
+    Target("rack-checks", KINDS["http"], "b", ("bm3", "bm4", *RACK)),
+    Target("scaled-down", KINDS["consul-http"], "b", (*within("b", SHARED_MACHINES), *SCALED_DOWN)),
+    Target("bystander", KINDS["consul-http"], "b", ("bm1", "bm2", BYSTANDER)),
+    Target("stranded-leases", KINDS["lease"], "a", MUTED),
+    Target("stranded-checks", KINDS["http"], "a", MUTED),
+    Target("evacuation", KINDS["http"], "f", (REFUGE, *RACK), "evacuate",
+           {"zone": "f", "seconds": "3600", "reason": "chaos"}, idle_zone="f"),
+    Target("schedule", KINDS["lease"], "a", ("am2", *RACK), "schedule",
+           {"appid": "schedule", **HALF_TO_B}),
+    Target("schedule-unprobed", UNPROBEABLE_KIND, "a", ("am3", *RACK), "schedule",
+           {"appid": "schedule-unprobed", **HALF_TO_B}),
+    # Zone a is below the threshold of 20 until the rack dies.
+    Target("spill-to-rack", KINDS["http"], "a", ("am4", RACK[0]), "schedule",
+           {"appid": "spill-to-rack", **SPILL_OVER}, weights={RACK[0]: 70}),
+    # Zone b is below the threshold of 20 once the rack has died.
+    Target("spill-from-rack", KINDS["http"], "b", ("am5", "bm4", RACK[1]), "schedule",
+           {"appid": "spill-from-rack", **SPILL_OVER}, idle_zone="a",
+           weights={"am5": 70, RACK[1]: 60}),
 )
 
 
@@ -175,4 +249,9 @@ def draw_instances(draw: random.Random) -> tuple[Instance, ...]:
     number = len(instances)
     instances.append(Instance(
         f"evacuated-{number}", EVACUATED_KIND, EVACUATED_MACHINE, 20000 + 10 * number))
+    # With these, every protocol is judged on the loss of the rack.
+    for name, machine in zip(
+            ("lease", "eureka", "ttl", "consul-http", "unchecked"), itertools.cycle(RACK)):
+        number = len(instances)
+        instances.append(Instance(f"{name}-{number}", KINDS[name], machine, 20000 + 10 * number))
     return tuple(instances)

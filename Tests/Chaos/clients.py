@@ -32,11 +32,12 @@ def declared_check(instance: Instance, port: int) -> str:
 class Native:
     def __init__(self, instance: Instance, node: str) -> None:
         self.instance, self.connection = instance, Connection(node, TIMEOUT)
-        self.key = {"zone": instance.zone, "hostname": instance.name}
+        self.key = {"appid": instance.app, "zone": instance.zone, "hostname": instance.name}
 
     def register(self, port: int) -> None:
         instance = self.instance
         metadata = {"discovery.lease": "permanent" if instance.kind.permanent else f"{LEASE}s"}
+        metadata["weight"] = str(instance.weight)
         if instance.kind.check:
             metadata["discovery.check"] = declared_check(instance, port)
         if instance.remove_after:
@@ -75,8 +76,8 @@ class Consul:
 
     def register(self, port: int) -> None:
         self.connection.json("PUT", "/v1/agent/service/register", {
-            "ID": self.instance.name, "Name": APP, "Address": ip_of(self.instance.machine),
-            "Port": port, "Check": self.check(port)})
+            "ID": self.instance.name, "Name": self.instance.app,
+            "Address": ip_of(self.instance.machine), "Port": port, "Check": self.check(port)})
 
     def beat(self, port: int) -> None:
         self.connection.json("PUT", f"/v1/agent/check/pass/service:{self.instance.name}")

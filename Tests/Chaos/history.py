@@ -17,6 +17,10 @@ class Effect(enum.Enum):
     KILL = enum.auto()
     FULL_DISK = enum.auto()
     DEATH = enum.auto()
+    # Cuts after which an app must stay listed: of the calls of `MUTED` to the nodes, and between
+    # all machines of a zone and the nodes.
+    MUTE = enum.auto()
+    STRAND = enum.auto()
     FAILURE = enum.auto()
     DRAIN = enum.auto()
     # The provider takes its next port and registers. After a restart the old port refuses.
@@ -140,6 +144,10 @@ class History:
     # By the app of a lever.
     turns: dict[str, list[Turn]] = field(default_factory=dict)
     shares: list[Shares] = field(default_factory=list)
+    # By the app of a target: the instances that its callers got.
+    balances: dict[str, list[Reading]] = field(default_factory=dict)
+    # The nodes that ran release 1.2.
+    released: tuple[str, ...] = ()
 
     def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
         return [each for each in self.faults if each.subject == subject and each.effect in effects]

@@ -3,9 +3,9 @@ import itertools
 from collections import Counter
 from dataclasses import dataclass, field
 
-from cast import LEVERS, NODES
+from cast import LEVERS, NODES, TARGETS
 from history import History, Reading, Shares
-from promises import Guarantee, Promises, steered
+from promises import Guarantee, Promises, served, steered
 from spans import between
 from truth import Cluster, Life
 
@@ -13,7 +13,7 @@ from truth import Cluster, Life
 @dataclass(frozen=True)
 class Violation:
     guarantee: Guarantee
-    # Or the app of a lever.
+    # Or the app of a lever or a target.
     instance: str
     node: str
     complaint: str
@@ -41,6 +41,19 @@ def judge_shares(cluster: Cluster, verdict: Verdict) -> None:
                     Violation(Guarantee.ORDERS, lever.app, node, complaint, wrong))
 
 
+def judge_targets(cluster: Cluster, verdict: Verdict) -> None:
+    for target, node in itertools.product(TARGETS, NODES):
+        readings = [each for each in cluster.history.balances.get(target.app, [])
+                    if each.node == node]
+        for when, machines, complaint in served(cluster, target, node):
+            judged = [each for each in readings if when.covers(between(each.begin, each.end))]
+            verdict.judgements[Guarantee.DEAD] += len(judged)
+            wanted = target.addresses(machines)
+            if wrong := tuple(each for each in judged if each.addresses != wanted):
+                verdict.violations.append(
+                    Violation(Guarantee.DEAD, target.app, node, complaint, wrong))
+
+
 def judge(history: History) -> Verdict:
     verdict, cluster = Verdict(), Cluster(history)
     readings = {
@@ -62,5 +75,6 @@ def judge(history: History) -> Verdict:
                     verdict.violations.append(
                         Violation(demand.guarantee, instance.name, node, demand.complaint, wrong))
     judge_shares(cluster, verdict)
+    judge_targets(cluster, verdict)
     verdict.violations.sort(key=lambda violation: violation.readings[0].end)
     return verdict

@@ -32,7 +32,7 @@ class Consul(clients.Consul):
     def register(self, port: int) -> None:
         with self.refusals():
             if not self.agent.service.register(
-                    APP, self.instance.name, ip_of(self.instance.machine), port,
+                    self.instance.app, self.instance.name, ip_of(self.instance.machine), port,
                     check=self.check(port)):
                 raise Refused("register: 404")
 

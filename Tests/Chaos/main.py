@@ -19,12 +19,11 @@ import report
 from cast import NODES
 from history import History
 from judge import Verdict, judge
-from plan import Plan
+from plan import ROUND_SECONDS, Plan
 from promises import Guarantee
 from providers import LIBRARY_CLIENTS, OWN_CLIENTS
 from stage import Stage
 
-ROUND_SECONDS = 120
 LEAST_SECONDS = 60
 # The program of release 1.2 for some of the nodes. If empty, all nodes run the program under test.
 RELEASED_PROGRAM = os.environ.get("DISCOVERY_RELEASED", "")
@@ -50,6 +49,9 @@ def explain(stage: Stage, history: History, outcome: Outcome) -> None:
     for name in dict.fromkeys(firsts.values()):
         if name in history.turns:
             show(name, report.story_of_shares(history, name))
+            continue
+        if name in history.balances:
+            show(name, report.story_of_callers(history, name))
             continue
         instance = stage.providers[name].instance
         show(f"{name} on {instance.machine}, remove_after {instance.remove_after}",

@@ -4,8 +4,8 @@ import random
 from collections.abc import Iterable, Sequence
 
 from cast import (
-    CONSUL_REMOVE_AFTER, HOSTS, LEVERS, MACHINES, NODES, ZONES, Instance, State, draw_instances,
-    within, zone_of)
+    BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, MACHINES, MUTED, NODES, RACK, SCALED_DOWN,
+    ZONES, Instance, State, draw_instances, within)
 from history import Effect, Fault, Link
 
 # Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
@@ -13,7 +13,10 @@ from history import Effect, Fault, Link
 FIRST_CALM = 16
 GAP = 10
 LAST_CALM = 21
+# Seconds of a whole round. A shorter round has no room for the shape `outages`.
+ROUND_SECONDS = 120
 
+SHAPES = ("single", "long", "providers", "outages", "outages", "mixed", "mixed")
 SPLITS = ("halves", "node alone", "zones", "peers")
 OTHERS = ("links", "one way", "machine links", "machines", "pause", "kill", "full disk")
 
@@ -38,18 +41,20 @@ class Plan:
         self.instances = draw_instances(self.draw)
         self.faults: list[Fault] = []
         # An instance gets one role at most, so that a violation has one cause.
-        self.idle = [each for each in self.instances
-                     if each.born is State.HEALTHY and each.kind.client != "run"]
+        self.idle = [each for each in self.instances if each.born is State.HEALTHY
+                     and each.kind.client != "run" and each.machine not in RACK]
         self.draw.shuffle(self.idle)
-        self.shape = self.draw.choice(["mixed", "mixed", "single", "long", "providers"])
+        self.shape = self.draw.choice(
+            [each for each in SHAPES if each != "outages" or seconds >= ROUND_SECONDS])
         # Instances in each zone that only dilute the others, so that self-preservation stays off.
-        self.crowd = self.draw.choice([0, 80])
+        self.crowd = 0 if self.shape == "outages" else self.draw.choice([0, 80])
         ordered = [self.take(kind)
                    for kind in ("consul-http", "consul-ttl", "eureka", "consul-machine")]
         heir, evacuated = self.take("consul-heir"), self.take("evacuated")
         self.episodes: list[tuple[float, float]] = []
         self.add_failures()
         self.add_episodes(FIRST_CALM, seconds - LAST_CALM)
+        self.add_power_losses()
         self.add_orders([each for each in ordered if each])
         if evacuated:
             self.add_traffic_orders(evacuated)
@@ -70,6 +75,11 @@ class Plan:
 
     def add_episodes(self, begin: float, end: float) -> None:
         draw = self.draw
+        if self.shape == "outages":
+            self.faults.append(Fault(2, 26, Effect.MUTE, " ".join(MUTED), calls(MUTED, NODES)))
+            self.add_episode(36, 51, ["all machines"])
+            self.add_episode(54, end, ["lost zone"])
+            return
         if self.shape == "long":
             self.add_episode(begin, end, [draw.choice(SPLITS)])
             for family in draw.sample(OTHERS, 2):
@@ -82,7 +92,8 @@ class Plan:
             self.fail(self.take("unchecked"), 7, begin - 2)
         elif end - begin > CONSUL_REMOVE_AFTER + 15:
             machine = draw.choice([
-                each.machine for each in self.instances if each.kind.client == "consul"])
+                each.machine for each in self.instances
+                if each.kind.client == "consul" and each.machine not in RACK])
             self.cut(begin - 3, begin + CONSUL_REMOVE_AFTER + draw.uniform(6, 12),
                      f"{machine} from all nodes", both_ways([machine], NODES))
         count = max(1, int((end - begin + GAP) // (12 + GAP)))
@@ -108,6 +119,16 @@ class Plan:
                 for time in [first, first + spare][:draw.randint(1, 2)]:
                     self.faults.append(Fault(time, time, effect, mover.name))
         self.fail(self.take(), draw.uniform(begin - 5, begin + spare), end + draw.uniform(-2, 12))
+
+    def add_power_losses(self) -> None:
+        """They begin in a healthy network. Those that last are judged after the last episode."""
+        draw, is_early = self.draw, self.shape in ("outages", "providers")
+        rack, scale_down = (
+            draw.uniform(3, 5) if is_early else draw.choice(self.episodes)[0] - draw.uniform(0.5, 2)
+            for _ in range(2))
+        self.power_off(RACK, rack, 42 if self.shape == "outages" else self.seconds)
+        self.power_off(SCALED_DOWN, scale_down, self.seconds)
+        self.power_off([BYSTANDER], scale_down + draw.uniform(8, 12), self.seconds)
 
     def add_orders(self, instances: list[Instance]) -> None:
         """Each write goes to the next node, so in an episode some miss the one before."""
@@ -167,6 +188,14 @@ class Plan:
         elif family == "machines":
             some = sorted(draw.sample(machines, draw.randint(1, len(machines))))
             self.cut(begin, end, f"{' '.join(some)} from all nodes", both_ways(some, NODES))
+        elif family == "all machines":
+            self.faults.append(
+                Fault(begin, end, Effect.STRAND, "a", both_ways(within("a", MACHINES), NODES)))
+        elif family == "lost zone":
+            lost = within("b", NODES)
+            self.power_off(within("b", MACHINES), begin, end)
+            self.cut(begin, end, "zone b without power", both_ways(lost, HOSTS))
+            self.faults += [Fault(begin, end, Effect.KILL, node) for node in lost]
         elif family == "full disk":
             for node in draw.sample(NODES, draw.randint(1, 3)):
                 self.faults.append(Fault(begin, end + draw.uniform(0, 25), Effect.FULL_DISK, node))
@@ -197,11 +226,10 @@ class Plan:
             if drained := self.take():
                 begin = draw.uniform(5, last - 8)
                 self.faults.append(Fault(begin, begin + 8, Effect.DRAIN, drained.name))
-        begin = 3 if self.shape == "providers" else draw.uniform(3, last - 15)
-        machine = draw.choice(MACHINES)
-        self.faults.append(Fault(
-            begin, min(last, begin + draw.uniform(14, 35)), Effect.DEATH, machine,
-            both_ways([machine], within(zone_of(machine), NODES))))
+        if self.shape != "outages":
+            begin = 3 if self.shape == "providers" else draw.uniform(3, last - 15)
+            machines = sorted({each.machine for each in self.instances} - set(RACK))
+            self.power_off([draw.choice(machines)], begin, min(last, begin + draw.uniform(14, 35)))
 
     def take(self, kind: str = "") -> Instance | None:
         found = next((each for each in self.idle if kind in ("", each.kind.name)), None)
@@ -217,6 +245,10 @@ class Plan:
         if (instance.kind.client == "native" and state is not State.HANGING
                 and instance.remove_after and end - begin > instance.remove_after - 2):
             self.faults.append(Fault(end + 2, end + 2, Effect.REGISTER, instance.name))
+
+    def power_off(self, machines: Iterable[str], begin: float, end: float) -> None:
+        self.faults += [Fault(begin, end, Effect.DEATH, each, both_ways([each], NODES))
+                        for each in machines]
 
     def cut(self, begin: float, end: float, description: str, links: frozenset[Link]) -> None:
         self.faults.append(Fault(begin, end, Effect.CUT, description, links))

@@ -3,10 +3,12 @@ import enum
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from cast import FAILURES, INTERVAL, NODES, TIMEOUT, TTL, Lever, State
+from cast import (
+    BYSTANDER, FAILURES, INTERVAL, LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL,
+    UNPROBEABLE_KIND, Kind, Lever, State, Target, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
-from truth import STORE_RETRY, Cluster, Life, during
+from truth import STORE_RETRY, Cluster, Life, during, surely_during
 
 # Seconds. Every deadline has this much added for a busy machine.
 SLACK = 2
@@ -16,7 +18,11 @@ BACK_FROM_HIDING = 70 + SLACK
 OUT_BY_PROBE = FAILURES * INTERVAL + 2 * TIMEOUT + 5 + SLACK
 OUT_BY_TTL = TTL + 5 + SLACK
 WITHOUT_CHECK = 40 + SLACK
-# How long a node may act on a silence that has ended, or serve what it has stored.
+# From the end of a lease or the failure of a check, and from the end of a partition.
+OUT_IF_UNREACHABLE = 15 + SLACK
+# A node needs up to 5 s to find that it cannot reach a peer.
+ZONE_LOST = 5 + 30 + SLACK
+# How long a node may act on a time-out that has ended, or serve what it has stored.
 MOMENT = FAILURES * INTERVAL + 2 * TIMEOUT + SLACK
 # For this long, a wrong list counts as the harm of a healing.
 AFTERMATH = 15
@@ -29,6 +35,7 @@ class Guarantee(enum.Enum):
     UNEARNED = "no unearned traffic"
     NEWEST = "newest write wins"
     ORDERS = "orders hold"
+    DEAD = "dead instances attract no traffic"
 
 
 @dataclass(frozen=True)
@@ -57,12 +64,60 @@ def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, S
             yield turn.is_on, (last & ~forgetful).since(spread)
 
 
+def found_dead(cluster: Cluster, kind: Kind, machine: str, dead: Spans) -> Spans:
+    """The instance has been `dead` for so long that it is out, unless its app fails open."""
+    steady = cluster.whole & ~cluster.stalled
+    if kind.check:
+        late = TTL if kind.beats else FAILURES * (INTERVAL + TIMEOUT)
+    else:
+        late = LEASE if kind.beats else 30 + FAILURES * 2
+        # Only a port that has accepted can be found dead.
+        dead = dead.since((steady & cluster.linked(machine, NODES)).lasted(2).delayed(0.6))
+    # Two probes of a port without a check may take most of the time, so a fault starts it anew.
+    watched = late + OUT_IF_UNREACHABLE if kind.is_unchecked else OUT_IF_UNREACHABLE
+    return dead.lasted(late + OUT_IF_UNREACHABLE) & steady.lasted(watched)
+
+
+def finds_dead(cluster: Cluster, kind: Kind, node: str) -> bool:
+    """A node of 1.2 keeps dead instances, and probes no port for the nodes of a later release."""
+    released = cluster.history.released
+    return node not in released and (not released or bool(kind.check) or kind == UNPROBEABLE_KIND)
+
+
+def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans, set[str], str]]:
+    """When the node must give the target's callers the instances of just these machines."""
+    history, machines = cluster.history, set(target.machines)
+    calm = ~cluster.stalled
+
+    def usable(some: set[str], nodes: tuple[str, ...]) -> Spans:
+        return intersection(cluster.linked(each, nodes) for each in some) & cluster.connected(nodes)
+
+    if lost := machines.intersection((*RACK, *SCALED_DOWN, BYSTANDER)):
+        if finds_dead(cluster, target.kind, node):
+            when = usable(machines - lost, NODES).lasted(OUT_IF_UNREACHABLE) & intersection(
+                found_dead(cluster, target.kind, each, cluster.dead(each)) for each in lost)
+            yield when, machines - lost, "does not send its callers to just the living machines"
+    if lost and "b" not in (target.callers, zone_of(node)) and node not in history.released:
+        left = {each for each in machines if zone_of(each) != "b"}
+        dark = intersection(cluster.dead(each) for each in machines - left) & intersection(
+            surely_during(history.faults_of(each, Effect.KILL)) for each in within("b", NODES))
+        when = (dark & calm & usable(left, within("a", NODES))).lasted(ZONE_LOST)
+        yield when, left, "does not send its callers to just the living zone"
+    if machines == set(MUTED):
+        before = (calm & usable(machines, NODES)).lasted(1).delayed(0.6)
+        for effect, cause in (Effect.MUTE, "its heartbeats"), (Effect.STRAND, "all its machines"):
+            cut = surely_during([each for each in history.faults if each.effect is effect])
+            when = (cut & cluster.whole).since(before) & ~cluster.stalled.extended(MOMENT)
+            yield when, machines, f"loses an instance when the nodes lose {cause}"
+
+
 class Promises:
     def __init__(self, life: Life) -> None:
         self.life, self.cluster, self.kind = life, life.cluster, life.instance.kind
         # A refused heartbeat counts: it is all that a client gets once its instance is lost.
         self.calling = (
             life.heard(life.nodes, Reply.ACCEPTED, Reply.REFUSED) if self.kind.beats else ALWAYS)
+        self.paths = {node: life.paths(node) for node in NODES}
         changed = life.rewritten | life.drained | life.removed
         if self.kind.is_unchecked:
             rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_HEALING)
@@ -74,7 +129,6 @@ class Promises:
         self.undisturbed = ~(~self.due).since(life.rewritten | life.drained)
         healings = life.whole.starts() & onward(1)
         self.aftermath = life.whole.since(healings) & healings.extended(AFTERMATH)
-        self.paths = {node: life.paths(node) for node in NODES}
         self.hidden = self.may_be_hidden()
         self.overdue = self.past_deadline()
 
@@ -96,13 +150,15 @@ class Promises:
                      "fails, was out, and is listed again")
         yield demand(Guarantee.UNEARNED, self.overdue & ~learnt, False,
                      "fails, and is listed beyond the deadline")
+        yield demand(Guarantee.DEAD, self.unreachable(node), False,
+                     "is unreachable, and is listed beyond the deadline")
         yield from self.newest()
         yield demand(Guarantee.ORDERS, self.ordered_out(), False, "is listed against an order")
 
     def kept(self, node: str) -> Spans:
         """From a healing on, if the node listed the instance and had no reason to drop it."""
         life = self.life
-        # A node that could call none of the zone had no silence to conclude anything from. But a
+        # A node that could call none of the zone had no time-out to conclude anything from. But a
         # lease runs out there too, and no node can know that the network healed a moment before.
         apart = ~union(self.cluster.talks(node, each) for each in life.nodes)
         if not self.kind.permanent:
@@ -142,10 +198,30 @@ class Promises:
         if not self.kind.check:
             # Self-preservation and the eviction budget leave a lease without a deadline.
             return NEVER
-        failing &= life.evident | ~cluster.may_doubt(life.instance.zone)
+        failing &= life.evident | ~cluster.mass_time_out[life.instance.zone]
         deadline, more = (OUT_BY_TTL, TTL + 5) if self.kind.beats else (OUT_BY_PROBE, TIMEOUT + 5)
         unsteady = (~cluster.whole).extended(60)
         return failing.lasted(deadline) & ~unsteady | failing.lasted(deadline + more)
+
+    def unreachable(self, node: str) -> Spans:
+        """The instance has timed out for so long that not even a mass time-out keeps it listed."""
+        life, cluster = self.life, self.cluster
+        if not finds_dead(cluster, self.kind, node):
+            return NEVER
+        # Without a check, a program that hangs with its port open is healthy.
+        dead = (life.failing & ~life.evident if self.kind.check else life.dead) & self.undisturbed
+        return (found_dead(cluster, self.kind, life.instance.machine, dead)
+                & (~cluster.may_fail_open(node)).lasted(OUT_IF_UNREACHABLE))
+
+    def relisted(self, node: str) -> Spans:
+        """An app that fails open lists again what has gone out during the same mass time-out."""
+        life, cluster = self.life, self.cluster
+        if node in cluster.history.released:
+            return NEVER
+        # Self-preservation is a mass time-out too, and a few late leases are enough for it.
+        mass = cluster.mass_time_out[life.instance.zone] if self.kind.permanent else ALWAYS
+        return (mass.since((~life.shown[node]).starts()) & ~life.evident
+                & cluster.may_fail_open(node)).extended(OUT_IF_UNREACHABLE)
 
     def learnt(self, node: str) -> Spans:
         """While a failure lasts, once the node has the instance out and no peer a later pass."""
@@ -162,7 +238,8 @@ class Promises:
             sure |= seen.lasted(OUT_BY_PROBE + TIMEOUT + 5)
         running = ~cluster.killed[node].extended(MOMENT) & ~cluster.stalled
         out = ~life.shown[node] & ALWAYS.since(life.shown[node])
-        return (life.failing & running & self.undisturbed).since(sure & out.lasted(0.2))
+        lasting = life.failing & running & self.undisturbed & ~self.relisted(node)
+        return lasting.since(sure & out.lasted(0.2))
 
     def ordered_out(self) -> Spans:
         """From when an order has had time to spread, until its end is asked for."""

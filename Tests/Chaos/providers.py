@@ -124,8 +124,8 @@ class Provider:
             self.orders.clear()
             return
         nodes = deque((node, makers[instance.kind.client](instance, node))
-                      for node in within(instance.zone, NODES))
-        nodes.rotate(history.instances.index(instance))
+                      for node in within(instance.zone, NODES) or NODES)
+        nodes.rotate(instance.port // 10)
         self.clock.spawn(partial(self.call, nodes, history))
 
     def call(self, nodes: deque[tuple[str, clients.Client]], history: History) -> None:

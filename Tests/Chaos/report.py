@@ -1,4 +1,5 @@
 """Timelines and violations as text."""
+import dataclasses
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Iterator
@@ -23,7 +24,11 @@ def describe(fault: Fault) -> str:
 
 
 def timeline(history: History) -> list[str]:
-    lines = [(fault.begin, describe(fault)) for fault in history.faults]
+    # Machines that die together share a line.
+    subjects: dict[Fault, list[str]] = defaultdict(list)
+    for fault in history.faults:
+        subjects[dataclasses.replace(fault, subject="", links=frozenset())].append(fault.subject)
+    lines = [(fault.begin, describe(fault) + " ".join(names)) for fault, names in subjects.items()]
     lines += [(each.ordered, f"{each.ordered:6.1f} -{each.acknowledged:6.1f}  "
                f"{'give' if each.is_on else 'end'} {app} at {each.node or 'no node'}")
               for app, turns in history.turns.items() for each in turns]
@@ -78,6 +83,17 @@ def story_of_shares(history: History, app: str) -> list[str]:
         readings = (each for each in history.shares if (each.app, each.node) == (app, node))
         events += [(next(run).end, f"{node} shares {shares}")
                    for shares, run in itertools.groupby(readings, lambda each: each.by_zone)]
+    return [f"{time:6.1f}  {text}" for time, text in sorted(events)]
+
+
+def story_of_callers(history: History, app: str) -> list[str]:
+    """Each change of the instances that a node gives to the callers of a target."""
+    events: list[Event] = []
+    for node in NODES:
+        readings = (each for each in history.balances[app] if each.node == node)
+        for addresses, run in itertools.groupby(readings, lambda each: each.addresses):
+            machines = sorted(with_names(each.split(":")[0]) for each in addresses)
+            events.append((next(run).end, f"{node} gives {' '.join(machines)}"))
     return [f"{time:6.1f}  {text}" for time, text in sorted(events)]
 
 

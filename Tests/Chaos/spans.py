@@ -77,5 +77,13 @@ def union(all_spans: Iterable[Spans]) -> Spans:
     return Spans(bits)
 
 
+def at_least(count: int, all_spans: Iterable[Spans]) -> Spans:
+    """The moments at which so many of them hold."""
+    reached = [ALWAYS] + [NEVER] * count
+    for spans in all_spans:
+        reached[1:] = [more | fewer & spans for fewer, more in zip(reached, reached[1:])]
+    return reached[count]
+
+
 def intersection(all_spans: Iterable[Spans]) -> Spans:
     return ~union(~spans for spans in all_spans)

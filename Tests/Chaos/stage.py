@@ -8,7 +8,8 @@ from functools import partial
 from pathlib import Path
 
 import ads
-from cast import MACHINES, NODES, ZONES, State, ip_of, within
+from callers import Callers
+from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
 from clock import Clock
 from history import EDGE, Effect, Fault, History, Link
 from network import Network, command
@@ -37,6 +38,7 @@ class Stage:
         self.streams = [ads.StreamReader(each) for each in self.readers if ads.is_available()]
         self.operators = Operators(self.network, self.clock, self.history)
         self.steering = Steering(self.operators, plan.turns)
+        self.callers = Callers(self.operators)
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.links: frozenset[Link] = frozenset()
@@ -55,14 +57,16 @@ class Stage:
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
         self.wait_for(self.steering.register)
-        for instance in self.plan.instances:
+        for instance in itertools.chain(self.plan.instances, *(each.instances for each in TARGETS)):
             self.providers[instance.name] = Provider(instance, self.network, self.clock)
             self.providers[instance.name].start(self.launcher, clients, self.history)
         self.wait_for(self.unlisted)
         self.wait_for(self.steering.unsettled)
+        self.callers.give_rules()
+        self.wait_for(partial(self.callers.unsettled, set()))
 
     def strangers(self) -> list[str]:
-        return [f"{each.node} misses a peer" for each in self.readers if len(NODES) != sum(
+        return [f"{each.node} cannot reach a peer" for each in self.readers if len(NODES) != sum(
             peer["status"] == 0
             for peer in each.connection.native("GET", "nodes", all_zones="true"))]
 
@@ -80,7 +84,7 @@ class Stage:
     def unlisted(self) -> list[str]:
         everywhere = set.intersection(*(set(reader.fetch()) for reader in self.readers))
         return [f"{name} is not listed {each.refusal}" for name, each in self.providers.items()
-                if each.orders or each.state is State.HEALTHY
+                if each.orders or each.state is State.HEALTHY and each.instance.app == APP
                 and each.instance.address(each.port) not in everywhere]
 
     def wait_for(self, obstacles: Callable[[], list[str]]) -> None:
@@ -114,6 +118,7 @@ class Stage:
         for stream in self.streams:
             clock.spawn(stream.follow)
         self.steering.play()
+        self.callers.play()
         self.pods.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         for moment in sorted(each for each in moments if each < plan.seconds):
@@ -124,6 +129,8 @@ class Stage:
         self.wait_for(self.unread)
         self.wait_for(self.operators.disobedient)
         self.wait_for(self.steering.unsettled)
+        self.wait_for(partial(
+            self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
 
@@ -218,7 +225,8 @@ class Stage:
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
             list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
-            list(history.shares))
+            list(history.shares), {app: list(each) for app, each in history.balances.items()},
+            self.plan.released)
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

@@ -1,14 +1,16 @@
 """Each judge finds its violation in a made-up history, and lets pass what the promises allow."""
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 import ads
-from cast import KINDS, LEVERS, NODES, ZONES, Instance, State
+from cast import (
+    KINDS, LEVERS, MACHINES, MUTED, NODES, RACK, SHARED_MACHINES, TARGETS, ZONES, Instance, State,
+    within)
 from history import Beat, Effect, Fault, History, Order, Reading, Reply, Shares, Turn, Write
 from judge import judge
 from plan import Plan, both_ways, calls
 from promises import Guarantee
-from spans import between
+from spans import at_least, between
 
 PORT = 20000
 # The port that a node lists at a time, if any.
@@ -18,6 +20,10 @@ ALONE = Fault(20, 35, Effect.CUT, "", both_ways(["a1"], [*NODES[1:], "am1"]))
 MACHINE_CUT = Fault(20, 35, Effect.CUT, "", both_ways(["am1"], NODES))
 ERRORS = Fault(10, 60, Effect.FAILURE, "web", state=State.ERRORS)
 MOVE = Fault(25, 25, Effect.MOVE, "web")
+
+
+def deaths(machines: Iterable[str], begin: float = 10) -> list[Fault]:
+    return [Fault(begin, 60, Effect.DEATH, each, both_ways([each], NODES)) for each in machines]
 
 
 def history_of(*faults: Fault, kind: str = "http", born: State = State.HEALTHY) -> History:
@@ -51,6 +57,17 @@ def turned(turns: list[Turn], *faults: Fault) -> History:
     return History((), 60, list(faults), turns={lever.app: turns for lever in LEVERS})
 
 
+def misserved(history: History, app: str, without: Iterable[str], begin: float,
+              end: float = 60) -> set[str]:
+    """The nodes that are blamed if callers get the whole app, but for some machines meanwhile."""
+    target = next(each for each in TARGETS if each.app == app)
+    whole, missed = target.addresses(target.machines), target.addresses(without)
+    history.balances = {app: [
+        Reading(node, "balance", time, time, (), whole - missed if begin <= time < end else whole)
+        for time in range(60) for node in NODES]}
+    return {each.node for each in judge(history).violations}
+
+
 class Judges(unittest.TestCase):
     def test_an_instance_must_come_back(self) -> None:
         self.assertEqual(broken(history_of(MACHINE_CUT), missing(23, 41)), set())
@@ -61,7 +78,7 @@ class Judges(unittest.TestCase):
         history.beats = [Beat("web", "a1", time, time, Reply.REFUSED) for time in range(36, 60)]
         self.assertEqual(broken(history, missing(25, 60)), {Guarantee.NO_LOSS})
 
-    def test_lasting_evidence_may_remove(self) -> None:
+    def test_a_lasting_failure_may_remove(self) -> None:
         failure = Fault(10, 20, Effect.FAILURE, "web", state=State.ERRORS)
         self.assertEqual(broken(history_of(failure), missing(12, 60)), set())
 
@@ -93,8 +110,62 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history_of(ERRORS), missing(12, 15)), {Guarantee.UNEARNED})
 
     def test_a_dead_machine_leaves(self) -> None:
-        death = Fault(10, 60, Effect.DEATH, "am1", MACHINE_CUT.links)
-        self.assertEqual(broken(history_of(death), missing(25, 60)), {Guarantee.UNEARNED})
+        history = history_of(*deaths(["am1"]))
+        self.assertEqual(broken(history, missing(25, 60)), {Guarantee.UNEARNED})
+
+    def test_a_mass_time_out_keeps_no_dead_instance_of_a_healthy_app(self) -> None:
+        history = history_of(*deaths(["am1", "am6", "am7", "am8", *MUTED]))
+        self.assertEqual(broken(history, missing(30, 60)), set())
+        self.assertEqual(broken(history, missing(35, 60)), {Guarantee.DEAD})
+        history.released = NODES
+        self.assertEqual(broken(history, missing(0, 0)), set())
+
+    def test_a_dead_instance_without_a_check_leaves_if_its_port_has_accepted(self) -> None:
+        for kind, deadline in ("lease", 30), ("unchecked", 56):
+            history = history_of(*deaths(["am1"], begin=5), kind=kind)
+            self.assertEqual(broken(history, missing(deadline, 60)), set())
+            self.assertEqual(broken(history, missing(deadline + 2, 60)), {Guarantee.DEAD})
+            history.faults.append(Fault(0, 10, Effect.CUT, "", MACHINE_CUT.links))
+            self.assertEqual(broken(history, missing(0, 0)), set())
+
+    def test_failing_open_lists_again_only_what_went_out_in_the_mass_time_out(self) -> None:
+        def back(_: str, time: float) -> int | None:
+            return None if 15 <= time < 30 else PORT
+
+        for begin, expected in (10, set()), (20, {Guarantee.UNEARNED}):
+            others = ["am6", "am7", "am8", *MUTED]
+            history = history_of(
+                *deaths(["am1"]), *deaths(others, begin), *deaths(SHARED_MACHINES[1:], 25))
+            self.assertEqual(broken(history, back), expected)
+
+    def test_callers_get_just_the_living_after_the_loss_of_a_rack(self) -> None:
+        history = History((), 60, deaths(RACK))
+        for app in "rack-leases", "rack-checks", "evacuation", "schedule", "schedule-unprobed":
+            self.assertEqual(misserved(history, app, RACK, 30), set())
+            self.assertEqual(misserved(history, app, RACK, 40), set(NODES))
+            self.assertEqual(misserved(history, app, MACHINES, 30), set(NODES))
+
+    def test_a_partition_starts_the_deadline_of_a_dead_instance_anew(self) -> None:
+        history = History((), 60, [*deaths(RACK), ALONE])
+        self.assertEqual(misserved(history, "rack-checks", RACK, 52), set())
+        self.assertEqual(misserved(history, "rack-checks", RACK, 55), set(NODES))
+
+    def test_a_mixed_cluster_is_judged_on_what_its_later_nodes_can_know(self) -> None:
+        history = History((), 60, deaths(RACK), released=("a1", "b1"))
+        self.assertEqual(misserved(history, "rack-checks", (), 0), {"a2", "a3", "b2"})
+        self.assertEqual(misserved(history, "rack-leases", (), 0), set())
+
+    def test_a_lost_zone_earns_no_share(self) -> None:
+        kills = [Fault(10, 60, Effect.KILL, node) for node in within("b", NODES)]
+        history = History((), 60, deaths(within("b", MACHINES)) + kills)
+        self.assertEqual(misserved(history, "schedule", RACK, 47), set())
+        self.assertEqual(misserved(history, "schedule", RACK, 50), set(within("a", NODES)))
+
+    def test_an_app_stays_listed_if_the_nodes_lose_its_heartbeats_or_all_its_machines(self) -> None:
+        for effect in Effect.MUTE, Effect.STRAND:
+            history = History((), 60, [Fault(10, 30, effect, "a", calls(MUTED, NODES))])
+            self.assertEqual(misserved(history, "stranded-leases", (), 0), set())
+            self.assertEqual(misserved(history, "stranded-leases", MUTED[:1], 20, 21), set(NODES))
 
     def test_a_port_without_a_check_has_longer(self) -> None:
         history = history_of(
@@ -154,6 +225,8 @@ class Parts(unittest.TestCase):
         self.assertEqual(spans.lasted(2), between(3, 5))
         self.assertEqual(spans.extended(2), between(1, 10))
         self.assertEqual(spans.since(between(2, 2) | between(4, 6)), between(2, 5))
+        self.assertEqual(at_least(2, [spans, between(4, 6), between(0, 1)]),
+                         between(1, 1) | between(4, 5))
 
     def test_the_addresses_of_an_ads_response(self) -> None:
         message = ads.field(ads.HOST, b"10.78.0.15") + bytes([ads.PORT << 3, 0xA0, 0x9C, 0x01])

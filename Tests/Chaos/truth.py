@@ -2,16 +2,17 @@
 import itertools
 from collections import defaultdict
 
-from cast import LEASE, MACHINES, NODES, TIMEOUT, TTL, Instance, State, within
+from cast import (
+    LEASE, MACHINES, NODES, SHARED_MACHINES, TIMEOUT, TTL, ZONES, Instance, State, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Fault, History, Link, Order, Reply, Write
-from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
+from spans import ALWAYS, NEVER, Spans, at_least, between, intersection, onward, union
 
 # Seconds that a store may take to sync a write, and to try again after a full disk.
 SYNC = 2 + 1
 STORE_RETRY = 10 + SYNC
 # Seconds that a node may take to reach a peer after a healing: a lease can run out meanwhile.
 RECONNECT = 3
-# Seconds until the owner of a silent check has next asked the witnesses.
+# Seconds until the checking node has next asked for indirect checks, after a time-out.
 REVIEW = 11
 
 
@@ -35,7 +36,8 @@ class Cluster:
                 self.cut[link] |= between(fault.begin, fault.end)
         self.killed = {node: self.away(node, Effect.KILL) for node in NODES}
         self.up = {node: ~(self.killed[node] | self.away(node, Effect.PAUSE)) for node in NODES}
-        self.whole = intersection(self.talks(*pair) for pair in itertools.permutations(NODES, 2))
+        self.whole = self.connected(NODES)
+        self.mass_time_out = {zone: self.may_time_out(zone) for zone in ZONES}
 
     def away(self, node: str, effect: Effect) -> Spans:
         """A node is back when it has answered a reader."""
@@ -48,13 +50,19 @@ class Cluster:
     def talks(self, caller: str, called: str) -> Spans:
         return self.up[caller] & self.up[called] & ~self.cut[caller, called]
 
-    def linked(self, machine: str, zone: str) -> Spans:
-        return ~union(
-            self.cut[machine, node] | self.cut[node, machine] for node in within(zone, NODES))
+    def connected(self, nodes: tuple[str, ...]) -> Spans:
+        return intersection(self.talks(*pair) for pair in itertools.permutations(nodes, 2))
 
-    def may_doubt(self, zone: str) -> Spans:
-        """Most machines of the zone, and three at least, have a silent instance."""
-        silent = {machine: ~self.linked(machine, zone) for machine in within(zone, MACHINES)}
+    def linked(self, machine: str, nodes: tuple[str, ...]) -> Spans:
+        return ~union(self.cut[machine, node] | self.cut[node, machine] for node in nodes)
+
+    def dead(self, machine: str) -> Spans:
+        return surely_during(self.history.faults_of(machine, Effect.DEATH))
+
+    def may_time_out(self, zone: str) -> Spans:
+        """Most machines of the zone have an instance whose checks may time out."""
+        nodes = within(zone, NODES)
+        silent = {machine: ~self.linked(machine, nodes) for machine in within(zone, MACHINES)}
         for instance in self.history.instances:
             if instance.zone == zone:
                 silent[instance.machine] |= ALWAYS if instance.born is State.HANGING else during([
@@ -62,9 +70,18 @@ class Cluster:
                     if fault.state is State.HANGING or instance.kind.beats])
                 for fault in self.history.faults_of(instance.name, Effect.INHERIT):
                     silent[instance.machine] |= onward(fault.begin)
-        groups = itertools.combinations(silent.values(), max(3, len(silent) // 2 + 1))
-        # A machine counts as silent until its next pass or heartbeat has arrived.
-        return union(intersection(each.extended(3) for each in group) for group in groups)
+        # A machine counts until its next pass or heartbeat has arrived.
+        return at_least(len(silent) // 2 + 1, (each.extended(3) for each in silent.values()))
+
+    def may_fail_open(self, node: str) -> Spans:
+        """The node may have no news of most shared machines.
+
+        Five of the nine have about half of `APP`. Its other faults leave more than a quarter.
+        """
+        return ~at_least(len(SHARED_MACHINES) // 2 + 1, (
+            union(self.talks(node, each) & self.linked(machine, (each,))
+                  for each in within(zone_of(machine), NODES))
+            for machine in SHARED_MACHINES))
 
     def may_lose(self, write: Write | Order) -> bool:
         """The node was killed before its store or a peer surely had the write."""
@@ -88,12 +105,12 @@ class Life:
         self.writes = [each for each in history.writes if each.instance == instance.name]
         self.failures = history.faults_of(instance.name, Effect.FAILURE)
         deaths = history.faults_of(instance.machine, Effect.DEATH)
-        self.whole = cluster.whole & cluster.linked(instance.machine, instance.zone)
+        self.whole = cluster.whole & cluster.linked(instance.machine, self.nodes)
         # The nodes cannot tell a stalled harness from a provider that hangs.
         self.healthy = ~(during(self.failures + deaths) | cluster.stalled)
         if instance.born is not State.HEALTHY:
             self.healthy = NEVER
-        self.dead = surely_during(deaths)
+        self.dead = cluster.dead(instance.machine)
         self.failing = surely_during(self.failures) | (NEVER if kind.is_unchecked else self.dead)
         self.failing &= ~self.heard_late()
         self.evident = NEVER if kind.beats else ~during(deaths) & surely_during(

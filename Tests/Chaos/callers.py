@@ -1,0 +1,50 @@
+"""Gives the apps of `TARGETS` their traffic rules, and reads which instances their callers get."""
+import contextlib
+import itertools
+from functools import partial
+
+from cast import NODES, TARGETS, Target
+from history import Reading
+from operators import Operators
+from readers import PATIENCE
+from web import Connection, Refused
+
+# Seconds between two reads of a node.
+PAUSE = 0.12
+
+
+def balanced(connection: Connection, target: Target) -> frozenset[str]:
+    balance = connection.native("GET", "balance", appid=target.app, zone=target.callers)
+    return frozenset(each["addrs"][0].removeprefix("http://")
+                     for each in balance["instances"] if each["weight"])
+
+
+class Callers:
+    def __init__(self, operators: Operators) -> None:
+        self.operators, self.clock, self.history = operators, operators.clock, operators.history
+
+    def give_rules(self) -> None:
+        for target in TARGETS:
+            if target.route:
+                self.operators.give(target.route, target.rule, itertools.cycle(NODES))
+
+    def play(self) -> None:
+        for node in NODES:
+            self.clock.spawn(partial(self.read, node))
+
+    def read(self, node: str) -> None:
+        connection = Connection(node, PATIENCE)
+        for target in itertools.cycle(TARGETS):
+            if not self.clock.sleep(PAUSE):
+                return
+            begin = self.clock.now()
+            with contextlib.suppress(OSError, Refused):
+                addresses = balanced(connection, target)
+                self.history.balances.setdefault(target.app, []).append(
+                    Reading(node, "balance", begin, self.clock.now(), (), addresses))
+
+    def unsettled(self, dead: set[str]) -> list[str]:
+        """The nodes that do not follow the rule of an app which has none of the `dead` machines."""
+        return [f"{node} gives the callers of {target.app} {sorted(addresses)}"
+                for target in TARGETS if dead.isdisjoint(target.machines) for node in NODES
+                if (addresses := balanced(Connection(node, 1), target)) != target.usual]
