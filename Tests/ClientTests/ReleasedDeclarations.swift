@@ -195,4 +195,15 @@ public enum ReleasedDeclarations {
         write(\Registration.checks, [HealthCheck].self)
         write(\Registration.lease, Duration?.self)
     }
+
+    // MARK: Added by 28647dd8
+
+    @inlinable public static func grpcChecks() {
+        let _: [HealthCheck] = [
+            .grpc(), .grpc(nil),
+            .grpc(
+                "", interval: .zero, timeout: .zero, failures: 1, successes: 1,
+                verifiesCertificate: false),
+        ]
+    }
 }

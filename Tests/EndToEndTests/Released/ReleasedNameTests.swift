@@ -69,6 +69,9 @@ extension SideBySideTests {
                     case ("command", "DISCOVERY_CA"), ("command", "DISCOVERY_CERT"),
                         ("command", "DISCOVERY_KEY"):
                         try isNeededForTLS(name)
+                    case ("command", "KUBERNETES_SERVICE_HOST"),
+                        ("command", "KUBERNETES_SERVICE_PORT"):
+                        try namesAPIServer(name)
                     default: try changesRegistration(name)
                     }
                 #expect(hasEffect, "\(row)")
@@ -119,6 +122,23 @@ extension SideBySideTests {
             let ended = try FinishedCommand(
                 ["top", "--once"], [name: "127.0.0.1:\(node.adminPort)"])
             return ended.code == 0 && ended.output.contains(":\(node.adminPort)")
+        }
+
+        /// The missing CA ends the importer once it has an address, and before it calls there.
+        private func namesAPIServer(_ name: String) throws -> Bool {
+            let (node, folder) = (try NodeProcess(), try TemporaryFolder())
+            let words = [
+                "kubernetes", "import", "--cluster", "c", "--server", node.clientAddress,
+                "--api-ca", folder.path(of: "missing"),
+            ]
+            let all = [
+                "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "\(node.port)",
+            ]
+            let with = try FinishedCommand(words, all)
+            let without = try FinishedCommand(words, all.filter { $0.key != name })
+            return withExtendedLifetime((node, folder)) {
+                with.errors.contains("--api-ca:") && !without.errors.contains("--api-ca:")
+            }
         }
 
         private func register(at node: NodeProcess) -> [String] {

@@ -2,16 +2,19 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import DiscoveryStore
+
 extension SideBySideTests {
-    /// Release 1.1.0 wrote store-1.1.0.db for clients of Consul and Eureka, and gave the responses
-    /// in store-1.1.0.json. The node here may not call loopback, so it makes no HTTP check.
+    /// Each release wrote its store-VERSION.db, and gave the responses in store-VERSION.json.
+    ///
+    /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
+    ///   no HTTP check.
+    /// - 1.2.0 has a traffic rule of each kind, an evacuation that was ended, an instance whose TTL
+    ///   has expired, and two instances that self-preservation kept after their leases.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
-        init() throws {
-            folder = try TemporaryFolder()
-            try StoreFixtureTests.install("store-1.1.0", in: folder)
-        }
+        init() throws { folder = try TemporaryFolder() }
 
         private func start() throws -> NodeProcess {
             try NodeProcess(NodeProcess.foreignProtocols, flags: ["--store", folder.path])
@@ -21,8 +24,8 @@ extension SideBySideTests {
         private func losses(of recorded: Any, in present: Any?, at path: String) -> [String] {
             switch (recorded, present) {
             case (let recorded as [String: Any], let present as [String: Any]):
-                // These count from the start of the node.
-                let times = ["renew_timestamp", "latest_timestamp"]
+                // These count from the start of the node, or move when the fixture is installed.
+                let times = ["renew", "latest", "begin", "end"].map { "\($0)_timestamp" }
                 return recorded.filter { !times.contains($0.key) }.flatMap { name, value in
                     losses(of: value, in: present[name], at: "\(path).\(name)")
                 }
@@ -53,10 +56,14 @@ extension SideBySideTests {
             }
         }
 
-        @Test func `a store of 1.1.0 opens whole, also a second time`() throws {
-            let file = try Data(contentsOf: StoreFixtureTests.fixture("store-1.1.0", "json"))
+        @Test(arguments: [("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0)])
+        func `a store of a release opens whole, also a second time`(
+            name: String, responses: Int, tombstones: Int
+        ) throws {
+            try StoreFixtureTests.install(name, in: folder)
+            let file = try Data(contentsOf: StoreFixtureTests.fixture(name, "json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
-            #expect(recorded.count == 4)
+            #expect(recorded.count == responses)
             for _ in 0..<2 {
                 let node = try start()
                 for (target, response) in recorded {
@@ -64,13 +71,35 @@ extension SideBySideTests {
                     let present = try JSONSerialization.jsonObject(with: Data(body))
                     #expect(losses(of: response, in: present, at: target) == [])
                 }
-                #expect(try node.metric("discovery_tombstones") == 1)
+                #expect(try node.metric("discovery_tombstones") == tombstones)
                 #expect(try node.metric("discovery_store_failures_total") == 0)
                 #expect(node.stop() == .exited(0))
             }
         }
 
+        /// Release 1.2 set field 12 of a record for an instance that it took for dead.
+        @Test func `the instances that 1.2.0 flagged are restored, and can renew`() throws {
+            try StoreFixtureTests.install("store-1.2.0", in: folder)
+            func flaggedCount() throws -> Int {
+                // Field 12 with the value 1, and then the tag of the instance.
+                let query = try Database(reading: folder.path(of: "registry.db")).prepare(
+                    "SELECT key FROM records WHERE instr(record, x'60012a')")
+                var count = 0
+                while try query.step() { count += 1 }
+                return count
+            }
+            #expect(try flaggedCount() == 2)
+            let node = try start()
+            for host in ["lapsed1", "lapsed2"] {
+                let form = "env=dev&zone=sh001&appid=stock&hostname=\(host)"
+                #expect(try node.post("/discovery/renew", form).code == 0)
+            }
+            let balance = try node.get("/discovery/balance?env=dev&appid=stock&zone=sh001")
+            #expect(try balance.json["data"]["instances"].list.count == 3)
+        }
+
         @Test func `the clients of 1.1.0 go on with their IDs, checks and orders`() throws {
+            try StoreFixtureTests.install("store-1.1.0", in: folder)
             let node = try start()
             func passing() throws -> Set<String> {
                 let entries = try node.get("/v1/health/service/web?passing").json.list
