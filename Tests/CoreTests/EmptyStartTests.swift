@@ -149,6 +149,61 @@ import Testing
         #expect(test.take(own)?.view?.instanceCount == 0 && test.take(other)?.code == -304)
     }
 
+    /// A poll as the native API makes it.
+    private func pollAlone(
+        _ apps: [(String, Int64)], _ options: Query.Wait.Options = .plain, at node: TestNode? = nil
+    ) -> RequestID {
+        (node ?? test).send { id, batch in
+            let asked = batch.store(apps: apps.map { (appKey($0), $1) })
+            let wait = Query.Wait(hold: 30 * Duration.second, options: options)
+            return .requested(id, .query(Query(.apps(asked), wait: wait).judgedAlone()))
+        }
+    }
+
+    /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.
+    @Test func `a native read is refused only for a list that it shows itself`() {
+        _ = test.renew("unknown")
+        let fetch = test.send { id, batch in
+            let apps = batch.store(apps: [(appKey("a.b"), 0)])
+            return .requested(id, .query(Query(.apps(apps)).judgedAlone()))
+        }
+        #expect(test.take(fetch)?.code == -404)
+        #expect(test.take(ask(Query(.everything).judgedAlone()))?.code == 0)
+        let sinceStart = test.now.wall + Duration.second
+        let polls = [earlier, 0, sinceStart].map { pollAlone([("a.b", $0)], .needsInstance) }
+        #expect(polls.map { test.take($0)?.code } == [-500, -404, -404])
+        #expect(reads() == refused)
+    }
+
+    @Test(arguments: [true, false])
+    func `a native poll that replaces all lists is refused only if it would lose one`(
+        _ holdsList: Bool
+    ) {
+        _ = test.renew("h1")
+        let apps: [(String, Int64)] = [("a.b", 0), ("other", holdsList ? earlier : 0)]
+        let held = pollAlone(apps, .includesUnchanged)
+        _ = test.register("h1")
+        for poll in [held, pollAlone(apps, .includesUnchanged)] {
+            #expect(test.take(poll)?.code == (holdsList ? -500 : 0))
+        }
+    }
+
+    @Test func `a native poll hears of an emptying unless its list is from before the start`() {
+        let node = TestNode { $0.lease = 3 * Duration.second }
+        _ = node.renew("lost")
+        _ = node.register("h1")
+        let latest = node.latest()
+        let ofPeer = pollAlone([("a.b", latest + Duration.second)], at: node)
+        _ = node.cancel("h1")
+        let betweenPolls = pollAlone([("a.b", latest)], at: node)
+        let fromBefore = pollAlone([("a.b", earlier)], at: node)
+        node.wait(Duration.second)
+        #expect(node.take(ofPeer)?.view?.instanceCount == 0)
+        node.wait(29 * Duration.second)
+        #expect(node.take(betweenPolls)?.view?.instanceCount == 0)
+        #expect(node.take(fromBefore)?.code == -304)
+    }
+
     @Test func `a short lease does not shorten the minute`() {
         let node = TestNode { $0.lease = 3 * Duration.second }
         let (plain, waiting) = (

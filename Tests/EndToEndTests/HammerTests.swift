@@ -129,7 +129,7 @@ extension EndToEndTests.UnderLoad {
             tally.answered += 1
             guard [200, 404, 405].contains(reply.status) else { throw Failure(reply.head) }
             guard reply.status == 200 else { return }
-            // -500: after renewals of unknown instances, a new node calls no app missing.
+            // -500: a new node calls no app missing for a poll with an earlier timestamp.
             let codes = [0, -304, -400, -404, -409, -500, -503]
             guard codes.contains(try reply.code) else { throw Failure(reply.text) }
         }

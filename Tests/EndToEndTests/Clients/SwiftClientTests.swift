@@ -110,7 +110,6 @@ extension SideBySideTests {
                 try await Task.sleep(for: .milliseconds(500))
                 #expect(await hosts(consumer) == ["me"])
                 let node = try group.start(0)
-                // Between the refused renewal and the register, a fetch is refused too.
                 #expect(
                     try await eventuallyAsync(within: 15) {
                         try node.get(NodeProcess.fetch(Self.appID)).code == 0
@@ -121,6 +120,27 @@ extension SideBySideTests {
                     try await eventuallyAsync(within: 15) {
                         await hosts(consumer) == ["me", "other"]
                     })
+            }
+        }
+
+        @Test func `a consumer keeps an app that a restarted node lacks`() async throws {
+            let (group, other) = (try NodeGroup(["sh001"]), [("appid", "other")])
+            let registered = [try group[0].register("a"), try group[0].register("b", other)]
+            #expect(try registered.map { try $0.code } == [0, 0])
+            let consumer = try makeClient([group.seats[0].address])
+            func others() async -> [String]? {
+                await consumer.snapshot(of: "other")?.instances.map(\.hostname)
+            }
+            try await running([consumer]) {
+                _ = (await consumer.picker(for: Self.appID), await consumer.picker(for: "other"))
+                #expect(try await eventuallyAsync { await hosts(consumer) == ["a"] })
+                #expect(try await eventuallyAsync { await others() == ["b"] })
+                try group.kill(0)
+                let node = try group.start(0)
+                let codes = [try node.renew("a").code, try node.register("c", other).code]
+                #expect(codes == [-404, 0])
+                #expect(try await eventuallyAsync(within: 15) { await others() == ["c"] })
+                #expect(await hosts(consumer) == ["a"])
             }
         }
 

@@ -50,6 +50,7 @@ extension SideBySideTests {
             let watch = try watch("--server", port.address)
             _ = other.stop()
             other = try NodeProcess(settings, flags: flags)
+            #expect(try other.renew("a").code == -404)
             #expect(eventually(within: 40) { watch.errors.text.contains("no instances any more") })
             #expect(folder.text("out") == "10.0.0.2:80")
             withExtendedLifetime(other) {}

@@ -5,10 +5,14 @@ import Testing
 extension SideBySideTests {
     /// Defect: a node that had started empty made Eureka's clients drop all their instances.
     @Suite(.serialized) struct EmptyStartTests {
-        private static let appReads = [
+        /// These show no list from before the start.
+        private static let nativeReads = [
             "/discovery/fetch?env=dev&appid=demo.app&status=1",
             "/discovery/fetchs?env=dev&appid=demo.app&status=1",
             "/discovery/poll?env=dev&appid=demo.app&latest_timestamp=0", "/discovery/fetch/all",
+            "/discovery/balance?env=dev&appid=demo.app&zone=sh001",
+        ]
+        private static let appReads = [
             "/v1/health/service/demo.app", "/v1/catalog/services", "/eureka/apps",
             "/eureka/apps/DEMO.APP", "/prometheus/targets?env=dev&appid=demo.app",
         ]
@@ -18,7 +22,8 @@ extension SideBySideTests {
 
         /// The reads that the node refuses, each as its protocol does it.
         private func refused(by node: NodeProcess) throws -> Set<String> {
-            var refused = try (Self.appReads + Self.filteredReads).filter { target in
+            let targets = Self.nativeReads + Self.appReads + Self.filteredReads
+            var refused = try targets.filter { target in
                 let reply = try node.get(target)
                 return try target.hasPrefix("/discovery/")
                     ? reply.code == -500 : reply.status == 503
@@ -38,11 +43,12 @@ extension SideBySideTests {
         }
 
         @Test(arguments: Sign.allCases)
-        func `once a client knows more, no protocol says that there is nothing`(_ sign: Sign) throws
-        {
+        func `once a client knows more, only the native API says that there is nothing`(
+            _ sign: Sign
+        ) throws {
             let before = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try before.register("h1").code == 0)
-            let latest = try before.get(Self.appReads[0]).json["data"]["latest_timestamp"].int
+            let latest = try before.get(Self.nativeReads[0]).json["data"]["latest_timestamp"].int
             #expect(before.stop(SIGKILL) != .none)
 
             let node = try NodeProcess(NodeProcess.foreignProtocols)
@@ -75,6 +81,20 @@ extension SideBySideTests {
                 let body = #"{"resource_names":["demo.app"],"version_info":"\#(latest)"}"#
                 #expect(try node.post("/v3/discovery:endpoints", body).status == 503)
             }
+        }
+
+        /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.
+        @Test func `a native poll is refused only for its own list from before the start`() throws {
+            let node = try NodeProcess()
+            func code(_ target: String) throws -> Int {
+                try node.get("/discovery/\(target)&env=dev").code
+            }
+            #expect(try node.renew("h1").code == -404 && node.register("h1").code == 0)
+            #expect(try code("poll?appid=other&latest_timestamp=1") == -500)
+            #expect(try code("poll?appid=other&latest_timestamp=0") == -404)
+            #expect(try code("polls?appid=demo.app,other&latest_timestamp=0,1") == -500)
+            #expect(try code("polls?appid=demo.app,other&latest_timestamp=0,0") == 0)
+            #expect(try code("fetch?appid=other&status=1") == -404)
         }
 
         @Test func `an importer's read does not explain a Eureka client's call for a delta`() throws

@@ -31,7 +31,7 @@ enum Delivery {
         case .poll(let app, let latest, let zone, let hold):
             let apps = batch.store(apps: [(Names.app(app), latest)])
             let filter = Query.Filter(zone: batch.store(Array(zone.utf8)))
-            let query = Query(.apps(apps, filter), wait: Query.Wait(hold: hold))
+            let query = Query(.apps(apps, filter), wait: Query.Wait(hold: hold)).judgedAlone()
             batch.inputs.append(.requested(id, .query(query)))
         }
     }
@@ -42,7 +42,8 @@ enum Delivery {
     ) {
         switch request {
         case .nodes: batch.inputs.append(.requested(id, .nodes()))
-        case .fetchAll: batch.inputs.append(.requested(id, .query(Query(.everything))))
+        case .fetchAll:
+            batch.inputs.append(.requested(id, .query(Query(.everything).judgedAlone())))
         case .exchange(let exchange):
             batch.inputs.append(.requested(id, .exchange(exchange, version)))
         case .set(let changes, let version, let isSameZone):

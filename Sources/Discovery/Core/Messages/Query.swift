@@ -83,6 +83,9 @@ package struct Query: Sendable {
     /// A partial catalog would mislead, because the encoder picks from it or the client takes it
     /// for complete; see `Readiness`.
     package var needsAllInstances: Bool
+    /// After an empty start, what other clients have shown does not count against the query: it is
+    /// refused only if it shows a list from before the start itself. For apps and `everything`.
+    package var isJudgedAlone = false
     /// Under ACLs the catalog has only the apps that the caller may write.
     package var isOfOwnApps = false
     /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
@@ -92,6 +95,12 @@ package struct Query: Sendable {
         self.scope = scope
         self.wait = wait
         self.needsAllInstances = needsAllInstances
+    }
+
+    package func judgedAlone() -> Query {
+        var query = self
+        query.isJudgedAlone = true
+        return query
     }
 }
 

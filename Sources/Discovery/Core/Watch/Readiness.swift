@@ -4,6 +4,9 @@
 /// clients can: they renew instances that it does not know, or hold lists that it never gave. From
 /// the first such sign to the end of its first minute, the node refuses every read whose response
 /// would be "nothing". Clients of all protocols keep their lists after a refusal.
+///
+/// The native API has always said "not found" in that minute, and its clients rely on that. So its
+/// reads are refused only for a sign that they give themselves; see `Query.isJudgedAlone`.
 struct Readiness {
     /// Providers renew every 30 s, so each has had two chances to register again.
     private static let emptyStartLength = Duration.minute
@@ -49,6 +52,11 @@ struct Readiness {
     @inline(__always)
     func withholdsEmpty(at now: Instant) -> Bool { now < withholdsEmptyUntil }
 
+    @inline(__always)
+    func withholdsEmpty(from waiter: Waiter, at now: Instant) -> Bool {
+        waiter.mayHoldLostList && withholdsEmpty(at: now)
+    }
+
     /// Without protection the first pod would open the catalog to consumers, so providers go first.
     func wantsBackfill(at now: Instant) -> Bool {
         isProtected || !withholdsEmpty(at: now.addingSaturated(Self.backfillLead))
@@ -56,14 +64,14 @@ struct Readiness {
 
     /// Whether a client may hear that its list has become empty.
     @inline(__always)
-    func mayTakeListAway(at now: Instant) -> Bool {
-        isComplete(at: now) && !withholdsEmpty(at: now)
+    func mayTakeListAway(from waiter: Waiter, at now: Instant) -> Bool {
+        isComplete(at: now) && !withholdsEmpty(from: waiter, at: now)
     }
 
     /// `latest`: the client's timestamp; 0 if it shows no list.
     @inline(__always)
     func mayReportEmpty(to latest: Int64, at now: Instant) -> Bool {
-        latest <= 0 || mayTakeListAway(at: now)
+        latest <= 0 || (isComplete(at: now) && !withholdsEmpty(at: now))
     }
 
     /// Whether a held wait may hear that its last instance has gone. A client with this node's own
@@ -108,7 +116,10 @@ struct Readiness {
     // MARK: Signs that a client knows more
 
     @inline(__always)
-    func looksForSigns(at now: Instant) -> Bool { now < emptyStartEnd && !isBehindClients }
+    func isInFirstMinute(at now: Instant) -> Bool { now < emptyStartEnd }
+
+    @inline(__always)
+    func looksForSigns(at now: Instant) -> Bool { isInFirstMinute(at: now) && !isBehindClients }
 
     mutating func noteBetterInformedClient() { isBehindClients = true }
 

@@ -9,6 +9,8 @@ struct Waiter {
     var includesUnchanged = false
     var isCompressed = false
     var endsWithList = false
+    /// Whether the client may hold a list that an empty start has lost; see `Readiness`.
+    var mayHoldLostList = true
     /// The apps that the caller may not read, each with the number of subscriptions before it.
     var hidden: [(position: Int, key: AppKey)] = []
     /// When the waiter gets its response in any case.

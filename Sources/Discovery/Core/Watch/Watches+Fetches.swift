@@ -53,7 +53,7 @@ extension Watches {
     }
 
     mutating func fetch(
-        _ apps: Range<Int>, _ filter: Query.Filter, _ batch: borrowing Batch,
+        _ apps: Range<Int>, _ filter: Query.Filter, withholdsEmpty: Bool, _ batch: borrowing Batch,
         _ registry: inout Registry, at now: Instant
     ) -> Outcome {
         var list = ViewList(settings)
@@ -65,7 +65,7 @@ extension Watches {
             if readiness.isProtected, !target.isNodesApp { return .notReady }
             let zone = target.isNodesApp ? nil : batch.zone(of: filter)
             guard let app = target.app, registry.apps[Int(app)].isPresent(in: zone) else {
-                if readiness.withholdsEmpty(at: now) { return .notReady }
+                if withholdsEmpty { return .notReady }
                 let elsewhere = target.app.map { registry.apps[Int($0)] }
                 let latest = elsewhere.flatMap { $0.instanceCount > 0 ? $0.latest() : nil }
                 missing.append(MissingApp(batch.appKey(asked.app), latestElsewhere: latest))

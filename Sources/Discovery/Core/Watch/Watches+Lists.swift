@@ -26,7 +26,8 @@ extension Watches {
     func outcome(_ list: ViewList, missing: [MissingApp], for waiter: Waiter, at now: Instant)
         -> Outcome
     {
-        waiter.includesUnchanged && !missing.isEmpty && readiness.withholdsEmpty(at: now)
+        waiter.includesUnchanged && !missing.isEmpty
+            && readiness.withholdsEmpty(from: waiter, at: now)
             ? .notReady : .apps(list.views, missing: missing)
     }
 
@@ -34,12 +35,12 @@ extension Watches {
     /// respond, but every response says it.
     @inline(__always)
     func hasEmptied(
-        _ app: AppIndex, since latest: Int64, _ zone: [UInt8]?, _ statuses: UInt8,
+        _ app: AppIndex, since latest: Int64, _ zone: [UInt8]?, _ waiter: Waiter,
         _ registry: borrowing Registry, at now: Instant
     ) -> Bool {
-        guard latest > 0, readiness.mayTakeListAway(at: now) else { return false }
+        guard latest > 0, readiness.mayTakeListAway(from: waiter, at: now) else { return false }
         let held = registry.apps[Int(app)]
-        return held.count(in: zone, statuses) == 0
+        return held.count(in: zone, waiter.statuses) == 0
             && LatestTimestamp.differ(held.latest(in: zone), latest)
     }
 

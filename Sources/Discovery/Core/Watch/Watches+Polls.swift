@@ -23,7 +23,8 @@ extension Watches {
     /// can be missed in between.
     mutating func poll(
         _ id: RequestID, _ apps: Range<Int>, _ filter: Query.Filter, _ wait: Query.Wait,
-        _ batch: borrowing Batch, _ registry: inout Registry, in step: inout Step
+        isJudgedAlone: Bool, _ batch: borrowing Batch, _ registry: inout Registry,
+        in step: inout Step
     ) -> Outcome? {
         if isStopping, !wait.options.contains(.endsWithList) { return .stopping }
         let now = step.now
@@ -51,11 +52,10 @@ extension Watches {
             }
             polledApps.append(polled)
         }
-        // The list of nodes says nothing of the instances.
-        for polled in polledApps where readiness.looksForSigns(at: now) && !polled.isNodesApp {
-            let present = polled.app.map { registry.apps[Int($0)].latest(in: waiter.zone) }
-            readiness.noteClientList(polled.latest, present: present ?? registry.emptyLatest)
-        }
+        let isSign =
+            readiness.isInFirstMinute(at: now) && showsEarlierList(polledApps, waiter, registry)
+        if isSign { readiness.noteBetterInformedClient() }
+        waiter.mayHoldLostList = isSign || !isJudgedAlone
         if let outcome = respondNow(polledApps, waiter, wait.options, batch, &registry, at: now) {
             step.journal.statistics.answeredAtOnce += 1
             return outcome
@@ -65,6 +65,19 @@ extension Watches {
         if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
         park(waiter, polledApps, consumer: wait.consumer, batch, &registry, at: now)
         return nil
+    }
+
+    /// Whether the poll has the timestamp of a list from before the start. The list of nodes says
+    /// nothing of the instances.
+    private func showsEarlierList(
+        _ polledApps: [PolledApp], _ waiter: Waiter, _ registry: borrowing Registry
+    ) -> Bool {
+        for polled in polledApps where !polled.isNodesApp {
+            var present = registry.emptyLatest
+            if let app = polled.app { present = registry.apps[Int(app)].latest(in: waiter.zone) }
+            if readiness.isFromBefore(polled.latest, present: present) { return true }
+        }
+        return false
     }
 
     /// `infra.discovery` has no deltas, because it is shown differently in each env.
@@ -102,7 +115,8 @@ extension Watches {
             }
         }
         var missing: [MissingApp] = []
-        let withholds = readiness.withholdsEmpty(at: now) && !options.contains(.hasOwnList)
+        let withholds =
+            readiness.withholdsEmpty(from: waiter, at: now) && !options.contains(.hasOwnList)
         if !hasInstance, options.contains(.needsInstance) {
             if withholds { return .notReady }
             for polled in polledApps { missing.append(MissingApp(batch.appKey(polled.key))) }
@@ -115,7 +129,8 @@ extension Watches {
             guard let app = polled.app else {
                 let key = batch.appKey(polled.key)
                 if withholds, isChanged { return .notReady }
-                let wasListed = polled.latest > 0 && readiness.mayTakeListAway(at: now)
+                let wasListed =
+                    polled.latest > 0 && readiness.mayTakeListAway(from: waiter, at: now)
                 if isChanged || (wasListed && !polled.isHidden) {
                     _ = list.add(registry.emptyView(of: key, at: now))
                 } else {
@@ -127,7 +142,7 @@ extension Watches {
             let isPresent = registry.apps[Int(app)].isPresent(in: zone)
             if withholds, isChanged, !isPresent { return .notReady }
             if isChanged || waiter.includesUnchanged && isPresent
-                || hasEmptied(app, since: polled.latest, zone, waiter.statuses, registry, at: now)
+                || hasEmptied(app, since: polled.latest, zone, waiter, registry, at: now)
             {
                 let view = view(
                     of: app, for: waiter, latest: polled.latest, base: polled.base,

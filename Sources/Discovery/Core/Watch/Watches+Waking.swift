@@ -129,8 +129,9 @@ extension Watches {
         else { return false }
         return registry.apps[app].count(in: zone, waiter.statuses) > 0
             || subscription.hadInstances
-                && readiness.mayReportEmptying(
-                    to: subscription.latest, parkedAt: subscription.latestHere, at: now)
+                && (!waiter.mayHoldLostList
+                    || readiness.mayReportEmptying(
+                        to: subscription.latest, parkedAt: subscription.latestHere, at: now))
     }
 
     /// Whether the app belongs in the response to its waiter. `isLast`: the deadline has come.
@@ -147,7 +148,7 @@ extension Watches {
         if isLast, registry.apps[Int(app)].count(in: zone, waiter.statuses) > 0 {
             return registry.apps[Int(app)].latest(in: zone) != subscription.latest
         }
-        return hasEmptied(app, since: subscription.latest, zone, waiter.statuses, registry, at: now)
+        return hasEmptied(app, since: subscription.latest, zone, waiter, registry, at: now)
     }
 
     /// `isIncluded` must be true for one of the subscriptions.

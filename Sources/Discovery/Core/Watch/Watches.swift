@@ -162,14 +162,17 @@ struct Watches {
         _ query: Query, _ id: RequestID, _ batch: borrowing Batch, _ registry: inout Registry,
         in step: inout Step
     ) -> Outcome? {
-        let withholds = readiness.withholdsEmpty(at: step.now)
+        let withholds = !query.isJudgedAlone && readiness.withholdsEmpty(at: step.now)
         if query.needsAllInstances, withholds { return .notReady }
         switch query.scope {
         case .apps(let apps, let filter):
             guard let wait = query.wait else {
-                return fetch(apps, filter, batch, &registry, at: step.now)
+                return fetch(
+                    apps, filter, withholdsEmpty: withholds, batch, &registry, at: step.now)
             }
-            return poll(id, apps, filter, wait, batch, &registry, in: &step)
+            return poll(
+                id, apps, filter, wait, isJudgedAlone: query.isJudgedAlone, batch, &registry,
+                in: &step)
         case .catalog(let env, _) where query.isOfOwnApps:
             return readOwnCatalog(of: env, partial: query.acceptsPartial, registry, at: step.now)
         case .catalog(let env, let latest):
