@@ -65,6 +65,16 @@ import Testing
         }
     }
 
+    @Test func `machines without power attract no traffic`() {
+        for seed in 1...40 as ClosedRange<UInt64> {
+            var options = Options(seed: seed)
+            options.add(.outages)
+            options.limit(providers: 12, watchers: 2)
+            let result = Runner.run(options)
+            if result.failure != nil { Issue.record("\(Runner.report(result))") }
+        }
+    }
+
     @Test(arguments: [FaultKind.kills, .checks])
     func `crashed and failing providers are found, and no healthy one`(kind: FaultKind) {
         for seed in 1...40 as ClosedRange<UInt64> {

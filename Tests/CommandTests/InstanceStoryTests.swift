@@ -41,10 +41,17 @@ struct InstanceStoryTests {
         (#""status":2,"drained":false,"silent_milliseconds":9"#, "its status is waiting"),
         (#""status":2,"drained":true,"silent_milliseconds":9"#, "an operator keeps it out"),
         (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and will be evicted soon"),
+        (#""status":1,"liveness":"healthy""#, "takes traffic. Its liveness is healthy."),
+        (#""status":1,"liveness":"unknown""#, "so it counts for no traffic decision."),
     ])
     func `a registered instance is described as it is`(_ fields: String, _ words: String) throws {
         let story = try story(registered, #""instances":[{\#(fields)}]"#)
         #expect(try #require(story.sentence).contains(words))
+    }
+
+    @Test func `an older node names no liveness, and no app that fails open`() throws {
+        let story = try story(registered, #""instances":[{"status":1}]"#)
+        #expect(story.sentence == "h1 is registered and takes traffic." && !story.isFailingOpen)
     }
 
     @Test func `two programs with one hostname are suspected`() throws {

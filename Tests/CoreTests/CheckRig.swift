@@ -14,6 +14,10 @@ final class CheckRig {
     var results: [String: CheckRun.Result] = [:]
     var answer: ((_ node: String, CheckRun) -> CheckRun.Result?)?
     var runs: [Run] = []
+    /// Whether the nodes probe ports, which answer as in `results`.
+    var allowsProbes = false {
+        didSet { for node in nodes { node.allowProbes() } }
+    }
 
     private let zones: [String: [String]]
     private let change: (inout NodeSettings) -> Void
@@ -42,6 +46,7 @@ final class CheckRig {
         node.send { _, _ in
             .checksAllowed { check, _ in check.host.hasPrefix("forbidden") ? "checks.allow" : nil }
         }
+        if allowsProbes { node.allowProbes() }
     }
 
     subscript(address: String) -> TestNode {
@@ -56,12 +61,12 @@ final class CheckRig {
     func register(
         _ host: String, _ checks: String..., lease: String = "permanent", zone: String = "sh001",
         at address: String = "d1", more: [(String, String)] = [], from source: UInt64 = 7,
-        address url: String? = nil
+        address url: String? = nil, app: String = "a.b"
     ) -> Outcome? {
         let metadata =
             checks.enumerated().map { ("discovery.check.\($0)", $1) } + [("discovery.lease", lease)]
         var registration = Registration(
-            key: key(host, zone: zone),
+            key: key(host, app: app, zone: zone),
             content: content(addrs: [url ?? "http://\(host):80"], metadata: metadata + more),
             status: .up)
         registration.channel = Channel(id: 1, source: (0, source))
@@ -81,6 +86,11 @@ final class CheckRig {
 
     private func answerChecks(of address: String) {
         let node = self[address]
+        if allowsProbes {
+            node.answerProbes { url in
+                results.keys.contains { url == "http://\($0):80" } ? .unknown : .open
+            }
+        }
         for run in exchange(&node.checks, with: []) {
             runs.append(Run(node: address, host: run.check.host, time: cluster.now.monotonic))
             let result: CheckRun.Result? =

@@ -64,7 +64,7 @@ import Testing
         rig.run(seconds: 0.2)
         #expect(rig.runs.count == 20)
         rig.run(seconds: 4)
-        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthReport.isInDoubt)
+        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthReport.isInMassTimeout)
     }
 
     @Test func `the worst check decides`() {
@@ -139,7 +139,7 @@ import Testing
         #expect(rig["d1"].hosts() == ["b"])
     }
 
-    // MARK: Doubt
+    // MARK: Mass time-outs
 
     private func silence(_ count: Int, of total: Int, _ check: String = "/ interval=2s failures=1")
     {
@@ -151,12 +151,13 @@ import Testing
         rig.run(seconds: 8)
     }
 
-    @Test(arguments: [(2, 2, 0), (5, 10, 5), (6, 10, 10), (10, 10, 10)])
-    func `silence takes instances out unless most hosts are silent`(count: Int, of: Int, left: Int)
-    {
+    @Test(arguments: [(2, 2, 0), (5, 10, 5), (6, 10, 4), (8, 10, 10), (10, 10, 10)])
+    func `a time-out takes instances out unless their app fails open`(
+        count: Int, of: Int, left: Int
+    ) {
         silence(count, of: of)
         #expect(rig["d1"].listed.count == left)
-        #expect(rig["d1"].node.healthReport.isInDoubt == (left == of))
+        #expect(rig["d1"].node.healthReport.isInMassTimeout == (count > 5))
     }
 
     @Test func `in doubt a refusal still counts, and so does silence once most hosts answer`() {
@@ -219,7 +220,7 @@ import Testing
         rig.run(seconds: 10)
         rig.results["sick"] = silent
         silence(4, of: 4)
-        #expect(rig["d1"].node.healthReport.isInDoubt)
+        #expect(rig["d1"].node.healthReport.isInMassTimeout)
         #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
     }
 
@@ -235,7 +236,7 @@ import Testing
             rig.run(seconds: 0.1)
             #expect(rig["d1"].listed == hosts)
         }
-        #expect(rig["d1"].node.healthReport.isInDoubt)
+        #expect(rig["d1"].node.healthReport.isInMassTimeout)
     }
 
     @Test func `what went out a moment before the doubt stays out`() {

@@ -58,7 +58,6 @@ struct EvacuationTests {
         node.fill(["x": 20, "y": 20])
         renew("x", "y", seconds: 100)
         node.steer(.zone("x"), .forAnHour)
-        renew("x", seconds: 20)
         for _ in 0..<150 {
             node.wait(Duration.second)
             #expect(node.hostsInTraffic().count == 20)

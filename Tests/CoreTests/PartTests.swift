@@ -99,22 +99,22 @@ private func leases(slots: UInt32) -> Leases {
 
 @Suite struct HealthPartTests {
     @Test func `a lower lane leaves sockets to a higher one, and waits for its budget`() {
-        var scheduler = ProbeScheduler<Int>(ProbeLimits(sockets: [3, 2, 2], budgets: [9, 1, 9]))
+        var monitor = ProbeScheduler<Int>(ProbeLimits(sockets: [3, 2, 2], budgets: [9, 1, 9]))
         func begin(at now: Instant) -> [Int] {
             var begun: [Int] = []
-            while let (item, lane) = scheduler.pop(at: now) {
-                scheduler.charge(1, to: lane)
-                _ = scheduler.begin(item)
+            while let (item, lane) = monitor.pop(at: now) {
+                monitor.charge(1, to: lane)
+                _ = monitor.begin(item)
                 begun.append(item)
             }
             return begun
         }
-        for item in 1...3 { scheduler.append(item, to: .normal) }
+        for item in 1...3 { monitor.append(item, to: .normal) }
         #expect(begin(at: instant(0)) == [1])
-        #expect(scheduler.nextDue() == instant(0) + ProbeLimits.window)
+        #expect(monitor.nextDue() == instant(0) + ProbeLimits.window)
         #expect(begin(at: instant(1)) == [2] && begin(at: instant(2)) == [])
-        scheduler.append(4, to: .high)
-        #expect(begin(at: instant(2)) == [4] && scheduler.nextDue() == nil)
+        monitor.append(4, to: .high)
+        #expect(begin(at: instant(2)) == [4] && monitor.nextDue() == nil)
     }
 
     @Test func `a crash takes a port that was open, and two refusals in a row`() {
@@ -125,7 +125,8 @@ private func leases(slots: UInt32) -> Leases {
             var now = step(at: seconds)
             detector.advance(registry, leases, in: &now)
             guard case .probe(let probe)? = now.effects.first else { return .some(.none) }
-            return detector.probed(probe.id, [result], leases, in: &now)?.reason
+            let found = detector.probed(probe.id, [result], leases, in: &now)
+            if case .crashed(_, let reason) = found { return reason } else { return nil }
         }
         detector.watch(
             registry[0], at: 0, on: Channel(id: 1, source: (0, 1)), leases, now: instant(0))
@@ -135,25 +136,25 @@ private func leases(slots: UInt32) -> Leases {
         #expect(probe(.refused(port: 80), at: 4) == .portRefuses(80))
     }
 
-    @Test func `a failing check is shown, stored and replicated by the owner of the scheduler`() {
-        var scheduler = CheckScheduler(
+    @Test func `a failing check is shown, stored and replicated by the owner of the monitor`() {
+        var monitor = HealthMonitor(
             id: NodeID(1), settings: NodeSettings(), hashSeed: 1, now: instant(0))
-        scheduler.announce("d1:1")
-        scheduler.allowChecks { _, _ in nil }
+        monitor.announce("d1:1")
+        monitor.allowChecks { _, _ in nil }
         let cluster = Cluster(id: NodeID(1), settings: NodeSettings(), now: instant(0))
-        scheduler.noteNodes(cluster.checkers(isServing: true), at: instant(0))
+        monitor.noteNodes(cluster.checkers(isServing: true), at: instant(0))
         let (state, heartbeats) = (
             state(("discovery.check", "/ failures=1")), Heartbeats(now: instant(0))
         )
         var now = step(at: 1)
-        scheduler.update(
+        monitor.update(
             0, key("a"), Declarations(state.content), state, isNewProcess: false, in: &now)
-        scheduler.advance(heartbeats, in: &now)
+        monitor.advance(heartbeats, in: &now)
         for case .check(let run) in now.effects {
-            scheduler.checked(run.id, .status(503), heartbeats, in: &now)
+            monitor.checked(run.id, .status(503), heartbeats, in: &now)
         }
         var actions: [String] = []
-        while let action = scheduler.nextAction() {
+        while let action = monitor.nextAction() {
             if case .show(0, let health?, isHidden: false) = action {
                 actions.append(String(decoding: health.markText, as: UTF8.self))
             } else {
@@ -181,7 +182,7 @@ private func leases(slots: UInt32) -> Leases {
     private func records(_ registry: Registry) -> RecordSource {
         RecordSource(
             registry: registry, leases: leases(slots: 2), verdicts: Verdicts(),
-            checks: CheckTable(now: instant(0)),
+            checks: CheckTable(hashSeed: 1), openPorts: OpenPorts(),
             removals: Removals(settings: NodeSettings(), hashSeed: 1))
     }
 

@@ -62,7 +62,7 @@ struct SteeringTests {
     @Test func `an app without a spill-over adds up no weights, and derives nothing`() {
         func isSteered(_ name: String) -> Bool {
             let held = node.node.registry.apps.first { $0.key == appKey(name) }
-            return held?.steered != nil || held?.zones.allSatisfy { $0.upWeight == nil } != true
+            return held?.steered != nil || held?.zones.allSatisfy { $0.up.weight == 0 } != true
         }
         for name in ["a.b", "other"] { node.fill(["x": 1, "y": 7], app: name) }
         node.steer(.spillOver(app), .percent(50))

@@ -32,6 +32,7 @@ extension Outcome {
 }
 
 extension TestNode {
+    @discardableResult
     func steering(
         _ subject: TrafficOrder.Subject, _ order: TrafficOrder, isDryRun: Bool = false,
         isForced: Bool = false

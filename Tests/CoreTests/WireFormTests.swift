@@ -17,8 +17,8 @@ import Testing
         (.skipped(http, because: "no rule"), "http://h/up is not checked: no rule"),
         (.expired(ttl), "ttl of 90s has run out"),
         (
-            Reason.expired(ttl).doubted,
-            "ttl of 90s has run out, but most hosts are silent, so this may be the network"
+            Reason.expired(ttl).failingOpen,
+            "ttl of 90s has run out, but this may be the network, so it stays listed"
         ),
     ]
 
@@ -31,7 +31,7 @@ import Testing
 
     @Test func `a reason fits into a record`() {
         let long = Reason.check(Self.http, String(repeating: "x", count: 300))
-        #expect(long.text.count == 250 && long.doubted.text.count == 250)
+        #expect(long.text.count == 250 && long.failingOpen.text.count == 250)
     }
 
     private func state(_ status: InstanceStatus, _ key: String, _ value: String) -> Record.State {

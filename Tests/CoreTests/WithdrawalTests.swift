@@ -70,6 +70,6 @@ struct WithdrawalTests {
             sender: .ownZone, version: sent.version)
         other.send { id, _ in .requested(id, .register(echo)) }
         other.wait(30 * Duration.second)
-        #expect(other.node.isLapsed(sent.key))
+        #expect(other.node.held(sent.key)?.liveness == .unknown)
     }
 }

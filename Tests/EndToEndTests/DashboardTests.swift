@@ -72,6 +72,22 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
+        @Test func `an app that fails open is named, with the liveness of its instances`() throws {
+            let node = try NodeProcess()
+            try node.registerMachinesWithoutHeartbeats()
+            #expect(try eventually(within: 30) { try node.instances("unreachable") == 4 })
+            let browser = try Browser()
+            for (page, words) in [
+                ("", "1 app fails open"), ("apps", "fails open"),
+                ("apps/demo.app", "Liveness: 4 unreachable."),
+                ("apps/demo.app?open=sh001+h2", "unreachable: it times out"),
+            ] {
+                try browser.open(address(node, page))
+                #expect(try eventually { try browser.text.contains(words) }, "\(page)")
+            }
+            #expect(try browser.takeLog() == [])
+        }
+
         @Test func `an instance of another env is found by the name of the env`() throws {
             let node = try NodeProcess()
             #expect(try node.register("h1", [("env", "uat")]).code == 0)

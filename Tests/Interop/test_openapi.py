@@ -144,8 +144,8 @@ def test_lists_in_every_form(programs, tmp_path, shape):
 def test_what_is_missing_unchanged_drained_or_critical(api):
     for route in ["cancel", "undrain", "fetch", "poll", "balance", "renew"]:
         assert api.call(route, -404, {**KEY, "status": 1}) is None
-    # The renewal has shown the new node that it lacks instances.
-    assert api.call("fetch", -500, {**KEY, "status": 1}) is None
+    # A timestamp from before its start shows the new node that it lacks instances.
+    assert api.call("poll", -500, {**KEY, "latest_timestamp": 1_000_000}) is None
     declared = {"discovery.check": "ttl=1s"}
     api.call("register", 0, {**INSTANCE, "appid": "checked", "metadata": json.dumps(declared)})
     api.call("register", 0, {**INSTANCE, "metadata": '{"discovery.lease":"permanent"}'})
@@ -158,6 +158,8 @@ def test_what_is_missing_unchanged_drained_or_critical(api):
     assert api.call("why", 0, KEY)["instances"][0]["permanent"]
     checked = {**KEY, "appid": "checked"}
     eventually(lambda: "critical" in api.call("why", 0, checked)["instances"][0])
+    assert api.call("why", 0, checked)["instances"][0]["liveness"] in ["failing", "unreachable"]
+    assert api.call("fetchs", 0, {**APP, "appid": ["checked"], "status": 3, "format": "liveness"})
 
 
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])

@@ -11,7 +11,7 @@ enum CoreRules {
 
     /// The parts of several files, whose state cannot be `private`, with their names in `Node`.
     static let parts = [
-        (name: "checks", file: "Health/CheckScheduler.swift"),
+        (name: "checks", file: "Health/HealthMonitor.swift"),
         (name: "watches", file: "Watch/Watches.swift"),
         (name: "cluster", file: "Cluster/Cluster.swift"),
     ]

@@ -46,6 +46,27 @@ import Testing
         #expect(try ExchangeReader.reply(written.span) == .testimonies([testimony]))
     }
 
+    @Test func `a testimony says that its time-out came during a mass time-out`() throws {
+        var testimony = Testimony(findings: [.silent])
+        testimony.isOfMassTimeout = true
+        var written: [UInt8] = []
+        ExchangeWriter.append(.testimonies([testimony]), in: .v2, to: &written)
+        #expect(try ExchangeReader.reply(written.span) == .testimonies([testimony]))
+    }
+
+    @Test func `a record has its open port, and says that it is of a mass time-out`() throws {
+        let content = InstanceContent(region: [], version: [], addrs: [[97], [98]], metadata: [])
+        var state = Record.State(
+            content: try #require(content), status: .up, registered: 1, upSince: 2)
+        let health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
+        state.silenceReport = SilenceReport(health: health, check: 0, age: 5)
+        state.silenceReport?.isOfMassTimeout = true
+        state.openPort = OpenPort(address: 1, source: Array(1...19))
+        let record = Record(key: key, version: 3, kind: .instance(state))
+        let stored = StoredRecord.bytes(of: record, in: .v2)
+        #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
+    }
+
     @Test func `a response names the nodes that are missed`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         reply.missed = ["a:1", "b:2"]

@@ -51,14 +51,30 @@ import Testing
         let records = [plain, state].map {
             Record(key: cancel.key, version: 3, kind: .instance($0))
         }
-        var dead = records[0]
-        dead.isPresumedDead = true
-        let pairs = [(records[1], records[0]), (lasting, cancel), (dead, records[0])]
+        var withPort = plain
+        withPort.openPort = OpenPort(address: 0, source: Array(1...16))
+        let probed = Record(key: cancel.key, version: 3, kind: .instance(withPort))
+        let pairs = [(records[1], records[0]), (lasting, cancel), (probed, records[0])]
         for (record, inFormat1) in pairs {
             let bytes = StoredRecord.bytes(of: record, in: format)
             let read = try StoredRecord.record(bytes, in: format, WireLimits())
             #expect(read == (format == .v1 ? inFormat1 : record))
         }
+    }
+
+    @Test func `a stored record with field 12, a flag of earlier releases, is read`() throws {
+        let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
+        let state = Record.State(
+            content: try #require(content), status: .up, registered: 1, upSince: 2)
+        let record = Record(key: cancel.key, version: 3, kind: .instance(state))
+        var fields = Array(StoredRecord.bytes(of: record, in: .v2).dropFirst(8))
+        fields.append(contentsOf: [12 << 3, 1])
+        let checksum: UInt64 = ByteHash.common.wide(fields.span)
+        var bytes: [UInt8] = []
+        for shift in stride(from: 56, through: 0, by: -8) {
+            bytes.append(UInt8(truncatingIfNeeded: checksum >> shift))
+        }
+        #expect(try StoredRecord.record(bytes + fields, in: .v2, WireLimits()) == record)
     }
 
     @Test func `a file with a verdict is refused`() {

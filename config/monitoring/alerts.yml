@@ -26,7 +26,13 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: most machines with checks in a zone are silent"
+          summary: "{{ $labels.instance }}: the checks of most machines in a zone time out"
+      - alert: DiscoveryAppFailsOpen
+        expr: discovery_apps_failing_open > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: an app lists unreachable instances; the log names it"
       - alert: DiscoveryChecksNotMade
         expr: >-
           increase(discovery_check_runs_total{result="skipped"}[10m]) > 0 or

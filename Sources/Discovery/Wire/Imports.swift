@@ -4,7 +4,7 @@ package import DiscoveryCore
 package enum Imports {
     package static let path = "/discovery/imported"
     /// The metadata key that names the importer which an instance belongs to.
-    package static let sourceKey = "discovery.source"
+    package static let sourceKey = Declarations.importerKey
 
     /// The exclusive or of these tells an importer whether a node has what it has written.
     /// `texts`: appid, zone, hostname, and each address.

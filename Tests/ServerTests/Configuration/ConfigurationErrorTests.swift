@@ -178,6 +178,7 @@ import Testing
         Range(key: "registry.startup_protection_seconds", range: 0...3600),
         Range(key: "registry.eviction_percent_per_minute", range: 1...100),
         Range(key: "registry.self_preservation_percent", range: 1...100),
+        Range(key: "registry.fail_open_percent", range: 0...100),
         Range(key: "registry.protection_ceiling_seconds", range: 90...86_400),
         Range(key: "registry.tombstone_seconds", range: 60...604_800),
         Range(key: "registry.metadata_bytes_max", range: 256...60_000),

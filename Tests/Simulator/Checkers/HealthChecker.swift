@@ -50,8 +50,8 @@ final class HealthChecker: Checker {
         }
         // Only crash detection finds that such an instance has died, and it may have missed that.
         if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
-        // Doubt may keep it in.
-        if isSilent, aware.contains(where: { $0.own?.node.healthReport.isInDoubt == true }) {
+        // Its app may fail open.
+        if isSilent, aware.contains(where: { $0.own?.node.healthReport.isInMassTimeout == true }) {
             return nil
         }
         let fails = isSilent || provider.state == .dead || world.isSick(provider.index)

@@ -117,6 +117,13 @@ final class Facts: Checker {
         world.hosts.contains { $0.zone == provider.zone && talksSince[host.index][$0.index] != nil }
     }
 
+    /// Whether the host has the provider's last registration.
+    func holds(_ provider: Provider, at host: Host) -> Bool {
+        holdsSince[host.index][provider.index] != nil
+    }
+
+    func isMisdated(_ key: InstanceKey) -> Bool { misdated.contains(key) }
+
     /// A node hears a provider while no two renewals are further apart.
     private func gapMax(of provider: Provider, _ world: World) -> Int64? {
         provider.profile.patience(usual: world.options.lease).map { $0 / 2 }

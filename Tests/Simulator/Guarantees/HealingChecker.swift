@@ -11,19 +11,26 @@ final class HealingChecker: Checker {
     private let facts: Facts
     /// By host: the providers that it has to go on listing.
     private var owed: [Set<Int>] = []
-    /// By host: when it last ended a doubt. From then on it decides about silent instances anew.
-    private var doubtEnds: [Int: Int64] = [:]
+    /// By host: when a mass time-out last ended there. From then on it decides about unreachable
+    /// instances anew.
+    private var reprieveEnds: [Int: Int64] = [:]
+    /// By app: when one of its instances last came or went at any node. That may end its failing
+    /// open.
+    private var lastChanges: [Int: Int64] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .noted(let host, .doubtChanged(isOn: false, _, _)): doubtEnds[host.index] = world.now
+        case .noted(let host, .massTimeout(isOn: false, _, _)):
+            reprieveEnds[host.index] = world.now
         case .willHeal:
             owed = world.hosts.map { host in
                 Set(world.providers.filter { isRightlyListed($0, at: host, world) }.map(\.index))
             }
-        case .stepped(let host) where !owed.isEmpty:
+        case .stepped where owed.isEmpty:
+            for change in facts.changes { lastChanges[change.provider.app] = world.now }
+        case .stepped(let host):
             for change in facts.changes
             where change.from == .up && owed[host.index].contains(change.provider.index) {
                 guard facts.wellSince[change.provider.index] ?? .max < world.healedAt else {
@@ -40,7 +47,8 @@ final class HealingChecker: Checker {
     /// False if the node is about to take the instance out, for a reason that was true.
     private func isRightlyListed(_ provider: Provider, at host: Host, _ world: World) -> Bool {
         let profile = provider.profile
-        let settled = world.now - world.recovery(of: provider) - profile.detection - Self.slack
+        let settled =
+            world.now - world.recovery(of: provider) - world.detection(of: provider) - Self.slack
         guard facts.listings[host.index][provider.index] == .up,
             facts.servingSince[host.index] ?? .max < settled,
             facts.wellSince[provider.index] ?? .max < settled
@@ -55,11 +63,13 @@ final class HealingChecker: Checker {
         if facts.pathSince(from: host, to: provider, world) ?? .max < settled { return true }
         // Without a path, a lease may be running out.
         guard profile.isPermanent else { return false }
-        // What is still listed after so long a time is kept by doubt, or for lack of witnesses.
+        // What is still listed after so long a time is kept by failing open, or because no node of
+        // its zone is reachable.
         guard facts.hasWitness(host, of: provider, world) else {
             return facts.lastRewiring < settled
         }
         return facts.lastRewiring < settled - profile.decision
-            && doubtEnds[host.index] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
+            && reprieveEnds[host.index] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
+            && lastChanges[provider.app] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
     }
 }

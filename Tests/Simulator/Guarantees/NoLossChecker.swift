@@ -15,9 +15,9 @@ final class NoLossChecker: Checker {
         guard case .stepped(let host) = observation else { return nil }
         for change in facts.changes where change.to == .absent {
             let profile = change.provider.profile
-            guard profile.isPermanent, profile.isSteady, profile.service == .healthy else {
-                continue
-            }
+            guard profile.isPermanent, profile.isSteady, profile.service == .healthy,
+                !change.provider.hasBeenOff
+            else { continue }
             return "\(host.name) removed \(Names.text(change.provider.key)), which is healthy"
         }
         guard world.phase != .faults, world.now > world.healedAt + Self.bound,
@@ -50,6 +50,13 @@ final class NoLossChecker: Checker {
 }
 
 extension World {
+    /// How long the probes of all nodes may take to find that the provider times out.
+    func detection(of provider: Provider) -> Int64 {
+        let profile = provider.profile
+        let isImplicit = hasPorts && profile.isPermanent && !profile.hasChecks
+        return isImplicit ? 37 * Duration.second : profile.detection
+    }
+
     /// How long the nodes may take to find that the provider's service is well again.
     func recovery(of provider: Provider) -> Int64 {
         let profile = provider.profile

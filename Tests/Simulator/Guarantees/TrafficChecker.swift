@@ -43,12 +43,11 @@ final class TrafficChecker: Checker {
                 return "\(host.name) has evacuated all of \(Names.text(app))"
             }
             guard isSettled else { continue }
-            let living = able.filter { instance in
-                !own.read { $0.isLapsed(instance.key) || $0.isPresumedDead(instance.key) }
-            }
-            let hasWitness = able.contains { instance in own.read { $0.isWitness(instance.key) } }
-            if hasWitness, !living.contains(where: { $0.status == .up }) {
-                return "\(host.name) has evacuated all of \(Names.text(app)) that renews"
+            // `DeadTrafficChecker` judges who is healthy.
+            let healthy = able.filter { $0.liveness == .healthy }
+            let living = healthy.isEmpty ? able : healthy
+            if !living.isEmpty, !living.contains(where: { $0.status == .up }) {
+                return "\(host.name) has evacuated all of \(Names.text(app)) that is healthy"
             }
             func isCovered(_ instance: Instance) -> Bool {
                 subjects.contains { $0.covers(instance.key) }

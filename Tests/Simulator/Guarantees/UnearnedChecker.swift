@@ -33,19 +33,22 @@ final class UnearnedChecker: Checker {
             shown[host.index]?[key] = times[evidence]
         case .stepped(let host):
             for change in facts.changes {
-                if let what = judge(change, at: host) { return what }
+                if let what = judge(change, at: host, world) { return what }
             }
         default: break
         }
         return nil
     }
 
-    private func judge(_ change: Facts.Change, at host: Host) -> String? {
+    private func judge(_ change: Facts.Change, at host: Host, _ world: World) -> String? {
         let provider = change.provider
         if change.to == .absent { shown[host.index]?[provider.key] = nil }
         guard change.to == .up else { return nil }
         let what = "\(host.name) lists \(Names.text(provider.key)), which"
         if provider.profile.service == .hanging { return "\(what) has never passed" }
+        // A heartbeat ends the refusal of a port, and a delayed one looks younger than it is.
+        let isByLease = !provider.profile.hasChecks && !provider.profile.isPermanent
+        if isByLease, !world.options.hasPlainLinks { return nil }
         guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
             // A result that was under way when the failure began says nothing of it.
             facts.failingSince[provider.index] ?? .max < seen - 5 * Duration.millisecond

@@ -58,6 +58,8 @@ struct Profile {
         Profile(probe: Probe(interval: 2, timeout: 1), ttl: 12, isPermanent: true, isSteady: true),
     ]
 
+    var hasChecks: Bool { probe != nil || ttl != nil }
+
     /// The same, but a flaky service is asked by gRPC's health protocol instead of HTTP.
     var overGRPC: Profile {
         var profile = self

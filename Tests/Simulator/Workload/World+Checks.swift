@@ -26,7 +26,15 @@ extension World {
         let provider = providers[index]
         let isUp = provider.state == .alive
         let result: CheckRun.Result =
-            if network.isCut(machine: index, from: host) || provider.profile.service == .hanging {
+            if !provider.profile.hasChecks, !provider.profile.isPermanent {
+                switch port(of: provider, from: host) {
+                case .open: .connected
+                case .refused: .failed("refuses connections")
+                case .unknown: .silent("does not answer")
+                }
+            } else if network.isCut(machine: index, from: host)
+                || provider.profile.service == .hanging
+            {
                 .silent("does not answer")
             } else if run.check.kind == .http, isUp {
                 .status(isSick(index) ? 503 : 200)

@@ -79,20 +79,22 @@ extension World {
         if providers[index].hangsUp || providers[index].state != .alive { hangUp(index) }
     }
 
+    func port(of provider: Provider, from host: Host) -> Probe.Result {
+        let isDropping = now > Int64(options.seconds) * Duration.second / 2
+        return switch provider.firewall {
+        case _ where network.isCut(machine: provider.index, from: host): .unknown
+        case .rejects: .refused(port: 80)
+        case .beginsToDrop where isDropping: .unknown
+        default: provider.process.listening.contains(now) ? .open : .refused(port: 80)
+        }
+    }
+
     func carryOut(_ probe: Probe, from host: Host) {
         let digits = probe.addresses[0].split { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ":") }
         guard let index = Int(String(decoding: digits[4], as: UTF8.self)) else {
             return fail("world", "\(host.name) probes what is no provider")
         }
-        let provider = providers[index]
-        let isDropping = now > Int64(options.seconds) * Duration.second / 2
-        let result: Probe.Result =
-            switch provider.firewall {
-            case _ where network.isCut(machine: index, from: host): .unknown
-            case .rejects: .refused(port: 80)
-            case .beginsToDrop where isDropping: .unknown
-            default: provider.process.listening.contains(now) ? .open : .refused(port: 80)
-            }
+        let result = port(of: providers[index], from: host)
         trace.add(now, host.name, "probes", "p\(index): \(result)")
         see(.probed(host, provider: index, result))
         queue.push(

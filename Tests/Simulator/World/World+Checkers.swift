@@ -35,6 +35,9 @@ extension World {
         let facts = Facts()
         var checkers: [any Checker] = [facts, NoLossChecker(facts), UnearnedChecker(facts)]
         if options.hasPlainLinks { checkers += [HealingChecker(facts), OneLinkChecker(facts)] }
+        if options.hasPlainLinks, options.faults.contains(.outages) {
+            checkers.append(DeadTrafficChecker(facts))
+        }
         if options.faults.isDisjoint(with: NewestWriteChecker.reordering) {
             checkers.append(NewestWriteChecker())
             if options.faults.contains(.orders) { checkers.append(OrderChecker()) }

@@ -11,7 +11,8 @@ struct WhyCommand: ClientCommand {
         discussion: """
             Use this command when an instance has vanished, or does not get traffic. It asks all \
             nodes what they remember, prints what happened with the time, and ends with the \
-            current state. Without a hostname it shows all instances of the app.
+            current state and liveness. Without a hostname it shows the events of all instances \
+            of the app.
 
             Each node remembers the latest 50,000 events. After a restart it remembers them only \
             if it has a store.
@@ -83,6 +84,9 @@ struct WhyCommand: ClientCommand {
         for line in sentence.split(separator: "\n") {
             try CommandOutput.write(line: Message.shown(String(line)))
         }
+        if story.isFailingOpen {
+            try CommandOutput.write(line: Message.shown(InstanceStory.failingOpen(app.appID)))
+        }
         if !story.unheard.isEmpty {
             let nodes = story.unheard.joined(separator: ", ")
             try CommandOutput.write(
@@ -99,6 +103,7 @@ struct InstanceStory {
     /// Those that are registered.
     private var instances: [JSONTree]
     private let isSelfPreserving: Bool
+    let isFailingOpen: Bool
     /// The nodes that have not answered.
     let unheard: [String]
 
@@ -108,7 +113,13 @@ struct InstanceStory {
         events = data["events"].items
         instances = data["instances"].items
         isSelfPreserving = data["evictions_paused"] == .boolean(true)
+        isFailingOpen = data["failing_open"] == .boolean(true)
         unheard = data["unheard"].items.map(\.text)
+    }
+
+    static func failingOpen(_ appID: String) -> String {
+        "\(appID) fails open: too few of its instances are known to be healthy, so its "
+            + "unreachable instances stay listed."
     }
 
     /// The zones that have, or had, an instance with this name.
@@ -163,7 +174,7 @@ struct InstanceStory {
     /// How things are now. Nil if the nodes know nothing.
     var sentence: String? {
         guard let hostname else {
-            return events.isEmpty
+            return events.isEmpty && !isFailingOpen
                 ? nil : "Give a hostname to learn why one instance is there or gone."
         }
         let zones = zones
@@ -172,12 +183,21 @@ struct InstanceStory {
                 story(in: zone).sentence.map { "In \(zone): \($0)" }
             }.joined(separator: "\n")
         }
-        guard let now = presence(hostname) ?? absence(hostname) else { return nil }
+        guard let state = presence(hostname) ?? absence(hostname) else { return nil }
+        let now = state + liveness
         let moves = events.count { $0["kind"].text == "moved" }
         if moves < 2 { return now }
         return now
             + " It registered \(moves) times with other addresses: perhaps two programs have "
             + "this hostname."
+    }
+
+    /// Empty if the instance is not registered, or if the node is older than release 1.3.
+    private var liveness: String {
+        guard let name = instances.first?["liveness"].textIfAny else { return "" }
+        if name != "unknown" { return " Its liveness is \(name)." }
+        return " Its liveness is unknown: no node can tell whether it is alive, so it counts for "
+            + "no traffic decision."
     }
 
     /// Nil if the instance is not registered.
@@ -210,7 +230,7 @@ struct InstanceStory {
         if instance["overdue"] == .boolean(true) {
             return "\(hostname) has not renewed for \(silent) s, "
                 + (isSelfPreserving
-                    ? "but is kept: too many instances fell silent at the same time."
+                    ? "but is kept: too many instances stopped renewing at the same time."
                     : "and will be evicted soon.")
         }
         if instance["status"].integer != 1 {

@@ -97,9 +97,9 @@ struct RegisterCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "With --permanent and --check: cancel the instance after evidence of failure for this "
-                + "long, from 5s to 720h. Silence for this long hides it, and cancels it only "
-                + "after protection_ceiling_seconds.",
+            "With --permanent and --check: deregister the instance when its checks have failed "
+                + "for this long, from 5s to 720h. A time-out for this long unlists it, and "
+                + "deregisters it only after protection_ceiling_seconds.",
             valueName: "time"))
     var removeAfter: String?
 

@@ -91,6 +91,7 @@ extension Cluster {
         guard peers[peer].isWitness, exchange(&peers[peer].lacksHeartbeats, with: false) else {
             return
         }
+        for key in records.overduePortKeys { peers[peer].resends.append(key, since: now) }
         for slot in records.slotsWithinTTL(at: now) { peers[peer].outbox.renew(slot, at: now) }
     }
 

@@ -58,6 +58,14 @@ extension Cluster {
         peers.indices.filter { peers[$0].target != nil && peers[$0].gaps.contains(gap) }
     }
 
+    /// Sends the record again, for what only nodes that make checks can use.
+    mutating func replicateToCheckers(_ key: InstanceKey, at now: Instant) {
+        for peer in peers.indices
+        where peers[peer].target != nil && peers[peer].capabilities.contains(.witness) {
+            peers[peer].resends.append(key, since: now)
+        }
+    }
+
     mutating func resend(_ key: InstanceKey, to peer: PeerIndex, at now: Instant) {
         peers[peer.index].outbox.append(key, since: now)
     }

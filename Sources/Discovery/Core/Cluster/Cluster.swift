@@ -144,6 +144,26 @@ struct Cluster {
         return nodes
     }
 
+    /// The peers of each other zone of which this node reaches none.
+    private var missedZones: [[Peer]] {
+        Dictionary(grouping: others.map { peers[$0] }.filter { $0.zone != zone }, by: \.zone)
+            .values.filter { $0.allSatisfy(\.isMissed) }
+    }
+
+    var missesWholeZone: Bool { missesPeer && !missedZones.isEmpty }
+
+    /// The zones that no reachable peer reaches either, in no particular order.
+    func unreachedZones() -> [LostZones.Unreached] {
+        let reporters = peers.filter(\.isWitness)
+        return missedZones.filter { nodes in
+            reporters.allSatisfy { peer in nodes.allSatisfy { peer.missed.contains($0.address) } }
+        }.map { nodes in
+            LostZones.Unreached(
+                zone: Roster.zone(nodes[0].zone.utf8.span),
+                isOldNews: !reporters.isEmpty && nodes.allSatisfy { $0.lastAnswered == nil })
+        }
+    }
+
     // MARK: Time
 
     /// The time that the node works with; see `ClusterClock`.

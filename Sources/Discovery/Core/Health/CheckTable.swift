@@ -1,34 +1,53 @@
-/// The instances with checks, and their timers. Entries have dense indices of their own, so an
-/// instance without checks costs nothing here.
+/// The instances with checks. Entries have dense indices of their own, so an instance without
+/// checks costs nothing here.
+///
+/// The table changes no instance. It queues `Action`s, which the node carries out.
 struct CheckTable {
-    enum Timer {
-        case run(index: Int, check: Int)
-        /// The next look at a suspicion, or at the duty as a witness.
-        case review(index: Int)
+    enum Action {
+        /// Consumers are to see this. `Health`: nil if the checks pass.
+        case show(Slot, Health?, isHidden: Bool)
+        /// The record of the instance has changed, although its version has not.
+        case persist(Slot)
+        case replicate(Slot)
+        /// Peers may have missed the last heartbeat.
+        case replicateHeartbeat(Slot)
+        /// Peers may have missed that the port once accepted.
+        case replicatePort(Slot)
+        /// The instance is to be deregistered. Its entry is gone already.
+        case remove(Slot, because: String)
+        /// A check of a machine has timed out since then, at most nodes of its zone.
+        case reviewMachine(Slot, timedOutSince: WallTime)
     }
 
+    let hash: ByteHash
+    /// host:port of this node; empty until it listens.
+    private(set) var origin: [UInt8] = []
     private(set) var entries: [CheckedInstance?] = []
     private var vacant: [Int] = []
-    /// By slot. Never walked: the order differs from run to run.
+    /// No result depends on the order of these tables.
     private var indices: [Slot: Int] = [:]
-    private var wheel: TimerWheel
-    private var lastSerial: UInt64 = 0
-    /// The digest of all evidence other than passing. Nodes that agree on it have the same.
+    private var timedOut: Set<Int> = []
+    /// By `Timeout.hiddenAt`.
+    private var hidden: [UInt64: [Int]] = [:]
+    private var actions = Queue<Action>()
+    /// The instances that have just failed the checks of this node.
+    private var newlyFailed: [Slot] = []
+    /// The digest of all reports other than passing. Nodes that agree on it have the same.
     private(set) var digest: UInt64 = 0
     private(set) var warningCount = 0
     private(set) var criticalCount = 0
-    /// Checks, not instances. The probes of crash detection are only in the first.
+    /// Checks, not instances. Implicit checks are only in the first.
     private(set) var checkCount = 0
     private(set) var declaredCount = 0
     private(set) var ownedCount = 0
+    private(set) var overduePortCount = 0
     private var headerBytes = 0
 
-    /// One for each check, and the review.
-    private static let timersPerEntry = Declarations.checksMax + 1
+    init(hashSeed: UInt64) { hash = ByteHash(seed: hashSeed) }
 
-    init(now: Instant) {
-        wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 2_048, now: now)
-    }
+    mutating func announce(_ address: String) { origin = Array(address.utf8) }
+
+    // MARK: Reading
 
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
@@ -37,8 +56,18 @@ struct CheckTable {
     /// must still fit.
     var declaredBytes: Int { declaredCount * 600 + headerBytes }
     var allIndices: [Int] { entries.indices.filter { entries[$0] != nil } }
+    @inline(__always)
+    var hasTimeouts: Bool { !timedOut.isEmpty }
+    var timedOutIndices: [Int] { timedOut.sorted() }
+    var hasHidden: Bool { !hidden.isEmpty }
+    var hiddenIndices: [Int] { hidden.values.joined().sorted() }
 
-    var nextDue: Instant? { wheel.nextDue }
+    func indices(hiddenAt endpoint: UInt64) -> [Int] { hidden[endpoint] ?? [] }
+
+    /// Whether an instance of the zone is listed only because its app fails open.
+    func keepsAny(in zone: UInt64) -> Bool {
+        timedOut.contains { self[$0].zone == zone && !self[$0].isImplicit && !self[$0].isOut }
+    }
 
     @inline(__always)
     func index(of slot: Slot) -> Int? { isEmpty ? nil : indices[slot] }
@@ -50,101 +79,79 @@ struct CheckTable {
         return entry
     }
 
-    /// The way to change an entry, which keeps the counts and the digest right.
-    mutating func update(_ index: Int, _ change: (inout CheckedInstance) -> Void) {
-        guard var entry = entries[index].take() else { preconditionFailure("the entry is vacant") }
-        count(entry, by: -1)
-        change(&entry)
-        count(entry, by: 1)
-        entries[index] = entry
-    }
-
-    /// No count depends on the progress.
-    mutating func update(
-        _ index: Int, _ check: Int, _ change: (inout CheckedInstance.Progress) -> Void
-    ) {
-        guard var progress = entries[index]?.progress[check] else { return }
-        change(&progress)
-        entries[index]?.progress[check] = progress
-    }
+    // MARK: Changing
 
     mutating func insert(_ entry: CheckedInstance) -> Int {
         let index = vacant.popLast() ?? entries.count
         if index == entries.count { entries.append(entry) } else { entries[index] = entry }
         indices[entry.slot] = index
-        count(entry, by: 1)
+        count(entry, at: index, by: 1)
         return index
     }
 
     mutating func remove(_ index: Int) {
-        stop(index)
-        wheel.cancel(Self.timer(index, Declarations.checksMax))
-        count(self[index], by: -1)
+        count(self[index], at: index, by: -1)
         (indices[self[index].slot], entries[index]) = (nil, nil)
         vacant.append(index)
     }
 
-    private mutating func count(_ entry: CheckedInstance, by sign: Int) {
+    /// Changes an entry in a way that consumers do not see.
+    mutating func update(_ index: Int, _ change: (inout CheckedInstance) -> Void) {
+        guard var entry = entries[index].take() else { preconditionFailure("the entry is vacant") }
+        count(entry, at: index, by: -1)
+        change(&entry)
+        count(entry, at: index, by: 1)
+        entries[index] = entry
+    }
+
+    /// Changes an entry, and has consumers see the result.
+    mutating func show(_ index: Int, in step: inout Step, _ change: (inout CheckedInstance) -> Void)
+    {
+        let (old, hadFailed) = (self[index].states, self[index].hasFailed)
+        update(index, change)
+        let entry = self[index]
+        if entry.isOwned, entry.hasFailed, !hadFailed { newlyFailed.append(entry.slot) }
+        let shown = entry.state == .passing ? nil : entry.health
+        request(.show(entry.slot, shown, isHidden: entry.isHidden))
+        if entry.states == old { return }
+        let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: 0)
+        step.log(.checksChanged(entry.key, health))
+    }
+
+    /// Takes what a registration has brought besides its content.
+    mutating func takeSource(from state: Record.State, for index: Int) {
+        update(index) { [hash] entry in
+            if !state.source.isEmpty {
+                (entry.source, entry.headers) = (Source(bytes: state.source), state.checkHeaders)
+            }
+            entry.locate(hash)
+        }
+    }
+
+    private mutating func count(_ entry: CheckedInstance, at index: Int, by sign: Int) {
         let declared = entry.isImplicit ? 0 : sign * entry.checks.count
         digest ^= entry.digest
         checkCount += sign * entry.checks.count
         declaredCount += declared
         if entry.isOwned { ownedCount += declared }
+        if entry.port != nil { overduePortCount += sign }
         headerBytes += sign * entry.headers.byteCount
         if entry.state == .warning { warningCount += sign }
         if entry.state == .critical { criticalCount += sign }
+        guard let timeout = entry.timeout else { return }
+        if sign > 0 { timedOut.insert(index) } else { timedOut.remove(index) }
+        guard let endpoint = timeout.hiddenAt else { return }
+        if sign > 0 { return hidden[endpoint, default: []].append(index) }
+        hidden[endpoint]?.removeAll { $0 == index }
+        if hidden[endpoint]?.isEmpty == true { hidden[endpoint] = nil }
     }
 
-    // MARK: Timers
+    // MARK: Output
 
-    /// Starts all checks of the entry anew, each at `due`.
-    mutating func start(_ index: Int, due: Instant, now: Instant) {
-        lastSerial += 1
-        let checks = self[index].checks
-        entries[index]?.serial = lastSerial
-        entries[index]?.progress = checks.map { _ in CheckedInstance.Progress(due: due) }
-        for check in checks.indices { schedule(index, check, at: due, now: now) }
-    }
+    mutating func request(_ action: Action) { actions.append(action) }
 
-    mutating func stop(_ index: Int) {
-        for check in self[index].progress.indices { wheel.cancel(Self.timer(index, check)) }
-        entries[index]?.progress = []
-        entries[index]?.serial = 0
-    }
+    @inline(__always)
+    mutating func nextAction() -> Action? { actions.isEmpty ? nil : actions.popFirst() }
 
-    mutating func schedule(_ index: Int, _ check: Int, at due: Instant, now: Instant) {
-        entries[index]?.progress[check].due = due
-        entries[index]?.progress[check].isRunning = false
-        wheel.catchUp(to: now)
-        wheel.schedule(Self.timer(index, check), at: due)
-    }
-
-    /// `due` must be within the wheel's horizon of 100 s.
-    mutating func scheduleReview(_ index: Int, at due: Instant, now: Instant) {
-        wheel.catchUp(to: now)
-        wheel.schedule(Self.timer(index, Declarations.checksMax), at: due)
-    }
-
-    func isReviewScheduled(_ index: Int) -> Bool {
-        wheel.isScheduled(Self.timer(index, Declarations.checksMax))
-    }
-
-    mutating func popDue(at now: Instant) -> Timer? {
-        while let timer = wheel.popDue(at: now) {
-            let (index, check) = Self.place(of: timer)
-            if check == Declarations.checksMax { return .review(index: index) }
-            let due = self[index].progress[check].due
-            if due <= now { return .run(index: index, check: check) }
-            schedule(index, check, at: due, now: now)
-        }
-        return nil
-    }
-
-    private static func timer(_ index: Int, _ check: Int) -> UInt32 {
-        UInt32(index * timersPerEntry + check)
-    }
-
-    private static func place(of timer: UInt32) -> (index: Int, check: Int) {
-        (Int(timer) / timersPerEntry, Int(timer) % timersPerEntry)
-    }
+    mutating func takeNewlyFailed() -> [Slot] { exchange(&newlyFailed, with: []) }
 }

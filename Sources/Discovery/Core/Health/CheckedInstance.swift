@@ -1,28 +1,8 @@
-/// An instance with checks, as every node holds it.
+/// An instance with checks, and what is known of their results. Every node holds one, whichever
+/// node makes the checks.
 struct CheckedInstance {
-    /// What a node knows of one check that it runs.
-    struct Progress {
-        /// When the check runs next, or when the present run was due.
-        var due: Instant
-        /// The kind of result that enough runs in a row have had; nil until then.
-        var outcome: CheckOutcome?
-        var reason = Reason.none
-        /// Results in a row that were worse than `outcome`; below 0: better.
-        var streak = 0
-        /// When the run of the latest result began.
-        var began = Instant.min
-        /// A node waits for the result of a run that begins at this time or later.
-        var wanted = Instant.min
-        /// Whether a run waits in the queue, or is under way.
-        var isRunning = false
-        /// Whether the last run may have waited for a time-out, or for a name server.
-        var isSlow = false
-
-        var finding: Finding { streak == 0 ? outcome?.finding ?? .pending : .pending }
-    }
-
-    /// A `Health` with the time at which it was first reported, anywhere.
-    struct Evidence {
+    /// A replicated `Health`, with the time at which any node first reported it.
+    struct Report {
         let health: Health
         let reported: Instant
     }
@@ -38,8 +18,8 @@ struct CheckedInstance {
     let zone: UInt64
     /// The hash of the address of the instance's machine.
     private(set) var machine: UInt64 = 0
-    /// The hash of whoever vouches for `machine`: the source of the register, or the machine itself
-    /// if it is probed.
+    /// The hash of whoever vouches for `machine`: the source of the registration, or the machine
+    /// itself if it is probed.
     private(set) var caller: UInt64 = 0
     var removeAfter: Int64?
     /// As in `Instance`.
@@ -48,22 +28,22 @@ struct CheckedInstance {
     var source = Source.unknown
     var headers: [CheckHeader] = []
 
-    /// The evidence with the highest version, on which all nodes converge.
-    var latest: Evidence?
-    /// The evidence that this node goes by: `latest`, unless that came late and is unconfirmed.
-    var accepted: Evidence?
-    /// What this node has concluded from silence.
-    var silence: Silence?
-    /// Since when all evidence has been of failure, if `accepted` is critical.
+    /// The report with the highest version, on which all nodes converge.
+    var latest: Report?
+    /// The report that this node goes by: `latest`, unless that came late and is unconfirmed.
+    var accepted: Report?
+    /// Since when all results have been failures, if `accepted` is critical.
     var failingSince = Instant(0)
+    var timeout: Timeout?
+    /// An indirect check has found all probes passing at this time or later.
+    var lastAnswer = Instant.min
+    /// Nil unless the check has the role `lease`.
+    var port: OverduePort?
 
+    /// Whether this is the checking node, which reports the results.
     var isOwned = false
-    /// Until when this node serves other nodes as a witness.
-    var askedUntil = Instant.min
-    /// One for each check while this node is the owner or a witness; otherwise empty.
-    var progress: [Progress] = []
-    /// Tells results that still matter from those of earlier runs.
-    var serial: UInt64 = 0
+    /// Whether this node runs the checks without being asked.
+    var isWatched = false
     /// The share of the entry in `CheckTable.digest`.
     var digest: UInt64 = 0
 
@@ -72,49 +52,99 @@ struct CheckedInstance {
         zone = Roster.zone(key.packed.span.extracting(key.zone.range))
         signature = checks.reduce(0) { sum, check in
             let target = Array("\(check.kind.rawValue) \(check.authority)\(check.path)".utf8)
-            return ByteHash.join(sum &+ UInt64(check.interval), ByteHash.common.wide(target.span))
+            // That interval follows the node's lease, which nodes need not agree on.
+            let interval = check.role == .lease ? 0 : UInt64(check.interval)
+            return ByteHash.join(sum &+ interval, ByteHash.common.wide(target.span))
         }
+    }
+
+    // MARK: What follows from the results
+
+    var probing: Liveness.Observations.Probing {
+        if failure != nil { return .fails }
+        if timeout != nil { return .timesOut }
+        if let port { return port.finding == .unable ? .impossible : .answers }
+        // Of the warnings, only 429 surely is an answer.
+        let isSkipped = acceptedState == .warning && accepted?.health.reason.isOverload != true
+        return hasProbe && !isSkipped ? .answers : .impossible
+    }
+
+    private var failure: Health? {
+        port?.refusal ?? (acceptedState == .critical ? accepted?.health : nil)
     }
 
     /// What consumers are shown.
     var health: Health? {
-        guard let silence else { return accepted?.health }
-        guard let evidence = accepted?.health, evidence.state != .passing else {
-            return silence.health
-        }
-        var shown = silence.health.state >= evidence.state ? silence.health : evidence
+        let reported = failure ?? accepted?.health
+        guard let timeout else { return reported }
+        guard let reported, reported.state != .passing else { return timeout.health }
+        var shown = timeout.health.state >= reported.state ? timeout.health : reported
         shown.setResults(
             checks.indices.compactMap {
-                [silence.health.result(of: $0), evidence.result(of: $0)].worst
+                [timeout.health.result(of: $0), reported.result(of: $0)].worst
             })
         return shown
     }
 
-    var state: Health.State { max(acceptedState, silence?.health.state ?? .passing) }
+    var state: Health.State {
+        failure != nil ? .critical : max(acceptedState, timeout?.health.state ?? .passing)
+    }
+
     /// What consumers are shown of each check.
     var states: [Health.State] {
         let health = health
         return checks.indices.map { health?.result(of: $0).state ?? .passing }
     }
-    /// The latest evidence of each check.
+
+    /// The latest report of each check.
     var results: [CheckResult] { checks.indices.map { latest?.health.result(of: $0) ?? .passing } }
     var latestState: Health.State { latest?.health.state ?? .passing }
     var acceptedState: Health.State { accepted?.health.state ?? .passing }
-    var hasUnconfirmedEvidence: Bool { latest?.health != accepted?.health }
-    var isOutBySilence: Bool { silence?.health.state == .critical }
-    var outSince: Instant? { isOutBySilence ? silence?.since : nil }
-    /// Whether the only check is the probe of crash detection.
-    var isImplicit: Bool { checks[0].isImplicit }
-
-    var hasStandIn: Bool { checks.contains(where: \.hasStandIn) }
-
+    var hasUnconfirmedReport: Bool { latest?.health != accepted?.health }
     var hasFailed: Bool { state == .critical && health?.reason != .awaitingFirstPass }
+
+    /// Whether a time-out keeps the instance out of the lists.
+    var isOut: Bool { timeout?.listing == .out }
+    var outSince: Instant? { isOut ? timeout?.firstOut : nil }
+    var isHidden: Bool { timeout?.hiddenAt != nil }
+
+    /// When the instance is to be hidden; nil if it is not, or is already.
+    var hiding: Instant? {
+        guard let outSince, let removeAfter, !isHidden else { return nil }
+        return outSince + removeAfter
+    }
+
+    // MARK: The checks
+
+    var role: Check.Role { checks[0].role }
+    var isImplicit: Bool { role != .declared }
+    var hasStandIn: Bool { checks.contains(where: \.hasStandIn) }
     var hasTTL: Bool { checks.contains { $0.kind == .ttl } }
+    var hasProbe: Bool { checks.contains { $0.kind != .ttl } }
+
+    /// Whether a time-out at all nodes makes the instance unreachable. A port that never accepted
+    /// may be behind a firewall.
+    var canTimeOut: Bool {
+        switch role {
+        case .declared: true
+        case .permanent: latest != nil
+        case .pod: false
+        case .lease: port?.hasLeaseEnded == true
+        }
+    }
+
+    /// Whether the instance is listed, and a confirmed time-out would have to be decided on.
+    var awaitsTimeout: Bool { canTimeOut && timeout?.listing ?? .rechecking == .rechecking }
+
+    /// Whether a finding of this node is a reason to ask other nodes.
+    func raisesSuspicion(_ finding: Finding) -> Bool {
+        if port != nil { return finding == .silent || finding == .failing }
+        return finding == .silent && (!isImplicit || latest != nil)
+    }
 
     /// Whether probes have found the service, or still may.
     var mayAnswer: Bool {
-        if isImplicit { return latest != nil && state != .critical }
-        return !hasFailed && checks.contains { $0.kind != .ttl }
+        isImplicit ? latest != nil && state != .critical : !hasFailed && hasProbe
     }
 
     /// How long the checks may take to turn critical when the service has gone.
@@ -123,16 +153,18 @@ struct CheckedInstance {
             + 30 * Duration.second
     }
 
+    /// Since when every check is known to have passed.
+    func lastHeard(_ heartbeats: Heartbeats) -> Instant {
+        if port != nil { return max(lastAnswer, heartbeats[slot].time) }
+        return checks.indices.reduce(Instant.max) { time, check in
+            min(time, checks[check].kind == .ttl ? heartbeats[slot, check: check].time : lastAnswer)
+        }
+    }
+
     func wasHeard(within age: Int64, _ heartbeats: Heartbeats, _ now: Instant) -> Bool {
         checks.indices.contains {
             checks[$0].kind == .ttl && heartbeats.age(of: slot, check: $0, at: now) < age
         }
-    }
-
-    /// When the instance is to be hidden; nil if it is not, or is already.
-    var hiding: Instant? {
-        guard let outSince, let removeAfter, silence?.isHidden == false else { return nil }
-        return outSince + removeAfter
     }
 
     /// Whether a TTL check passes by the last heartbeat.
@@ -158,11 +190,79 @@ struct CheckedInstance {
 
     /// Adds what peers and the store get of the checks.
     func complete(_ state: inout Record.State, at now: Instant) {
-        (state.source, state.checkHeaders) = (source.bytes, headers)
+        if port == nil { (state.source, state.checkHeaders) = (source.bytes, headers) }
         state.health = latest?.health
         state.healthAge = latest.map { now - $0.reported } ?? 0
-        guard isOutBySilence, let silence else { return }
+        guard let outSince, let timeout else { return }
         state.silenceReport = SilenceReport(
-            health: silence.health, check: silence.check, age: now - silence.since)
+            health: timeout.health, check: timeout.check, age: now - outSince)
+        state.silenceReport?.isOfMassTimeout = timeout.isOfMass
+    }
+}
+
+/// What the nodes of its zone find at the port of an instance whose heartbeats are overdue. Each
+/// node asks for itself, and none reports it: nodes differ on which instances are overdue.
+struct OverduePort {
+    /// No time-out counts while the lease is running.
+    var hasLeaseEnded: Bool
+    /// The last finding that was neither pending nor a time-out. Until the first probe, the
+    /// instance is like one that cannot be probed.
+    private(set) var finding = Finding.unable
+    private(set) var refusal: Health?
+
+    init(hasLeaseEnded: Bool) { self.hasLeaseEnded = hasLeaseEnded }
+
+    /// Only a connection that is accepted ends a refusal.
+    mutating func take(_ new: Finding, refusal: @autoclosure () -> Health) {
+        if new == .passing || (new == .unable && finding != .failing) {
+            (finding, self.refusal) = (new, nil)
+        } else if new == .failing, finding != .failing {
+            (finding, self.refusal) = (new, refusal())
+        }
+    }
+}
+
+/// A check that has timed out at every reachable node of its instance's zone.
+struct Timeout {
+    enum Listing: Equatable {
+        /// The app fails open.
+        case kept(since: Instant)
+        /// The app has stopped failing open, perhaps because the network is back. So the instance
+        /// stays listed until new runs have timed out too.
+        case rechecking
+        case out
+    }
+
+    /// What another node says of a longer time-out is cut to this.
+    static let ageMax = 30 * Duration.day
+    /// An instance that has been out for longer, here or at a peer, is taken for gone.
+    static let settlingTime = Duration.minute
+
+    /// Critical while the instance is out, and otherwise a warning.
+    var health: Health
+    /// The position of the check.
+    let check: Int
+    var listing: Listing
+    /// By this time the instance had stopped answering.
+    var began: Instant
+    /// When the instance first went out, here or at a peer. Failing open does not reset it.
+    var firstOut: Instant?
+    /// Whether the time-out came during a mass time-out.
+    var isOfMass = false
+    /// Set while the instance is left out of all lists: the hash of its address.
+    var hiddenAt: UInt64?
+
+    static func isSettled(outSince: Instant?, at now: Instant) -> Bool {
+        now - (outSince ?? now) >= settlingTime
+    }
+}
+
+extension CheckedInstance {
+    /// A testimony with this node's time-out, and no findings yet.
+    func blankTestimony(at now: Instant) -> Testimony {
+        var testimony = Testimony()
+        testimony.outFor = outSince.map { now - $0 }
+        testimony.isOfMassTimeout = timeout?.isOfMass == true
+        return testimony
     }
 }

@@ -15,7 +15,16 @@ struct CrashDetector {
     /// A client that closes so soon after its only request does so after each.
     private static let promptHangUp = 250 * Duration.millisecond
 
+    /// What a probe has shown.
+    enum Discovery {
+        /// The instance's ports accept for the first time: the position of the first such address.
+        case open(Slot, address: UInt8, source: Channel.Address)
+        case crashed(Slot, Reason)
+    }
+
     private var ports: PortWatches
+    /// Where the clients call from whose ports have yet to accept. Never walked.
+    private var sources: [Slot: Channel.Address] = [:]
     /// Nil: crash detection is off.
     private var rule: ProbeRule?
     private(set) var verdicts = Verdicts()
@@ -30,14 +39,17 @@ struct CrashDetector {
     /// If the verdict is wrong, the ports have to prove themselves again before the next one.
     mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot) {
         verdicts[slot] = verdict
-        ports.reset(slot)
+        forgetPorts(of: slot)
     }
 
     /// Returns whether there was one.
     mutating func dropVerdict(on slot: Slot) -> Bool { exchange(&verdicts[slot], with: nil) != nil }
 
     /// Called when the instance has gone, or may be another process.
-    mutating func forgetPorts(of slot: Slot) { ports.reset(slot) }
+    mutating func forgetPorts(of slot: Slot) {
+        if ports[slot].phase == .unproven { sources[slot] = nil }
+        ports.reset(slot)
+    }
 
     func checkInvariants() { ports.checkInvariants() }
 
@@ -66,6 +78,7 @@ struct CrashDetector {
             ports[slot].callable = callable.reduce(0) { $0 | 1 << $1 }
             ports[slot].count = 0
             ports[slot].phase = .unproven
+            sources[slot] = channel.source
             ports.schedule(slot, at: now + Self.firstProbeDelay, now: now)
         // After the first two attempts: at the renewals 1, 3, 7 and so on, then at every 129th.
         case .unproven where ports[slot].count > 0:
@@ -133,10 +146,9 @@ struct CrashDetector {
         ports.schedule(slot, at: now + (left > 0 ? left : late.pause), now: now)
     }
 
-    /// Returns the instance and the evidence, if the results show a crash.
     mutating func probed(
         _ id: UInt64, _ results: [Probe.Result], _ leases: borrowing Leases, in step: inout Step
-    ) -> (slot: Slot, reason: Reason)? {
+    ) -> Discovery? {
         for result in results { step.journal.statistics.count(result) }
         guard let slot = ports.end(id) else { return nil }
         var (open, refused, port): (UInt8, UInt8, UInt16?) = (0, 0, nil)
@@ -150,7 +162,8 @@ struct CrashDetector {
         }
         if ports[slot].phase == .unproven {
             prove(slot, open: open, leases, at: step.now)
-            return nil
+            guard open != 0, let source = sources.removeValue(forKey: slot) else { return nil }
+            return .open(slot, address: UInt8(open.trailingZeroBitCount), source: source)
         }
         let isDown = open == 0 && refused == ports[slot].wasOpen
         ports[slot].wasOpen |= open
@@ -158,7 +171,7 @@ struct CrashDetector {
         guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
         else { return nil }
         ports.reset(slot)
-        return verdicts[slot] == nil ? (slot, .portRefuses(refusing)) : nil
+        return verdicts[slot] == nil ? .crashed(slot, .portRefuses(refusing)) : nil
     }
 
     private mutating func prove(

@@ -33,6 +33,18 @@ struct Roster {
         var lacksWitness = false
     }
 
+    /// The nodes that this one asks about an instance.
+    struct Panel {
+        let members: [Member]
+        /// Whether no node of the instance's zone is reachable, so that the others relay what they
+        /// have been told.
+        let isRelayed: Bool
+        let hasThisNode: Bool
+    }
+
+    let ownID: NodeID
+    /// host:port of this node; empty until it listens.
+    var ownAddress = ""
     /// The reachable nodes that can make checks, and this node while it serves.
     private(set) var members: [Member] = []
     /// The zones with a node that could make checks, reachable or not. No result depends on the
@@ -43,7 +55,7 @@ struct Roster {
     var hasNewMembers = false
     private(set) var isAlone = true
 
-    init(now: Instant) { all = Group(changed: now) }
+    init(ownID: NodeID, now: Instant) { (self.ownID, all) = (ownID, Group(changed: now)) }
 
     static func zone(_ name: Span<UInt8>) -> UInt64 { ByteHash.common.wide(name) }
 
@@ -112,9 +124,12 @@ struct Roster {
     }
 
     /// The reachable nodes that can find out for themselves whether the instance answers.
-    func witnesses(of entry: CheckedInstance) -> [Member] {
+    func panel(of entry: CheckedInstance) -> Panel {
         let host = host(of: entry)
-        return members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
+        let near = members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
+        let others = near.isEmpty ? members.filter { $0.isWitness && $0.id != ownID } : near
+        return Panel(
+            members: others, isRelayed: near.isEmpty, hasThisNode: near.contains { $0.id == ownID })
     }
 
     /// When the nodes to ask about the zone's instances last changed.

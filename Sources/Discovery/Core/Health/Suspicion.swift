@@ -1,17 +1,16 @@
-/// What a node has heard from the witnesses of an instance whose state is in question.
+/// What other nodes have said of an instance whose state is in question.
 struct Suspicion {
     struct Statement {
-        let witness: String
+        /// host:port.
+        let node: String
         let testimony: Testimony
         let asked: Instant
         /// The time that `Testimony.isRecent` refers to.
         let since: Instant
 
         var isUnanswered: Bool { testimony.findings.contains { $0 == .silent || $0 == .pending } }
-        /// When the witness took the instance out, at the latest.
-        var outSince: Instant? {
-            testimony.outFor.map { asked - min($0, Silence.ageMax) }
-        }
+        /// When the node took the instance out, at the latest.
+        var outSince: Instant? { testimony.outFor.map { asked - min($0, Timeout.ageMax) } }
 
         func isRecent(since time: Instant) -> Bool { testimony.isRecent && since >= time }
 
@@ -22,33 +21,36 @@ struct Suspicion {
         }
     }
 
-    /// The check that is silent to all witnesses.
+    /// The check that times out at all nodes that were asked.
     struct Agreement {
         let check: Int
         let reason: Reason
-        let witness: String
-        /// When they first agreed.
+        /// host:port of the node that the reason is from.
+        let node: String
+        /// When the nodes first agreed.
         let since: Instant
-        /// When the first of them took the instance out; nil if none has.
+        /// When the first node took the instance out; nil if none has.
         let outSince: Instant?
         /// The latest such time. A node that was cut off may have missed answers before it.
         let lastOutSince: Instant?
+        /// Whether one of the nodes has seen the time-out come during a mass time-out.
+        let isOfMass: Bool
         /// Whether all have said so lately, of runs after the last change of the network.
         var isConfirmed: Bool
     }
 
     /// When the suspicion began, or the findings last changed. The rounds slow down from then on.
-    var lastChange: Instant
+    private(set) var lastChange: Instant
     /// Runs from before this time decide nothing.
-    var notBefore = Instant.min
+    private(set) var notBefore = Instant.min
     /// The greatest finding of each check; none until the first round.
     private(set) var findings: [Finding] = []
-    var agreement: Agreement?
+    private(set) var agreement: Agreement?
     private var statements: [Statement] = []
 
     init(at now: Instant) { lastChange = now }
 
-    /// `new`: nil unless a check is silent to all. The old one stays until somebody has an answer.
+    /// `new`: nil unless a check times out at all nodes. The old one stays until one has an answer.
     mutating func update(_ findings: [Finding], _ new: Agreement?, at now: Instant) {
         if findings != self.findings { (self.findings, lastChange) = (findings, now) }
         if new == nil, let check = agreement?.check, findings[check] == .pending {
@@ -58,34 +60,22 @@ struct Suspicion {
         }
     }
 
+    mutating func requireNewRuns(at now: Instant) {
+        notBefore = now
+        agreement?.isConfirmed = false
+    }
+
     func statement(of member: Roster.Member) -> Statement? {
-        statements.first { $0.witness == member.address }
+        statements.first { $0.node == member.address }
     }
 
     mutating func add(_ statement: Statement) {
-        statements.removeAll { $0.witness == statement.witness }
+        statements.removeAll { $0.node == statement.node }
         statements.append(statement)
     }
 
     /// What a node has said before it went away means nothing when it returns.
     mutating func forgetAll(but members: [Roster.Member]) {
-        statements.removeAll { statement in !members.contains { $0.address == statement.witness } }
+        statements.removeAll { statement in !members.contains { $0.address == statement.node } }
     }
-}
-
-/// What a node has concluded from silence.
-struct Silence {
-    /// What another node says of a longer silence is cut to this.
-    static let ageMax = 30 * Duration.day
-
-    /// Critical, or a warning while doubt keeps the instance in.
-    var health: Health
-    /// The position of the silent check.
-    let check: Int
-    /// Since when the instance has had this state.
-    var since: Instant
-    /// Set while the instance is left out of all lists: the hash of its address.
-    var hiddenAt: UInt64?
-
-    var isHidden: Bool { hiddenAt != nil }
 }

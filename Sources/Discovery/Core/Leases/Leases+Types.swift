@@ -8,12 +8,16 @@ extension Leases {
         case nothing, address, addressOrPlace
     }
 
-    /// An instance's part in `presumedDead`.
-    enum Standing: UInt8 {
-        case usual
-        /// Heard again after it was overdue, or new while others are. Those may be about to follow.
-        case justBack
-        case presumedDead
+    /// How late the heartbeats of an instance are, as far as this node was there to get them.
+    /// `State` goes by the time alone, and decides on evictions; this decides on liveness.
+    enum Lateness: Comparable {
+        case timely, overdue, ended
+    }
+
+    /// A time in which this node got no heartbeats, and how long clients have to make up for it.
+    struct Gap {
+        let began: Instant
+        var graceEnd: Instant
     }
 
     struct Lease {
@@ -24,7 +28,7 @@ extension Leases {
         var claim = Claim.nothing
         /// Whether the instance has been in `newlyQuiet` since its last renewal.
         var isQuiet = false
-        var standing = Standing.usual
+        var lateness = Lateness.timely
     }
 
     /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or

@@ -42,12 +42,9 @@ struct Leases {
     private(set) var newlyOverdue: [Slot] = []
     /// Instances with a longer lease that would have become overdue by the node's own.
     private(set) var newlyQuiet: [Slot] = []
-    /// False while clients may not have had the time to renew: after a start, pause or healing.
-    private(set) var areLapsesCertain = false
-    /// Instances that may change who is presumed dead. Some may be gone.
-    private(set) var changedLapses: [Slot] = []
-    /// The instances that are `justBack`, and until when.
-    private var returns: [Slot: Instant] = [:]
+    /// Instances whose `Lateness` has changed. Some may be gone.
+    private(set) var regraded = Queue<Slot>()
+    private var gap: Gap?
 
     /// A quarter of a second keeps evictions well within a second of their due time.
     private static let tick = 250 * Duration.millisecond
@@ -64,19 +61,48 @@ struct Leases {
     }
 
     /// Called after a pause. A long one gives every instance a whole lease to renew.
-    mutating func resume(afterLongPause isLong: Bool, at now: Instant) {
+    mutating func resume(afterPauseOf length: Int64, isLong: Bool, at now: Instant) {
         heartbeats.listeningSince = now
-        if isLong { (evictsFrom, areLapsesCertain) = (now.addingSaturated(settings.lease), false) }
+        noteGap(of: length, at: now)
+        if isLong { evictsFrom = now.addingSaturated(settings.lease) }
+    }
+
+    /// Called when this node has been paused or down for so long.
+    mutating func noteGap(of length: Int64, at now: Instant) {
+        let began = min(gap?.began ?? now, now.subtractingSaturated(length))
+        gap = Gap(began: began, graceEnd: now + renewalGrace)
+    }
+
+    /// Called when a peer has sent everything. Its heartbeats follow within moments.
+    mutating func noteCaughtUp(at now: Instant) {
+        if let end = gap?.graceEnd { gap?.graceEnd = min(end, now + 2 * Duration.second) }
     }
 
     /// Called when a peer has come back.
-    mutating func noteReunion(at now: Instant) { (lastReunion, areLapsesCertain) = (now, false) }
+    mutating func noteReunion(at now: Instant) { lastReunion = now }
 
-    mutating func takeChangedLapses() -> [Slot] { exchange(&changedLapses, with: []) }
+    /// Derives the `Lateness` anew, and returns whether it has changed. After a gap it grows only
+    /// for a lease that had ended before. A store does not show that for a short lease.
+    mutating func grade(_ slot: Slot, at now: Instant) -> Bool {
+        guard case let old = self[slot], old.state != .none else { return false }
+        let (last, length) = (heartbeats[slot].time, length(of: slot))
+        var new: Lateness =
+            now - last >= length
+            ? .ended : now - last >= overdueAfter(of: slot) ? .overdue : .timely
+        if let gap, last.addingSaturated(max(length, settings.lease)) > gap.began {
+            new = min(new, old.lateness)
+        }
+        leases[Int(slot)].lateness = new
+        return new != old.lateness
+    }
 
-    private mutating func countLapse(of slot: Slot, by difference: Int) {
-        lapsedCount += difference
-        changedLapses.append(slot)
+    mutating func nextRegraded() -> Slot? { regraded.popFirst() }
+
+    /// Whether so many heartbeats are overdue, overall or in the instance's zone, that the network
+    /// is the likelier cause. Unlike self-preservation, that can be so in a node's first lease.
+    func isInMassTimeout(_ slot: Slot, at now: Instant) -> Bool {
+        overall.isExceeded || zones[Int(self[slot].zone)].guardState.isExceeded
+            || now < protectionEnd
     }
 
     /// How long after a healing a client takes to be heard everywhere.
@@ -96,8 +122,7 @@ struct Leases {
         var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
         // No protection begins before `evictsFrom`, so the overdue instances are counted then.
         if recheck == nil, lastCheck < evictsFrom, overall.all.overdue > 0 { recheck = evictsFrom }
-        guard let due = wheel.nextDue else { return recheck }
-        return min(due, recheck ?? due)
+        return earlier(earlier(wheel.nextDue, recheck), gap?.graceEnd)
     }
 
     /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
@@ -120,8 +145,6 @@ struct Leases {
             zone: zoneIndex, state: .fresh, hasRenewed: hasRenewed, claim: claim)
         zones[Int(zoneIndex)].count += 1
         count(slot) { $0.expected += 1 }
-        // A register may be the first thing that is heard after a healing.
-        if lapsedCount + overall.all.overdue > 0 { noteReturn(of: slot, at: renewed) }
         wheel.catchUp(to: renewed)
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
     }
@@ -145,10 +168,7 @@ struct Leases {
         let index = Int(slot)
         guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
-        let wasMissed = leases[index].state != .fresh || leases[index].standing == .presumedDead
-        // `lastCheck` is about now. A peer may tell of a heartbeat that is itself a lease old.
-        if wasMissed, lastCheck - renewed < length(of: slot) { noteReturn(of: slot, at: renewed) }
-        if wasMissed || leases[index].isQuiet { refresh(slot, at: renewed) }
+        if leases[index].state != .fresh || leases[index].isQuiet { refresh(slot, at: renewed) }
     }
 
     private mutating func refresh(_ slot: Slot, at renewed: Instant) {
@@ -162,27 +182,6 @@ struct Leases {
         leases[index].state = .fresh
         count(slot) { $0.overdue -= 1 }
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
-    }
-
-    private mutating func noteReturn(of slot: Slot, at renewed: Instant) {
-        if leases[Int(slot)].standing == .presumedDead { changedLapses.append(slot) }
-        // The others of its app may renew as seldom as this one.
-        let longer = isPermanent(slot) ? 0 : max(0, length(of: slot) - settings.lease)
-        let end = max(renewed, lastCheck).addingSaturated(renewalGrace + longer / 3)
-        // After a start or a pause all come back, and no lapse is certain before `evictsFrom`.
-        returns[slot] = end < evictsFrom ? nil : end
-        leases[Int(slot)].standing = returns[slot] == nil ? .usual : .justBack
-    }
-
-    private mutating func endReturns(at now: Instant) {
-        for slot in returns.filter({ $0.value <= now }).keys.sorted() {
-            returns[slot] = nil
-            guard leases[Int(slot)].standing == .justBack else { continue }
-            leases[Int(slot)].standing = .usual
-            if lapsedCount > 0 { changedLapses.append(slot) }
-        }
-        // A dictionary keeps its memory, and a walk takes the time of that.
-        if returns.isEmpty { returns = [:] }
     }
 
     /// Renews one TTL check, and no lease. Returns whether the heartbeat is news.
@@ -209,13 +208,6 @@ struct Leases {
         if exemption != nil, old.state.rawValue >= State.lapsed.rawValue {
             unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
         }
-    }
-
-    /// Returns false if the instance was presumed dead already, or has no lease.
-    mutating func presumeDead(_ slot: Slot) -> Bool {
-        if self[slot].state == .none || self[slot].standing == .presumedDead { return false }
-        leases[Int(slot)].standing = .presumedDead
-        return true
     }
 
     mutating func setClaim(_ claim: Claim, of slot: Slot) { leases[Int(slot)].claim = claim }
@@ -248,7 +240,7 @@ struct Leases {
         guard index < leases.count, leases[index].state != .none else { return }
         let lease = leases[index]
         wheel.cancel(slot.index)
-        if lease.state.rawValue >= State.lapsed.rawValue { countLapse(of: slot, by: -1) }
+        if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         count(slot, by: -1)
         if lease.exemption != nil { exemptCount -= 1 }
         leases[index] = Lease()
@@ -266,13 +258,14 @@ struct Leases {
         evictionZone = 0
         (newlyOverdue, newlyQuiet) = ([], [])
         while let slot = wheel.popDue(at: now) { advance(Slot(slot), at: now) }
-        endReturns(at: now)
+        if gap?.graceEnd ?? .max <= now {
+            gap = nil
+            for slot in late where grade(slot, at: now) { regraded.append(slot) }
+        }
         // While nothing is evicted, no protection has to begin.
         let percent = settings.overduePercentMax
         let canBegin = now >= evictsFrom
-        if canBegin || overall.isProtected,
-            let note = overall.settle(percentMax: percent, scope: .overall)
-        {
+        if let note = overall.settle(percentMax: percent, canBegin: canBegin, scope: .overall) {
             notes.append(.note(note))
             if !overall.isProtected { protectionEnd = now + renewalGrace }
         }
@@ -280,9 +273,9 @@ struct Leases {
         for zone in troubled {
             let index = Int(zone)
             let name = zoneNumbers[index]
-            if canBegin || zones[index].guardState.isProtected,
-                let note = zones[index].guardState.settle(
-                    percentMax: percent, scope: .zone(String(decoding: name, as: UTF8.self)))
+            if let note = zones[index].guardState.settle(
+                percentMax: percent, canBegin: canBegin,
+                scope: .zone(String(decoding: name, as: UTF8.self)))
             {
                 notes.append(.note(note))
                 if !zones[index].guardState.isProtected { protectionEnd = now + renewalGrace }
@@ -295,8 +288,6 @@ struct Leases {
             }
         }
         troubled.removeAll { !zones[Int($0)].isTroubled }
-        let wereCertain = exchange(&areLapsesCertain, with: canBegin && !awaitsRenewals(at: now))
-        if areLapsesCertain, !wereCertain, lapsedCount > 0 { changedLapses = late + changedLapses }
     }
 
     /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
@@ -356,13 +347,15 @@ struct Leases {
             newlyOverdue.append(slot)
             markTroubled(zone)
         }
-        let start = lengths[slot] == nil ? renewed : max(renewed, heartbeats.listeningSince)
-        let end = start.addingSaturated(length(of: slot))
+        if grade(slot, at: now) { regraded.append(slot) }
+        let start =
+            lengths[slot] == nil || age < length(of: slot) ? renewed : heartbeats.listeningSince
+        let end = max(start, renewed).addingSaturated(length(of: slot))
         if now < end { return wheel.schedule(slot.index, at: end) }
         let lapse = Lapse(slot: slot, renewed: renewed)
         if leases[index].state == .overdue {
             leases[index].state = .lapsed
-            countLapse(of: slot, by: 1)
+            lapsedCount += 1
             // While a zone is protected, its entries are not taken out. Each instance that renews
             // and lapses again adds one more, so the outdated ones have to go.
             if zones[zone].lapsed.count > 2 * zones[zone].count {

@@ -13,6 +13,8 @@ enum SelfPreservation {
         var all = Numbers()
         /// Those of `all` that have registered but never renewed.
         var neverRenewed = Numbers()
+        /// Whether too many were overdue at the last `settle`.
+        private(set) var isExceeded = false
         private(set) var isProtected = false
 
         /// The instances whose missing renewals say something about the network. A deployment that
@@ -27,11 +29,12 @@ enum SelfPreservation {
 
         /// Decides again whether the scope is protected. Returns a note if that has changed.
         mutating func settle(
-            percentMax: Int, scope: @autoclosure () -> ProtectionScope
+            percentMax: Int, canBegin: Bool, scope: @autoclosure () -> ProtectionScope
         ) -> Note? {
             let (expected, overdue) = (significant.expected, significant.overdue)
             let allowed = SelfPreservation.allowedOverdue(of: expected, percentMax: percentMax)
-            let isNow = overdue > allowed
+            isExceeded = overdue > allowed
+            let isNow = isExceeded && (canBegin || isProtected)
             if isNow == isProtected { return nil }
             isProtected = isNow
             return isNow

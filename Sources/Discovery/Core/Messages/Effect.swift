@@ -48,8 +48,10 @@ package enum Note: Sendable {
     case hidden(InstanceKey)
     /// Another node had missed the last register of the instance, which is in force again.
     case reinstated(Instance)
-    /// `silent` of the machines of a zone do not answer; see `Doubt`.
-    case doubtChanged(isOn: Bool, silent: Int, of: Int)
+    /// The checks of `timedOut` of the machines of a zone time out; see `MassTimeouts`.
+    case massTimeout(isOn: Bool, timedOut: Int, of: Int)
+    case livenessChanged(InstanceKey, Liveness)
+    case failingOpen(AppKey, isOn: Bool)
     /// An operator has drained the instance, or ended its drain early.
     case drained(InstanceKey, Drain)
     /// The time of the drain is over.

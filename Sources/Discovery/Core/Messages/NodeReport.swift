@@ -39,5 +39,9 @@ package struct HealthReport: Sendable {
     /// Checks that this node makes, and runs of them that wait for a socket or for the rate limit.
     package let ownedChecks: Int
     package let waitingChecks: Int
-    package let isInDoubt: Bool
+    /// Whether the checks of most machines of a zone time out.
+    package let isInMassTimeout: Bool
+    /// Instances, hidden ones too. Has no entry for a count of 0.
+    package let liveness: [Liveness: Int]
+    package let appsFailingOpen: Int
 }

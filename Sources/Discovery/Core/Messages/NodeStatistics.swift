@@ -38,3 +38,13 @@ package struct NodeStatistics: Equatable, Sendable {
     package var recordsReceived = 0
     package var renewalsReceived = 0
 }
+
+extension NodeStatistics {
+    mutating func countProbe(_ outcome: CheckOutcome) {
+        switch outcome {
+        case .passed, .warned: probesOpen += 1
+        case .failed: probesRefused += 1
+        case .silent, .skipped: probesUnknown += 1
+        }
+    }
+}

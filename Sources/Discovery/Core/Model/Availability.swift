@@ -11,6 +11,8 @@ package struct Conditions: Equatable, Sendable {
     package var machine: MachineRecords?
     /// The key of the order that has evacuated the instance's zone or machine.
     package var evacuation: InstanceKey?
+    /// Follows from the others, from the lease, and from whether the instance's zone is lost.
+    package var liveness = Liveness.healthy
 
     package init() {}
 
@@ -19,7 +21,7 @@ package struct Conditions: Equatable, Sendable {
         guard case nil = crash, case nil = check, case nil = machine, case nil = evacuation else {
             return false
         }
-        return !isDrained && !isHidden
+        return !isDrained && !isHidden && liveness == .healthy
     }
 
     /// The evidence to show; nil if there is none. A crash outweighs the results of checks.

@@ -16,6 +16,18 @@ package struct Check: Equatable, Sendable {
         case off
     }
 
+    /// Why a check is made. All but the first are *implicit*: TCP checks that the node adds to an
+    /// instance without checks, and that count only at a port which once accepted.
+    enum Role {
+        case declared
+        /// No hang-up or late renewal can point to the crash of a permanent instance.
+        case permanent
+        /// The same, but Kubernetes knows best whether a pod's machine is there.
+        case pod
+        /// The instance's heartbeats are overdue.
+        case lease
+    }
+
     package var kind: Kind
     /// A name or an IP address, in lower case.
     package var host = ""
@@ -42,13 +54,13 @@ package struct Check: Equatable, Sendable {
     package var hasBody = false
     /// Whether release 1.1 cannot make the check, and needs a stand-in; see `Check+Envelope.swift`.
     var hasStandIn = false
-    /// Whether crash detection has added the check; see `CheckScheduler+Ports.swift`.
-    var isImplicit = false
+    var role = Role.declared
 
     package static let safeMethods = ["GET", "HEAD", "OPTIONS"]
     /// To a program, these addresses are its own machine.
     static let callerAliases = ["127.0.0.1", "::1", "0.0.0.0", "::"]
 
+    var isImplicit: Bool { role != .declared }
     package var isHTTP: Bool { kind == .http || kind == .https }
     package var isGRPC: Bool { kind == .grpc || kind == .grpcs }
     package var usesTLS: Bool { kind == .https || kind == .grpcs || shakesHands }
@@ -82,14 +94,22 @@ package struct Check: Equatable, Sendable {
 
 extension Check {
     /// The check of a permanent instance that declares none. Nil if no address has a port.
-    static func implicit(for addresses: [[UInt8]]) -> Check? {
+    static func implicit(for addresses: [[UInt8]], _ role: Role) -> Check? {
         do throws(Malformed) {
             var check = try Check(Array("tcp interval=30s".utf8), addresses: addresses)
-            check.isImplicit = true
+            check.role = role
             return check
         } catch {
             return nil
         }
+    }
+
+    /// The check of an instance whose heartbeats are overdue: every 10 s with the usual lease.
+    static func ofOverdue(_ port: OpenPort, among addresses: [[UInt8]], lease: Int64) -> Check? {
+        var check = implicit(for: Array(addresses.dropFirst(Int(port.address)).prefix(1)), .lease)
+        check?.interval = min(max(lease / 9, Duration.second), 10 * Duration.second)
+        check?.timeout = Duration.second
+        return check
     }
 }
 

@@ -13,6 +13,8 @@ package struct Declarations: Equatable, Sendable {
     /// Further checks have a dot and any name behind this key.
     package static let checkKey = "discovery.check"
     package static let removeAfterKey = "discovery.remove_after"
+    /// Names the importer that a pod belongs to.
+    package static let importerKey = "discovery.source"
     package static let permanent = "permanent"
     package static let checksMax = 8
 
@@ -47,9 +49,14 @@ package struct Declarations: Equatable, Sendable {
                 problem = problem ?? "metadata \(Malformed.quote(entry.key)): \(error.message)"
             }
         }
-        let implicit =
-            lifetime == .permanent && checks.isEmpty ? Check.implicit(for: addresses) : nil
-        checksToRun = implicit.map { [$0] } ?? checks
+        checksToRun = checks
+        if lifetime == .permanent, checks.isEmpty {
+            let isPod = metadata.contains {
+                $0.key.elementsEqual(Self.importerKey.utf8) && !$0.value.isEmpty
+            }
+            checksToRun =
+                Check.implicit(for: addresses, isPod ? .pod : .permanent).map { [$0] } ?? []
+        }
         if removeAfter != nil, lifetime != .permanent || checks.isEmpty {
             removeAfter = nil
             problem =

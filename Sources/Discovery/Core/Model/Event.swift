@@ -100,6 +100,8 @@ package struct EventReport: Equatable, Sendable {
     package var rows: [Row]
     /// Whether instances are kept although their leases are over.
     package var isSelfPreserving: Bool
+    /// Whether unreachable instances of the app are listed.
+    package var isFailingOpen = false
 
     package struct Row: Equatable, Sendable {
         package var key: InstanceKey
@@ -111,6 +113,7 @@ package struct EventReport: Equatable, Sendable {
         package var isOverdue: Bool
         /// Nil if the instance passes.
         package var health: Health?
+        package var liveness = Liveness.healthy
         package var isPermanent = false
         package var isHidden = false
         /// host:port of the node that makes the checks of the instance.

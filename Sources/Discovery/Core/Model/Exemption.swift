@@ -6,4 +6,6 @@ package enum Exemption: Sendable {
     case replaced
     /// The instance needs no renewals.
     case permanent
+    /// The instance is a node of the registry.
+    case node
 }

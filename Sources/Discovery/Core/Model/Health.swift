@@ -88,6 +88,7 @@ package struct SilenceReport: Equatable, Sendable {
     package var check: Int
     /// Nanoseconds.
     package var age: Int64
+    package var isOfMassTimeout = false
 
     package init(health: Health, check: Int, age: Int64) {
         self.health = health

@@ -46,6 +46,8 @@ package struct Testimony: Equatable, Sendable {
     package var reason: Reason
     /// For how long silence has kept the instance out at the node, nanoseconds.
     package var outFor: Int64?
+    /// Whether the node has seen the instance time out during a mass time-out.
+    package var isOfMassTimeout = false
 
     package init(findings: [Finding] = [], isRecent: Bool = true, reason: Reason = .none) {
         self.findings = findings

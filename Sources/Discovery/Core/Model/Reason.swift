@@ -43,10 +43,10 @@ package struct Reason: Equatable, Sendable {
         check.kind == .ttl ? .expired(check) : .check(check, "does not answer")
     }
 
-    /// The same silence, while doubt keeps the instance in.
-    package var doubted: Reason {
-        let doubt = ", but most hosts are silent, so this may be the network"
-        return Reason(text: Array((text + doubt.utf8).prefix(Self.bytesMax)))
+    /// The same time-out, while the instance stays listed.
+    package var failingOpen: Reason {
+        let rest = ", but this may be the network, so it stays listed"
+        return Reason(text: Array((text + rest.utf8).prefix(Self.bytesMax)))
     }
 
     /// Whether a service has answered 429, and so has asked for less traffic itself.

@@ -36,6 +36,8 @@ package struct Record: Equatable, Sendable {
         /// How long ago `health` was first reported, nanoseconds.
         package var healthAge: Int64 = 0
         package var silenceReport: SilenceReport?
+        /// In no digest, and dropped by releases before 1.3.
+        package var openPort: OpenPort?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.
         package var orderVersions: OrderVersions?
@@ -86,8 +88,6 @@ package struct Record: Equatable, Sendable {
     package var isLasting = false
     /// For a drain or an order: whether `silence` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
-    /// For an instance in the store; see `Leases.presumedDead`.
-    package var isPresumedDead = false
     /// For an eviction in the store; see `LapsedRecords`.
     package var lapsed: Lapsed?
 
@@ -142,7 +142,7 @@ package struct Record: Equatable, Sendable {
     var sizeEstimate: Int {
         key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
             + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
-            + (state?.checkHeaders.byteCount ?? 0)
+            + (state?.checkHeaders.byteCount ?? 0) + (state?.openPort?.source.count ?? 0)
             + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
             + (lapsed?.state.content.packed.count ?? 0) + (trafficOrder?.sizeEstimate ?? 0)
     }

@@ -9,10 +9,11 @@ struct Source: Equatable {
 
     /// `node`: host:port of this node.
     init(_ channel: Channel?, at node: [UInt8]) {
-        guard let (high, low) = channel?.source else {
-            self = .unknown
-            return
-        }
+        self = channel.map { Source($0.source, at: node) } ?? .unknown
+    }
+
+    init(_ source: Channel.Address, at node: [UInt8]) {
+        let (high, low) = source
         let isLocal =
             high == 0
             ? low == 1 || low >> 24 == 0xFF_FF7F || low >> 16 == 0xFFFF_A9FE : high >> 54 == 0x3FA
@@ -23,6 +24,12 @@ struct Source: Equatable {
     }
 
     static let unknown = Source(bytes: [])
+
+    /// The address in the first 16 of these bytes; 0 if there are none.
+    static func halves(of bytes: [UInt8]) -> Channel.Address {
+        func half(_ part: ArraySlice<UInt8>) -> UInt64 { part.reduce(0) { $0 << 8 | UInt64($1) } }
+        return (half(bytes.prefix(8)), half(bytes.prefix(16).dropFirst(8)))
+    }
 
     var isKnown: Bool { !bytes.isEmpty }
 
@@ -46,5 +53,17 @@ struct Source: Equatable {
     func machine(_ host: [UInt8], _ hash: ByteHash) -> UInt64 {
         let name = Check.isLoopback(String(decoding: host, as: UTF8.self)) ? host + bytes : host
         return hash.wide(name.span)
+    }
+}
+
+/// A port of an instance with a lease that has accepted a connection from a node.
+package struct OpenPort: Equatable, Sendable {
+    /// The position among the instance's addresses.
+    package var address: UInt8
+    /// The `Source` of the client, by which each node decides whether it may call the port.
+    package var source: [UInt8]
+
+    package init(address: UInt8, source: [UInt8]) {
+        (self.address, self.source) = (address, source)
     }
 }

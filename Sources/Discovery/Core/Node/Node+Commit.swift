@@ -9,6 +9,8 @@ extension Node {
         case crash(Health?)
         case check(Health?, isHidden: Bool)
         case machine(MachineRecords?)
+        /// An observation has changed that is no condition.
+        case liveness
         /// The key of the order.
         case evacuation(InstanceKey?)
         /// The same write in another version.
@@ -46,6 +48,7 @@ extension Node {
             (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
             draft.projection.isOut = false
         case .machine(let machine): draft.conditions.machine = machine
+        case .liveness: break
         case .evacuation(let order):
             draft.conditions.evacuation = order
             if legacy.marksDrains {
@@ -58,9 +61,11 @@ extension Node {
             draft.upSince = redating.corrected(old.upSince)
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
+        draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         legacy.annotate(&draft, registry.drains)
         let new = Instance(draft)
         var isStored = true
+        if case .liveness = change { isStored = false }
         if case .evacuation = change { isStored = new.version != old.version }
         registry.replace(slot, with: new, renewed: renewed, isStored: isStored)
         step.journal.retiredBytes += old.byteCount
@@ -98,7 +103,12 @@ extension Node {
             registry.dropViews(app)
         case .machine where new.contentHash != old.contentHash:
             publish(app, version: step.version, in: &step)
-        case .write, .version, .redated, .machine: registry.dropViews(app)
+        case .write, .version, .redated, .machine, .liveness: registry.dropViews(app)
+        }
+        if new.liveness != old.liveness {
+            step.log(.livenessChanged(new.key, new.liveness))
+            if registry.apps[Int(app)].hasSchedule { steer(app, in: &step) }
+            if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
         }
         if old.key.isOfMachine {
             applyMachineRecord(old.key, old.content, new.content, in: &step)
@@ -139,7 +149,7 @@ extension Node {
         registry.remove(slot)
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
-        crashes.forgetPorts(of: slot)
+        forgetPorts(of: slot)
         _ = crashes.dropVerdict(on: slot)
         checks.forget(slot)
         cluster.forgetRenewals(of: slot)
@@ -164,7 +174,6 @@ extension Node {
         }
         if hasHealthWork { reissueCritical(in: app, in: &step) }
         if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
-        if leases.lapsedCount > 0, registry.apps[Int(app)].weighsZones { reviews.add(app) }
         noteChange(of: app)
     }
 

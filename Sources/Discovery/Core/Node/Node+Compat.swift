@@ -2,7 +2,8 @@
 extension Node {
     /// Called when an app has changed.
     mutating func reissueCritical(in app: AppIndex, in step: inout Step) {
-        guard !crashes.verdicts.isEmpty || checks.hasCritical || legacy.hasEmptyApps else { return }
+        guard !crashes.verdicts.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
+        else { return }
         for slot in legacy.outdatedHealth(in: app, registry, cluster.gaps) {
             commit(.reissue(for: .health), to: slot, in: &step)
         }

@@ -15,7 +15,16 @@ extension Node {
     }
 
     mutating func probed(_ id: UInt64, _ results: [Probe.Result], in step: inout Step) {
-        guard let (slot, reason) = crashes.probed(id, results, leases, in: &step) else { return }
+        switch crashes.probed(id, results, leases, in: &step) {
+        case .open(let slot, let address, let source):
+            let port = OpenPort(address: address, source: Source(source, at: own.origin).bytes)
+            notePortOpen(port, of: slot, in: &step)
+        case .crashed(let slot, let reason): noteCrash(of: slot, reason, in: &step)
+        case nil: break
+        }
+    }
+
+    private mutating func noteCrash(of slot: Slot, _ reason: Reason, in step: inout Step) {
         step.journal.statistics.crashes += 1
         let evidence = Health(.critical, reason: reason, observer: own.origin, since: step.version)
         hold(.init(evidence: evidence, time: step.now), on: slot, in: &step)
@@ -47,6 +56,7 @@ extension Node {
         }
         leases.setExemption(.crashed, of: slot)
         commit(.crash(evidence), to: slot, in: &step)
+        reviewLiveness(of: slot, in: &step)
         step.log(.critical(instance.key, evidence))
         step.record(
             .critical, instance.key, version: instance.version, origin: evidence.observer,
@@ -57,6 +67,7 @@ extension Node {
     @inline(__always)
     mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
         if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
+        if leases[slot].lateness != .timely || !lostZones.isEmpty { regrade(slot, in: &step) }
         guard !crashes.verdicts.isEmpty, let verdict = crashes.verdicts[slot],
             leases.heartbeats[slot].time >= verdict.time
         else { return }
@@ -68,7 +79,7 @@ extension Node {
     mutating func dropVerdict(on slot: Slot, in step: inout Step) {
         guard crashes.dropVerdict(on: slot) else { return }
         let instance = registry[slot]
-        leases.setExemption(nil, of: slot)
+        leases.setExemption(instance.key.isOfNode ? .node : nil, of: slot)
         commit(.crash(nil), to: slot, in: &step)
         step.log(.recovered(instance.key))
         step.record(.recovered, instance.key, version: instance.version)
@@ -76,7 +87,7 @@ extension Node {
 
     // MARK: Checks
 
-    /// Must follow each call of the scheduler that can change an entry.
+    /// Must follow each call of the monitor that can change an entry.
     mutating func carryOutCheckActions(in step: inout Step) {
         while let action = checks.nextAction() {
             switch action {
@@ -85,6 +96,8 @@ extension Node {
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot): cluster.replicate([registry[slot].key], at: step.now)
             case .replicateHeartbeat(let slot): cluster.replicateRenewal(of: slot, at: step.now)
+            case .replicatePort(let slot):
+                cluster.replicateToCheckers(registry[slot].key, at: step.now)
             case .reviewMachine(let slot, let since):
                 removeIfLeftBehind(slot, silentSince: since, in: &step)
             case .remove(let slot, let reason):
@@ -102,16 +115,17 @@ extension Node {
 
     mutating func advanceChecks(in step: inout Step) {
         if hasHealthWork {
-            if checks.takeReviewDue(at: step.now) {
-                if checks.hasDeclaredChecks {
-                    cluster.pingCheckers(silentFor: CheckScheduler.pingInterval, in: &step)
+            if checks.takeRosterReviewDue(at: step.now) {
+                if checks.entries.declaredCount + checks.entries.overduePortCount > 0 {
+                    cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
                 }
                 if !checks.isEmpty { checks.reviewOwners(among: checkers(), in: &step) }
                 reviewLegacyPeers(in: &step)
             }
             checks.advance(leases.heartbeats, in: &step)
         }
-        checks.reviewDoubt(leases.heartbeats, in: &step)
+        carryOutCheckActions(in: &step)
+        checks.reviewTimeouts(registry, leases, in: &step)
         carryOutCheckActions(in: &step)
         for slot in checks.takeNewlyFailed() { removeIfSucceeded(slot, in: &step) }
     }

@@ -87,7 +87,6 @@ extension Node {
         leases.endEvictions(isInterrupted: budget == 0)
         // The last evictions may have ended a self-preservation.
         findOverdue(in: &step)
-        noteLapses()
     }
 
     private mutating func findOverdue(in step: inout Step) {

@@ -16,6 +16,7 @@ extension Node {
         if let slot = own.slot, record.key == own.key { return mergeSelf(record, slot, in: &step) }
         let slot = registry.find(record.key)
         guard let state = record.state else { return mergeByVersion(record, slot, in: &step) }
+        defer { mergePort(of: record, state, isNew: slot == nil, in: &step) }
         if let mark = state.content.drainMark { return merge(record, state, mark, in: &step) }
         guard settings.isHealthAware,
             state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true
@@ -51,7 +52,7 @@ extension Node {
     }
 
     private mutating func mergeEvidence(_ state: Record.State, into slot: Slot, in step: inout Step)
-        -> CheckScheduler.Comparison
+        -> HealthMonitor.Comparison
     {
         defer { carryOutCheckActions(in: &step) }
         let held = registry[slot]
@@ -61,7 +62,7 @@ extension Node {
             for age in state.heartbeatAges { ages.append(step.aged(age)) }
             noteHeartbeats(of: slot, ages: ages, in: &step)
         }
-        return checks.merge(state, into: slot, held: held.content, in: &step)
+        return checks.merge(state, into: slot, held: held.content, isNew: false, in: &step)
     }
 
     private mutating func mergeByVersion(_ record: Record, _ slot: Slot?, in step: inout Step)
@@ -230,7 +231,7 @@ extension Node {
                 var rebased = record.rebased(on: records.record(at: slot, now).unmarked, settings),
                 var state = rebased.state
             else { return nil }
-            state.checkHeaders = checks.headers(
+            state.checkHeaders = checks.entries.headers(
                 of: slot, keptIn: Declarations(state.content).checks)
             rebased.kind = .instance(state)
             return rebased

@@ -32,6 +32,7 @@ extension Node {
         for address in departures.addresses { checks.dropInquiries(to: address) }
         for zone in departures.unreachableZones { checks.noteForgottenNode(in: zone) }
         checks.noteNodes(checkers(), at: now)
+        lostZones.noteChange(at: now)
     }
 
     private mutating func continueRound(with peer: PeerIndex, in step: inout Step) {
@@ -47,6 +48,7 @@ extension Node {
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
         watches.readiness.noteCaughtUp(in: &step)
+        leases.noteCaughtUp(at: step.now)
     }
 
     private mutating func noteTaken(_ key: InstanceKey, from peer: PeerIndex, in step: inout Step) {
@@ -65,6 +67,7 @@ extension Node {
         if contact.isGivenUp { checks.dropInquiries(to: cluster.address(of: peer)) }
         if let transition = contact.transition {
             checks.noteNodes(checkers(), at: step.now)
+            lostZones.noteChange(at: step.now)
             let isReunion = transition == .found || transition == .recovered
             if isReunion, !cluster.address.isEmpty { leases.noteReunion(at: step.now) }
         }
@@ -112,9 +115,9 @@ extension Node {
 
     mutating func take(_ changes: Changes, in step: inout Step) -> ChangesReply {
         var (reply, size) = (ChangesReply(), 0)
-        (reply.refused, reply.missed) = (
-            changes.unreadable, checks.isEmpty ? [] : cluster.missedAddresses
-        )
+        reply.refused = changes.unreadable
+        // Peers need this to choose who checks, and to tell whether a zone is lost.
+        if !checks.isEmpty || cluster.missesWholeZone { reply.missed = cluster.missedAddresses }
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {

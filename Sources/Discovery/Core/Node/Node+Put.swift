@@ -44,10 +44,12 @@ extension Node {
             slot, zone: zone, spec.declared, at: step.now - record.silence,
             hasRenewed: record.silence >= Duration.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
+        if key.isOfNode { leases.setExemption(.node, of: slot) }
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
         }
         publish(app, version: record.version, in: &step)
+        regrade(slot, in: &step)
         step.log(.added(instance))
         step.logInvalidWeight(of: instance)
         step.record(
@@ -69,9 +71,10 @@ extension Node {
             || before.renewalInterval != declared.renewalInterval
         if isNewProcess || hasNewLease || !old.content.hasSameAddresses(as: spec.content) {
             dropVerdict(on: slot, in: &step)
-            crashes.forgetPorts(of: slot)
+            forgetPorts(of: slot)
         }
         let hasNewChecks = before.checksToRun != declared.checksToRun
+        if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
         if hasNewLease {
             let key = old.key
@@ -91,6 +94,7 @@ extension Node {
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
         commit(.write(record, state, spec), to: slot, in: &step)
+        if hasNewLease || hasNewChecks { regrade(slot, in: &step) }
     }
 
     // MARK: Limits

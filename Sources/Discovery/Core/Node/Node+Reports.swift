@@ -23,7 +23,8 @@ extension Node {
             registry.byteCount + registry.detailBytes + registry.appCount * App.byteCount
                 + watches.byteCount
                 + (removals.count + registry.amendments.count) * 250 + removals.lapsedBytes
-                + successors.byteCount + checks.byteCount + registry.externalIDs.byteCount
+                + successors.byteCount + checks.byteCount + openPorts.byteCount
+                + registry.externalIDs.byteCount
                 + registry.historyCount * History.entryBytes + registry.changeLog.byteCount
         }
     }
@@ -72,19 +73,6 @@ extension Node {
 
     package func held(_ key: InstanceKey) -> Instance? { registry.instance(key) }
 
-    package func isLapsed(_ key: InstanceKey) -> Bool {
-        registry.find(key).map(leases.isLapsed) ?? false
-    }
-
-    package func isPresumedDead(_ key: InstanceKey) -> Bool {
-        registry.find(key).map { leases[$0].standing } == .presumedDead
-    }
-
-    /// See `Leases.isWitness`.
-    package func isWitness(_ key: InstanceKey) -> Bool {
-        registry.find(key).map(leases.isWitness) ?? false
-    }
-
     /// All instances of an app, in no particular order; nil if there are none.
     package func held(_ key: AppKey) -> (
         latest: Int64, instances: [Instance], schedule: ZoneSchedule?
@@ -98,7 +86,11 @@ extension Node {
     package func drains(at now: Moment) -> [DrainEntry] { registry.drainEntries(at: now) }
 
     package var healthReport: HealthReport {
-        checks.report(crashed: crashes.verdicts.unorderedSlots, permanent: leases.permanents.count)
+        var liveness = registry.unhealthyCounts
+        liveness.add(instanceCount - liveness.values.reduce(0, +), to: .healthy)
+        return checks.report(
+            crashed: crashes.verdicts.unorderedSlots, permanent: leases.permanents.count,
+            liveness: liveness)
     }
 
     package func report(at now: Moment) -> NodeReport { report(journal.statistics, at: now) }
@@ -136,7 +128,8 @@ extension Node {
 
     mutating func respond(to survey: EventSurvey, in step: inout Step) {
         let rows = rows(of: survey.query, at: step.now)
-        let report = survey.report(rows: rows, isSelfPreserving: leases.isSelfPreserving)
+        var report = survey.report(rows: rows, isSelfPreserving: leases.isSelfPreserving)
+        report.isFailingOpen = checks.isFailingOpen(survey.query.app)
         step.respond(to: survey.request, .events(report))
     }
 
@@ -158,7 +151,8 @@ extension Node {
             return EventReport.Row(
                 key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
                 isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
-                isPermanent: leases.isPermanent(slot), isHidden: instance.isHidden,
+                liveness: instance.liveness, isPermanent: leases.isPermanent(slot),
+                isHidden: instance.isHidden,
                 checker: checks.owner(of: slot), orders: instance.orders,
                 machineRecord: instance.conditions.machine?.obstacle?.key,
                 evacuation: instance.evacuation.flatMap(TrafficOrder.Subject.init))

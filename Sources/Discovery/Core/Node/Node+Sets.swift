@@ -111,7 +111,7 @@ extension Node {
         state.amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
         state.amendment?.add(keys: plan.keys, hasStatus: plan.hasStatus)
         state.source = checks.source(of: slot).bytes
-        state.checkHeaders = checks.headers(of: slot, keptIn: plan.spec.declared.checks)
+        state.checkHeaders = checks.entries.headers(of: slot, keptIn: plan.spec.declared.checks)
         var record = Record(
             key: old.key, version: step.nextVersion(after: old.version), kind: .instance(state),
             silence: Record.noHeartbeat)

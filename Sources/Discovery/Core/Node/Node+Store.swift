@@ -30,6 +30,7 @@ extension Node {
         // A store that is read late adds only dead instances to a node that knows all living ones.
         let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
         let takesInstances = away <= Transaction.awayMax && !isComplete
+        if !isComplete { leases.noteGap(of: max(0, away), at: now) }
         var restored = 0
         for index in stored.mergeOrder {
             let record = stored.record(
@@ -45,11 +46,6 @@ extension Node {
                 if !registry.holds(record.key) { removals.restoreEviction(record, at: now) }
             } else if case .taken = merge(record, in: &step), record.state != nil {
                 restored += 1
-                if record.isPresumedDead, let slot = registry.find(record.key),
-                    leases.presumeDead(slot)
-                {
-                    reviews.add(registry.app(of: slot))
-                }
             }
         }
         step.storeTime = cluster.storeTime(at: now)

@@ -2,40 +2,23 @@
 extension Node {
     mutating func applyOrder(about subject: TrafficOrder.Subject, in step: inout Step) {
         guard let key = subject.app else { return reviews.addAll() }
-        if let app = registry.findApp(key.packed.span) {
-            steer(app, without: markDead(in: app), in: &step)
-        }
+        if let app = registry.findApp(key.packed.span) { steer(app, in: &step) }
     }
 
-    /// Returns all instances that are presumed dead.
-    private mutating func markDead(in app: AppIndex) -> Set<Slot> {
-        let dead = leases.presumedDead(in: registry.apps[Int(app)])
-        for slot in dead.sorted() {
-            let isNews = leases.presumeDead(slot)
-            if isNews { registry.markUnsaved(slot) }
-        }
-        return dead
-    }
-
-    private mutating func steer(_ app: AppIndex, without dead: Set<Slot>, in step: inout Step) {
-        if registry.steer(app, without: dead) { publish(app, version: step.version, in: &step) }
+    mutating func steer(_ app: AppIndex, in step: inout Step) {
+        if registry.steer(app) { publish(app, version: step.version, in: &step) }
     }
 
     /// Called when an app has changed while an evacuation is in force. As long as it is not spared
-    /// and has an instance that is up, each new instance has come with the right condition.
+    /// and has a healthy instance that is up, each new instance has come with the right condition.
     mutating func noteEvacuatedChange(of app: AppIndex) {
         let index = Int(app)
         if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0 {
             reviews.addUrgent(app)
-        } else if !registry.apps[index].spared.isEmpty || leases.lapsedCount > 0 {
+        } else if !registry.apps[index].spared.isEmpty
+            || !registry.apps[index].zones.contains(where: { $0.healthy.count > 0 })
+        {
             reviews.add(app)
-        }
-    }
-
-    /// Also apps without an order are reviewed: one may come while no lapse is certain.
-    mutating func noteLapses() {
-        for slot in leases.takeChangedLapses() where registry.slots[Int(slot)].instance != nil {
-            reviews.add(registry.app(of: slot))
         }
     }
 
@@ -59,10 +42,9 @@ extension Node {
         work -= TrafficReviews.appWork
         if registry.isVacant(app) { return }
         let count = max(commitsMin, work / TrafficReviews.commitWork)
-        let dead = markDead(in: app)
-        steer(app, without: dead, in: &step)
+        steer(app, in: &step)
         let spared = registry.traffic.orders.evacuations.spared(
-            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones, without: dead)
+            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones)
         registry.spare(app, from: spared)
         let changes = outdated(in: app)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
@@ -96,8 +78,10 @@ extension Node {
         return returning + others
     }
 
-    /// Whether all orders have taken effect.
-    package var isTrafficSettled: Bool { reviews.isEmpty && previews.isEmpty }
+    /// Whether all traffic rules, and all changes of liveness, have taken effect.
+    package var isTrafficSettled: Bool {
+        reviews.isEmpty && previews.isEmpty && leases.regraded.isEmpty && livenessSweep == nil
+    }
 
     package func trafficOrders(of app: AppKey? = nil, at now: Moment) -> TrafficListing {
         registry.trafficListing(of: app, at: now)

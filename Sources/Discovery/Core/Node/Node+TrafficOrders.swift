@@ -30,9 +30,7 @@ extension Node {
             return true
         }
         let record = record(of: preview.request, in: step)
-        guard
-            preview.compare(with: record, registry, at: step.now, presumedDead: leases.presumedDead)
-        else { return false }
+        guard preview.compare(with: record, registry, at: step.now) else { return false }
         let request = preview.request
         var report = TrafficReport(
             entry: TrafficEntry(

@@ -70,7 +70,7 @@ extension Node {
         }
         let spec =
             hasOrders ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
-        let passed = mayDeclare ? stored.map { checks.passedChecks(of: $0) } ?? [] : []
+        let passed = mayDeclare ? stored.map { checks.entries.passedChecks(of: $0) } ?? [] : []
         var record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
         if registration.keepsExpiredTTL, let stored,
             checks.entries.entry(of: stored)?.hasExpiredTTL(leases.heartbeats, at: step.now) == true
@@ -88,7 +88,7 @@ extension Node {
             checks.holdUntilFirstPass(of: slot, except: passed, in: &step)
             carryOutCheckActions(in: &step)
         }
-        if stored == nil, checks.hasHidden {
+        if stored == nil, checks.entries.hasHidden {
             let source = Source(registration.channel, at: own.origin)
             checks.removePredecessor(
                 of: slot, from: source, registry, isolatesApps: settings.isolatesApps, in: &step)
@@ -131,7 +131,8 @@ extension Node {
         state.source = source.bytes
         state.checkHeaders =
             registration.checkHeaders
-            + (stored.map { checks.headers(of: $0, keptBy: registration, from: source) } ?? [])
+            + (stored.map { checks.entries.headers(of: $0, keptBy: registration, from: source) }
+                ?? [])
     }
 
     private mutating func rejection(of declared: Declarations, _ state: Record.State) -> Outcome? {

@@ -16,7 +16,11 @@ package struct Node {
     var successors: SuccessorDetector
     var pauses: PauseDetector
     var crashes: CrashDetector
-    var checks: CheckScheduler
+    var openPorts = OpenPorts()
+    var checks: HealthMonitor
+    var lostZones = LostZones()
+    /// The next slot of a pass that derives the liveness of all instances anew.
+    var livenessSweep: Int?
     var watches: Watches
     var cluster: Cluster
     var own: SelfRegistration
@@ -54,7 +58,7 @@ package struct Node {
         successors = SuccessorDetector(settings: settings, hashSeed: seed)
         pauses = PauseDetector(lease: settings.lease, now: now)
         crashes = CrashDetector(now: now)
-        checks = CheckScheduler(id: id, settings: settings, hashSeed: seed, now: now)
+        checks = HealthMonitor(id: id, settings: settings, hashSeed: seed, now: now)
         own = SelfRegistration(settings: settings)
         watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
         cluster = Cluster(id: id, settings: settings, now: now)
@@ -85,7 +89,6 @@ package struct Node {
         step.input.age = 0
         if !backlogs.isEmpty { workOffBacklogs(in: &step) }
         if !previews.isEmpty { advancePreviews(in: &step) }
-        if !leases.changedLapses.isEmpty { noteLapses() }
         if !reviews.isEmpty { reviewTraffic(work: TrafficReviews.workPerStep, in: &step) }
         for index in firstQuery..<batch.inputs.count {
             let input = batch.inputs[index]
@@ -187,13 +190,15 @@ package struct Node {
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
         due = earlier(earlier(due, legacy.nextDue), earlier(registry.drains.nextEnd, own.nextDue))
-        due = earlier(due, registry.traffic.orders.nextEnd)
+        due = earlier(due, earlier(registry.traffic.orders.nextEnd, lostZones.nextDue))
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 
     /// Does the work that is due by now.
     private mutating func advance(in step: inout Step) {
         if leases.nextDue ?? .max <= step.now { evictLapsed(in: &step) }
+        if lostZones.nextDue ?? .max <= step.now { reviewLostZones(in: &step) }
+        reviewStaleLiveness(in: &step)
         successors.sweep(leases, at: step.moment)
         crashes.advance(registry, leases, in: &step)
         advanceChecks(in: &step)
@@ -207,8 +212,9 @@ package struct Node {
 
     private mutating func resumeAfterPause(at now: Instant) {
         // A client renews three times per lease: a shorter pause makes none look dead.
-        let isLong = pauses.notePause(lastCall: cluster.lastCall, at: now) >= settings.lease / 3
-        leases.resume(afterLongPause: isLong, at: now)
+        let length = pauses.notePause(lastCall: cluster.lastCall, at: now)
+        let isLong = length >= settings.lease / 3
+        leases.resume(afterPauseOf: length, isLong: isLong, at: now)
         if isLong { watches.readiness.noteLongPause(at: now) }
         cluster.restartRounds(at: now)
     }
@@ -218,6 +224,6 @@ package struct Node {
     var records: RecordSource {
         RecordSource(
             registry: registry, leases: leases, verdicts: crashes.verdicts, checks: checks.entries,
-            removals: removals)
+            openPorts: openPorts, removals: removals)
     }
 }

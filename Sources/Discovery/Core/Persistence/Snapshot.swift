@@ -12,6 +12,7 @@ package struct Snapshot: Sendable {
     private let orderVersions: [Slot: OrderVersions]
     private let heartbeats: Heartbeats
     private let checks: CheckTable
+    private let openPorts: OpenPorts
     private let removals: Removals
     private let overdueAfter: Int64
     private let ring: EventRing
@@ -29,7 +30,7 @@ package struct Snapshot: Sendable {
             records.leases.heartbeats, records.leases.settings.overdueAfter
         )
         (ring, now, time) = (events, moment.instant, moment.wall)
-        missing = holdsAll ? 0 : .max
+        (openPorts, missing) = (records.openPorts, holdsAll ? 0 : .max)
     }
 
     /// The oldest first.
@@ -51,8 +52,9 @@ package struct Snapshot: Sendable {
         for (index, entry) in slots.enumerated() {
             guard let instance = entry.instance else { continue }
             let slot = Slot(UInt32(index))
-            let state = Record.State(
+            var state = Record.State(
                 instance, checks.entry(of: slot), amendments[slot], orderVersions[slot], at: now)
+            state.openPort = openPorts[slot]
             try add(
                 Record(
                     key: instance.key, version: instance.version, kind: .instance(state),

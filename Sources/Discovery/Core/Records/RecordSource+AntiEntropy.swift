@@ -97,7 +97,7 @@ extension RecordSource {
         let start = Int(ByteHash.join(UInt64(bitPattern: now.nanoseconds), 1) >> 33)
         for position in checks.entries.indices where size < bytesMax {
             guard let entry = checks.entries[(start + position) % checks.entries.count],
-                entry.latestState != .passing || entry.isOutBySilence
+                entry.latestState != .passing || entry.isOut
             else { continue }
             records.append(record(at: entry.slot, now))
             size += records[records.count - 1].sizeEstimate

@@ -7,6 +7,7 @@ struct RecordSource {
     let leases: Leases
     let verdicts: Verdicts
     let checks: CheckTable
+    let openPorts: OpenPorts
     let removals: Removals
 
     /// Nil if the node knows nothing of the key, or only of an eviction.
@@ -28,6 +29,7 @@ struct RecordSource {
             registry.amendments.isEmpty ? nil : registry.amendments[slot],
             registry.orderVersions.isEmpty ? nil : registry.orderVersions[slot],
             hasOtherUp: instance.isWithdrawn && registry.upCount(beside: slot) > 0, at: now)
+        state.openPort = openPorts[slot]
         state.heartbeatAges = leases.heartbeats.checkAges(of: slot, at: now)
         if instance.evacuation != nil
             || registry.drains.nextEnd != nil && registry.drains.holds(instance.key.drain)
@@ -47,17 +49,17 @@ struct RecordSource {
 
     /// What the store holds of the key when it has caught up.
     func storedRecord(of key: InstanceKey, at now: Instant) -> Record? {
-        guard !key.isOfOperator, !key.isHealth, let slot = registry.find(key) else {
-            return record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
-        }
-        var record = record(at: slot, now)
-        record.isPresumedDead = leases[slot].standing == .presumedDead
-        return record
+        record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
     }
 
     /// The keys of the instances with evidence against them.
     var failingKeys: [InstanceKey] {
         checks.entries.compactMap { $0?.latestState ?? .passing == .passing ? nil : $0?.key }
+    }
+
+    /// The keys of the overdue instances whose ports are probed.
+    var overduePortKeys: [InstanceKey] {
+        checks.entries.compactMap { $0?.port == nil ? nil : $0?.key }
     }
 
     var verdictKeys: [InstanceKey] { verdicts.slots.map { registry[$0].key.health } }

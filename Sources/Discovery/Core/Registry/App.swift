@@ -41,6 +41,7 @@ struct App {
         self.timestamp = timestamp
     }
 
+    var hasSchedule: Bool { schedule != nil || steered != nil }
     var historyCount: Int { history?.count ?? 0 }
 
     func hasHistory(since change: UInt64) -> Bool { change >= history?.oldest ?? .max }
@@ -69,16 +70,21 @@ struct App {
         return sum
     }
 
-    /// The zones that take traffic. Unless `weighsZones`, each weighs 1.
+    /// The zones that take traffic. Only healthy instances weigh, unless the app has none. Without
+    /// `weighsZones`, a zone weighs 1 or 0.
     var zoneWeights: [ZoneWeight] {
-        zones.filter { $0.count(of: InstanceStatus.up.mask) > 0 }.map {
-            ZoneWeight(name: $0.name, weight: $0.upWeight ?? 1)
+        let hasHealthy = zones.contains { $0.healthy.count > 0 }
+        return zones.filter { $0.up.count > 0 }.map { zone in
+            let counted = hasHealthy ? zone.healthy : zone.up
+            let weight = weighsZones ? counted.weight : Int64(counted.count.signum())
+            return ZoneWeight(name: zone.name, weight: weight)
         }
     }
 
-    /// Leaves just these instances out of `zoneWeights`.
-    mutating func discount(_ slots: Set<Slot>) {
-        for index in zones.indices { zones[index].discount(slots) }
+    /// Whether all that a zone lists is not healthy, while another zone has a healthy instance.
+    var hasWeightlessZone: Bool {
+        zones.contains { $0.up.count > 0 && $0.healthy.count == 0 }
+            && zones.contains { $0.healthy.count > 0 }
     }
 
     /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.

@@ -1,12 +1,11 @@
 /// What an app's schedule was last derived from.
 final class SteeredApp: Sendable {
-    let steering: Steering
     let zones: [ZoneWeight]
     /// Sorted.
     let spilling: [[UInt8]]
 
     init(_ steering: Steering, _ zones: [ZoneWeight]) {
-        (self.steering, self.zones) = (steering, zones)
+        self.zones = zones
         let kept = steering.keptParts(of: zones)
         spilling = zones.map(\.name).filter { kept[$0] != nil }
     }
@@ -29,7 +28,7 @@ struct Traffic {
     var isEvacuating: Bool { !orders.evacuations.isEmpty || !evacuatedCounts.isEmpty }
 
     /// Nil if the app has no schedule, or shows its file as it is.
-    func steering(of app: AppKey) -> Steering? {
+    func steering(of app: AppKey, hasWeightlessZone: Bool) -> Steering? {
         var steering = Steering(file: files.isEmpty ? nil : files[app])
         for held in orders.held(of: app) where held.isOn {
             guard case .rule(_, let caller) = held.subject else { continue }
@@ -37,25 +36,27 @@ struct Traffic {
         }
         steering.spillOver = orders.spillOver(of: app)?.order.percent ?? 0
         if !steering.rules.isEmpty || steering.spillOver > 0 { return steering }
-        let isWhole = format.showsFilesWhole && orders.evacuations.isEmpty
+        let isWhole = format.showsFilesWhole && orders.evacuations.isEmpty && !hasWeightlessZone
         return steering.file == nil || isWhole ? nil : steering
     }
 
     /// Called when a file or an order has changed. Returns whether the app shows another schedule.
     mutating func steer(_ app: inout App) -> Bool {
         if orders.isEmpty, files.isEmpty, app.schedule == nil, app.steered == nil { return false }
-        let steering = steering(of: app.key)
+        let steering = steering(of: app.key, hasWeightlessZone: app.hasWeightlessZone)
         app.weighsZones = steering?.spillOver ?? 0 > 0
         if let steering { return show(steering, in: &app) }
         replace(&app.steered, with: nil)
         return exchange(&app.schedule, with: files[app.key]) != app.schedule
     }
 
-    /// The same when the instances have changed. Costs nothing for an app that is not steered.
+    /// The same when the instances have changed. Costs nothing for an app without a schedule.
     @inline(__always)
     mutating func follow(_ app: inout App) -> Bool {
-        guard let steered = app.steered else { return false }
-        return app.zoneWeights != steered.zones && show(steered.steering, in: &app)
+        guard let steered = app.steered else {
+            return app.schedule != nil && app.hasWeightlessZone && steer(&app)
+        }
+        return app.zoneWeights != steered.zones && steer(&app)
     }
 
     private mutating func show(_ steering: Steering, in app: inout App) -> Bool {

@@ -7,9 +7,10 @@ struct TrafficPreview {
         var zones: [ZoneWeight] = []
         let schedule: ZoneSchedule?
 
-        init(_ app: App, under traffic: Traffic, without dead: Set<Slot>) {
+        init(_ app: App, under traffic: Traffic) {
             let evacuations = traffic.orders.evacuations
-            spared = evacuations.spared(app.key, in: app.zones, without: dead)
+            spared = evacuations.spared(app.key, in: app.zones)
+            let counts = app.zones.countsForTraffic
             var (weights, count) = ([Int64](repeating: 0, count: app.zones.count), 0)
             var (zone, seen, living) = (0, 0, weights)
             evacuations.forEachMember(of: app.key, in: app.zones, spared: spared) { member, order in
@@ -18,15 +19,17 @@ struct TrafficPreview {
                 if order != nil { return count += 1 }
                 if member.instance.isUpUnlessEvacuated {
                     weights[zone] += member.instance.boundedWeight
-                    if !dead.contains(member.slot) { living[zone] += member.instance.boundedWeight }
+                    if counts(member.instance) { living[zone] += member.instance.boundedWeight }
                 }
             }
             evacuatedCount = count
             let used = weights.indices.filter { weights[$0] > 0 }
             zones = used.map { ZoneWeight(name: app.zones[$0].name, weight: weights[$0]) }
             let steered = used.map { ZoneWeight(name: app.zones[$0].name, weight: living[$0]) }
+            let steering = traffic.steering(
+                of: app.key, hasWeightlessZone: steered.contains { $0.weight == 0 })
             schedule =
-                traffic.steering(of: app.key).map { $0.schedule(for: steered, ScheduleFormat()) }
+                steering.map { $0.schedule(for: steered, ScheduleFormat()) }
                 ?? traffic.files[app.key]
         }
 
@@ -85,9 +88,7 @@ struct TrafficPreview {
     }
 
     /// Returns whether `effect` is complete. `record`: that of the request.
-    mutating func compare(
-        with record: Record, _ registry: Registry, at now: Instant, presumedDead: (App) -> Set<Slot>
-    ) -> Bool {
+    mutating func compare(with record: Record, _ registry: Registry, at now: Instant) -> Bool {
         var after = registry.traffic
         let subject = request.subject
         after.orders.put(
@@ -95,8 +96,7 @@ struct TrafficPreview {
             at: now)
         if let key = subject.app {
             if let app = registry.findApp(key.packed.span) {
-                let held = registry.apps[Int(app)]
-                add(held, registry.traffic, after, without: presumedDead(held))
+                add(registry.apps[Int(app)], registry.traffic, after)
             }
             return true
         }
@@ -104,7 +104,7 @@ struct TrafficPreview {
             let isConcerned =
                 subject.evacuatedZone.map { app.isPresent(in: $0) }
                 ?? (subject == .envSpillOver(app.key.packed.copy(app.key.env)))
-            if isConcerned { preview.add(app, registry.traffic, after, without: presumedDead(app)) }
+            if isConcerned { preview.add(app, registry.traffic, after) }
         }
     }
 
@@ -122,11 +122,9 @@ struct TrafficPreview {
         return nextApp >= registry.apps.count
     }
 
-    private mutating func add(
-        _ app: App, _ present: Traffic, _ planned: Traffic, without dead: Set<Slot>
-    ) {
-        let before = Outlook(app, under: present, without: dead)
-        let after = Outlook(app, under: planned, without: dead)
+    private mutating func add(_ app: App, _ present: Traffic, _ planned: Traffic) {
+        let before = Outlook(app, under: present)
+        let after = Outlook(app, under: planned)
         effect.evacuatedDifference += after.evacuatedCount - before.evacuatedCount
         if after.spared.contains(request.subject.key) {
             effect.sparedCount += 1

@@ -116,15 +116,15 @@ struct Evacuations {
         }
     }
 
-    /// The orders that the app is spared from. `dead`: instances that are listed, but do not count.
-    func spared(_ app: AppKey, in groups: [ZoneGroup], without dead: Set<Slot>) -> [InstanceKey] {
+    /// The evacuations that the app is exempt from.
+    func spared(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
         if isEmpty || Self.isExempt(app.packed.span) { return [] }
+        let counts = groups.countsForTraffic
         // For the instances that could take traffic: which evacuations cover them.
         var left: Set<[Evacuation]> = []
         for group in groups {
             let zone = zones[group.name] ?? Zone()
-            for member in group.members where member.instance.isUpUnlessEvacuated {
-                if dead.contains(member.slot) { continue }
+            for member in group.members where counts(member.instance) {
                 let covering = zone.covering(member.instance.key, member.instance.content)
                 if covering.isEmpty { return [] }
                 left.insert(covering)
@@ -137,6 +137,18 @@ struct Evacuations {
             if rest.isEmpty { spared.append(evacuation.key) } else { left = rest }
         }
         return spared
+    }
+}
+
+extension [ZoneGroup] {
+    /// Which instances of this app could take traffic and count for traffic decisions: the healthy
+    /// ones, or all if none of them is healthy.
+    var countsForTraffic: (Instance) -> Bool {
+        func isHealthy(_ one: Instance) -> Bool {
+            one.liveness == .healthy && one.isUpUnlessEvacuated
+        }
+        let hasHealthy = contains { $0.members.contains { isHealthy($0.instance) } }
+        return hasHealthy ? isHealthy : \.isUpUnlessEvacuated
     }
 }
 

@@ -22,7 +22,7 @@ package struct ScheduleFormat: Sendable {
 /// A zone of an app that has instances which take traffic.
 struct ZoneWeight: Equatable {
     let name: [UInt8]
-    /// The sum of their weights; 0 only if all are presumed dead.
+    /// The sum of the weights that count: those of healthy instances, if the app has one.
     let weight: Int64
 }
 
@@ -45,6 +45,7 @@ struct Steering: Equatable {
     func schedule(for zones: [ZoneWeight], _ format: ScheduleFormat) -> ZoneSchedule? {
         var all = (file?.rules ?? []).filter { old in !rules.contains { $0.caller == old.caller } }
         all += rules
+        if zones.contains(where: { $0.weight == 0 }) { all = all.map { Self.avoid(zones, $0) } }
         let kept = keptParts(of: zones)
         if !kept.isEmpty { all = spill(all, zones, kept) }
         if all.isEmpty, file == nil { return nil }
@@ -60,6 +61,23 @@ struct Steering: Equatable {
         } encoded: {
             format.encode($0, remark)
         }
+    }
+
+    /// Takes the shares away from the zones without weight. A rule that leads nowhere then would
+    /// send its callers to just such a zone, unless their own has weight. So it names the others.
+    private static func avoid(_ zones: [ZoneWeight], _ rule: ZoneSchedule.Rule) -> ZoneSchedule.Rule
+    {
+        let weighty = zones.filter { $0.weight > 0 }.map(\.name)
+        var shares = rule.shares.filter { share in
+            share.weight == 0 || !zones.contains { $0.name == share.zone && $0.weight == 0 }
+        }
+        if !weighty.contains(rule.caller),
+            !shares.contains(where: { $0.weight > 0 && weighty.contains($0.zone) })
+        {
+            let open = weighty.filter { zone in !shares.contains { $0.zone == zone } }
+            shares += (open.isEmpty ? weighty : open).map { .init(zone: $0, weight: 1) }
+        }
+        return ZoneSchedule.Rule(caller: rule.caller, shares: shares)
     }
 
     /// The zones that spill, with the part of their requests that they keep, in `whole`. The part

@@ -7,10 +7,13 @@ struct ZoneGroup: Sendable {
         let instance: Instance
         /// Where the registry keeps the instance.
         let slot: Slot
-        var isDiscounted = false
+    }
 
-        /// What the member adds to the weight of its zone for a spill-over.
-        var weight: Int64 { instance.status == .up && !isDiscounted ? instance.boundedWeight : 0 }
+    /// What the members that take traffic add up to.
+    struct Serving: Equatable {
+        var count = 0
+        /// 0 unless `weigh` has asked for it.
+        var weight: Int64 = 0
     }
 
     /// Copying a block of this size takes some microseconds.
@@ -25,37 +28,26 @@ struct ZoneGroup: Sendable {
     private(set) var byteCount = 0
     /// Whether the census counts the members under their env and zone.
     var isListed = true
-    private var upCount = 0
+    /// The members that are up, and the healthy ones among them.
+    private(set) var up = Serving()
+    private(set) var healthy = Serving()
     private var waitingCount = 0
-    /// The sum of the `weight` of the members; nil unless `weigh` has asked for it.
-    private(set) var upWeight: Int64?
+    private var isWeighed = false
 
     init(name: [UInt8]) { self.name = name }
 
     var members: FlattenSequence<[[Member]]> { blocks.joined() }
-    var count: Int { upCount + waitingCount }
+    var count: Int { up.count + waitingCount }
 
     func count(of statuses: UInt8) -> Int {
-        (statuses & InstanceStatus.up.mask != 0 ? upCount : 0)
+        (statuses & InstanceStatus.up.mask != 0 ? up.count : 0)
             + (statuses & InstanceStatus.waiting.mask != 0 ? waitingCount : 0)
     }
 
     mutating func weigh(_ isOn: Bool) {
-        if isOn == (upWeight != nil) { return }
-        upWeight = isOn ? members.reduce(0) { $0 + $1.weight } : nil
-    }
-
-    /// Leaves just these members out of `upWeight`.
-    mutating func discount(_ slots: Set<Slot>) {
-        for block in blocks.indices {
-            for index in blocks[block].indices {
-                let old = blocks[block][index]
-                if old.isDiscounted == slots.contains(old.slot) { continue }
-                blocks[block][index].isDiscounted.toggle()
-                let difference = blocks[block][index].weight - old.weight
-                upWeight? += difference
-            }
-        }
+        if isOn == exchange(&isWeighed, with: isOn) { return }
+        (up, healthy) = (Serving(), Serving())
+        for member in members where member.instance.status == .up { serve(member.instance, by: 1) }
     }
 
     /// No member may have the hostname yet.
@@ -75,7 +67,7 @@ struct ZoneGroup: Sendable {
     mutating func replace(_ old: Instance, by new: Instance) {
         let (block, index) = position(of: old.key)
         let held = blocks[block][index]
-        let member = Member(instance: new, slot: held.slot, isDiscounted: held.isDiscounted)
+        let member = Member(instance: new, slot: held.slot)
         blocks[block][index] = member
         count(held, by: -1)
         count(member, by: 1)
@@ -98,11 +90,16 @@ struct ZoneGroup: Sendable {
         content ^= instance.contentHash
         byteCount += difference * instance.byteCount
         switch instance.status {
-        case .up:
-            upCount += difference
-            upWeight? += Int64(difference) * member.weight
+        case .up: serve(instance, by: difference)
         case .waiting: waitingCount += difference
         }
+    }
+
+    private mutating func serve(_ instance: Instance, by difference: Int) {
+        let weight = isWeighed ? Int64(difference) * instance.boundedWeight : 0
+        (up.count, up.weight) = (up.count + difference, up.weight + weight)
+        guard instance.liveness == .healthy else { return }
+        (healthy.count, healthy.weight) = (healthy.count + difference, healthy.weight + weight)
     }
 
     /// Where the member with this hostname is, or where it belongs.

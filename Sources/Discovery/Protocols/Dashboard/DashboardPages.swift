@@ -70,15 +70,19 @@ struct DashboardPages {
         var counts = StateCounts()
         var zones: [String: [Int]] = [:]
         var apps: Set<String> = []
+        var failingOpen: Set<String> = []
         let width = max(1, query.node.lease / Int64(Self.ages - 1))
         for row in programs {
             counts.add(row.state)
             apps.insert(row.appid)
+            if row.instance.isFailingOpen { failingOpen.insert(row.appid) }
             let age = min(Int(max(0, row.silence) / width), Self.ages - 1)
             zones[row.zone, default: Array(repeating: 0, count: Self.ages)][age] += 1
         }
         let lost = report.peers.filter { !$0.isReachable && $0.silence != nil }
+        let named: [JSONTree] = failingOpen.sorted().prefix(12).map { .text($0) }
         return [
+            "failingOpen": .list(named), "failingOpenTotal": .count(failingOpen.count),
             "counts": counts.json, "apps": .count(apps.count),
             "polls": .count(report.waiters),
             "isKeeping": .boolean(report.isSelfPreserving),
@@ -96,6 +100,7 @@ struct DashboardPages {
 
     private struct App {
         var counts = StateCounts()
+        var liveness = LivenessCounts()
         var zones: [String: Int] = [:]
         var versions: [String: Int] = [:]
         /// The hostnames that the search has found.
@@ -110,6 +115,7 @@ struct DashboardPages {
             let appid = row.appid
             var app = apps.removeValue(forKey: appid) ?? App()
             app.counts.add(row.state)
+            app.liveness.add(row.instance)
             app.zones[row.zone, default: 0] += 1
             let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
             app.versions[version, default: 0] += 1
@@ -128,7 +134,8 @@ struct DashboardPages {
                 fitting.prefix(Self.rowsMax).map { id, app in
                     .record([
                         "id": .text(id), "counts": app.counts.json, "zones": Self.tally(app.zones),
-                        "versions": Self.tally(app.versions),
+                        "versions": Self.tally(app.versions), "liveness": app.liveness.json,
+                        "isFailingOpen": .boolean(app.liveness.isFailingOpen),
                         "found": .list(app.isNamed ? [] : app.found.map { .text($0) }),
                     ])
                 }),
@@ -147,8 +154,10 @@ struct DashboardPages {
         let id = String(decoding: key.packed[key.appid.range], as: UTF8.self)
         let all = rows.filter { $0.appid == id }
         var (counts, zones, versions) = (StateCounts(), [String: Int](), [String: Int]())
+        var liveness = LivenessCounts()
         for row in all {
             counts.add(row.state)
+            liveness.add(row.instance)
             zones[row.zone, default: 0] += 1
             let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
             versions[version, default: 0] += 1
@@ -164,6 +173,7 @@ struct DashboardPages {
         return [
             "id": .text(id), "counts": counts.json, "zones": Self.tally(zones),
             "versions": Self.tally(versions), "total": .count(fitting.count),
+            "liveness": liveness.json, "isFailingOpen": .boolean(liveness.isFailingOpen),
             "instances": .list(
                 fitting.prefix(Self.rowsMax).map { row in
                     instance(row, drains[row.instance.key])
@@ -178,7 +188,7 @@ struct DashboardPages {
         func text(_ bytes: [UInt8]) -> JSONTree { .text(String(decoding: bytes, as: UTF8.self)) }
         return .record([
             "host": .text(row.hostname), "zone": .text(row.zone),
-            "state": .text(row.state.rawValue),
+            "state": .text(row.state.rawValue), "liveness": .text(row.instance.liveness.name),
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),

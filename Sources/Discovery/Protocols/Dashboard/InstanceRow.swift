@@ -62,6 +62,27 @@ struct StateCounts {
     }
 }
 
+/// How many instances of an app have each liveness.
+struct LivenessCounts {
+    private var counts: [Liveness: Int] = [:]
+    private(set) var isFailingOpen = false
+
+    mutating func add(_ instance: Instance) {
+        counts[instance.liveness, default: 0] += 1
+        if instance.isFailingOpen { isFailingOpen = true }
+    }
+
+    /// Pairs of a name and a number above 0.
+    var json: JSONTree {
+        var pairs: [JSONTree] = []
+        for liveness in Liveness.allCases {
+            guard let count = counts[liveness] else { continue }
+            pairs.append(.list([.text(liveness.name), .count(count)]))
+        }
+        return .list(pairs)
+    }
+}
+
 /// What somebody types to find instances: words that all have to match. `a|b` is either of them.
 struct SearchText: Hashable {
     private let words: [[String]]

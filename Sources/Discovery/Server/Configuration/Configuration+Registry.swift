@@ -25,6 +25,7 @@ extension Configuration {
             "registry.eviction_percent_per_minute", &node.evictionPercentMax, in: 1...100)
         reader.integer(
             "registry.self_preservation_percent", &node.overduePercentMax, in: 1...100)
+        reader.integer("registry.fail_open_percent", &node.failOpenPercent, in: 0...100)
         reader.seconds(
             "registry.protection_ceiling_seconds", &node.protectionCeiling, in: 90...86_400)
         if node.protectionCeiling < node.lease {

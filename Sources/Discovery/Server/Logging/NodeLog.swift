@@ -24,6 +24,10 @@ struct NodeLog: Sendable {
                 instance kept: it registered again after it was cancelled. The clock of the node \
                 that cancelled it is ahead
                 """, metadata: fields(of: instance.key))
+        case .evicted(let key, _, exemption: .some(.node)):
+            logger.info(
+                "a node is removed from infra.discovery: it has sent no heartbeat for a lease",
+                metadata: fields(of: key))
         case .evicted(let key, let silence, _), .evictedElsewhere(let key, let silence):
             var fields = fields(of: key)
             fields["silent_seconds"] = "\(silence / Duration.second)"
@@ -45,22 +49,33 @@ struct NodeLog: Sendable {
             fields["reason"] = "\(String(decoding: health.reason.text, as: UTF8.self))"
             fields["seen_by"] = "\(String(decoding: health.observer, as: UTF8.self))"
             logger.info("the checks of an instance have a new state", metadata: fields)
+        case .livenessChanged(let key, let liveness):
+            guard logger.logLevel <= .debug else { return }
+            debug("instance is \(liveness.name)", key)
         case .hidden(let key):
             logger.info(
-                "instance hidden: it has been silent for its remove_after",
+                "instance unlisted: its checks have timed out for its remove_after",
                 metadata: fields(of: key))
         case .reinstated(let instance):
             logger.info(
                 "instance reinstated: another node had missed its last register",
                 metadata: fields(of: instance.key))
-        case .doubtChanged(isOn: true, let silent, let hosts):
+        case .massTimeout(isOn: true, let timedOut, let hosts):
             logger.warning(
-                "most hosts that this node checks are silent, so silence takes no instance out",
-                metadata: ["silent": "\(silent)", "hosts": "\(hosts)"])
-        case .doubtChanged(isOn: false, let silent, let hosts):
+                "a mass time-out has begun: the checks of most machines in a zone time out",
+                metadata: ["silent": "\(timedOut)", "hosts": "\(hosts)"])
+        case .massTimeout(isOn: false, let timedOut, let hosts):
             logger.notice(
-                "silent checks count as failures again",
-                metadata: ["silent": "\(silent)", "hosts": "\(hosts)"])
+                "a mass time-out has ended",
+                metadata: ["silent": "\(timedOut)", "hosts": "\(hosts)"])
+        case .failingOpen(let app, isOn: true):
+            logger.warning(
+                """
+                an app fails open: too few of its instances are known to be healthy, so its \
+                unreachable instances stay listed
+                """, metadata: fields(ofApp: app))
+        case .failingOpen(let app, isOn: false):
+            logger.notice("an app no longer fails open", metadata: fields(ofApp: app))
         case .protectionEntered(let scope, let overdue, let expected, let allowed):
             logger.warning(
                 "evictions are paused: too many instances have stopped renewing at the same time",
@@ -211,6 +226,13 @@ struct NodeLog: Sendable {
         return [
             "env": text(key.env), "appid": text(key.appid), "zone": text(key.zone),
             "hostname": text(key.hostname),
+        ]
+    }
+
+    private func fields(ofApp app: AppKey) -> Logger.Metadata {
+        [
+            "env": .string(String(decoding: app.packed[app.env.range], as: UTF8.self)),
+            "appid": .string(String(decoding: app.packed[app.appid.range], as: UTF8.self)),
         ]
     }
 

@@ -3,9 +3,18 @@ internal import DiscoveryCore
 extension MetricsPage {
     func writeHealth(_ report: NodeReport, _ text: inout PrometheusText) {
         let statistics = report.statistics
+        for liveness in Liveness.allCases {
+            text.gauge(
+                "discovery_instances_by_liveness",
+                help: "Instances by liveness. Only healthy instances count for traffic decisions.",
+                labels: ["liveness": liveness.name], report.health.liveness[liveness] ?? 0)
+        }
+        text.gauge(
+            "discovery_apps_failing_open", help: "Apps whose unreachable instances are listed.",
+            report.health.appsFailingOpen)
         text.gauge(
             "discovery_instances_critical",
-            help: "Instances that take no traffic, because they have crashed or fail a check.",
+            help: "Instances that take no traffic, because they are failing or unreachable.",
             report.health.critical)
         text.gauge(
             "discovery_instances_warning", help: "Instances with a check in the state warning.",
@@ -15,11 +24,11 @@ extension MetricsPage {
             report.health.permanent)
         text.gauge(
             "discovery_instances_hidden",
-            help: "Instances that are in no list, because they have been silent for remove_after.",
+            help: "Instances that are unlisted, because their checks timed out for remove_after.",
             report.health.hidden)
         text.gauge(
             "discovery_instances_suspected",
-            help: "Instances about which this node asks the witnesses.", report.health.suspected)
+            help: "Instances with an indirect check under way.", report.health.suspected)
         text.gauge(
             "discovery_checks", help: "Checks that this node makes.", report.health.ownedChecks)
         text.gauge(
@@ -27,8 +36,8 @@ extension MetricsPage {
             report.health.waitingChecks)
         text.gauge(
             "discovery_checks_doubted",
-            help: "1 while most machines with checks in a zone are silent.",
-            report.health.isInDoubt ? 1 : 0)
+            help: "1 during a mass time-out: the checks of most machines in a zone time out.",
+            report.health.isInMassTimeout ? 1 : 0)
         for outcome in CheckOutcome.allCases {
             text.counter(
                 "discovery_check_runs_total", help: "Runs of TCP, HTTP and gRPC checks, by result.",

@@ -28,6 +28,7 @@ enum InquiryCoding {
                 if let age = testimony.outFor {
                     out.append(Field.outFor, varint: UInt64(max(0, age)))
                 }
+                if testimony.isOfMassTimeout { out.append(Field.isOfMassTimeout, flag: true) }
             }
         }
     }
@@ -83,6 +84,7 @@ enum InquiryCoding {
                 testimony.findings = try bytes.copy(value.range().prefix(Declarations.checksMax))
                     .map { Finding(rawValue: $0) ?? .unable }
             case .outFor: testimony.outFor = try value.varint(Int64.self)
+            case .isOfMassTimeout: testimony.isOfMassTimeout = try value.flag()
             case .isRecent: testimony.isRecent = try value.flag()
             case .reason:
                 testimony.reason = Reason(text: try RecordReader.text(value.range(), bytes))

@@ -17,7 +17,7 @@ enum RecordReader {
         var (packed, origin) = (0..<0, 0..<0)
         var (version, silence): (Int64, Int64) = (0, 0)
         var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
-        var (isOverLimits, isLasting, isAgeEstimated, isPresumedDead) = (false, false, false, false)
+        var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
         var sharedSilence: Int64?
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
@@ -29,7 +29,6 @@ enum RecordReader {
                 let state = try state(value.reader(), bytes, limits, sharedSilence: &sharedSilence)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
             case .isAgeEstimated: isAgeEstimated = try value.varint(UInt64.self) != 0
-            case .isPresumedDead: isPresumedDead = try value.varint(UInt64.self) != 0
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted:
                 (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
@@ -44,7 +43,7 @@ enum RecordReader {
         var record = Record(
             key: try key(packed, bytes), version: version, kind: kind,
             origin: try text(origin, bytes), silence: sharedSilence ?? silence)
-        (record.isAgeEstimated, record.isPresumedDead) = (isAgeEstimated, isPresumedDead)
+        record.isAgeEstimated = isAgeEstimated
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.lapsed = lapsed }
         if record.drain != nil { record.key = record.key.drain }
@@ -94,7 +93,7 @@ enum RecordReader {
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince, healthAge): (Int64, Int64, Int64) = (0, 0, 0)
         var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
-        var (orders, ages): (OrderVersions?, [Int64]) = (nil, [])
+        var (orders, ages, port): (OrderVersions?, [Int64], OpenPort?) = (nil, [], nil)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
@@ -105,6 +104,7 @@ enum RecordReader {
             case .health: health = try Self.health(value.reader(), bytes)
             case .healthAge: healthAge = try value.varint(Int64.self)
             case .silence: silence = try Self.silence(value.reader(), bytes)
+            case .openPort: port = try openPort(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
             case .orders: orders = try orderVersions(value.reader(), bytes)
             case .heartbeats: (sharedSilence, ages) = try heartbeats(value.reader(), bytes)
@@ -118,13 +118,28 @@ enum RecordReader {
         else { return nil }
         var state = Record.State(
             content: content, status: status, registered: registered, upSince: upSince)
-        if (16...16 + PackedKey.fieldBytesMax).contains(source.count) {
-            state.source = bytes.copy(source)
-        }
+        if sourceSizes.contains(source.count) { state.source = bytes.copy(source) }
         (state.health, state.checkHeaders) = (health, headers)
-        (state.healthAge, state.silenceReport) = (healthAge, silence)
+        (state.healthAge, state.silenceReport, state.openPort) = (healthAge, silence, port)
         (state.amendment, state.orderVersions, state.heartbeatAges) = (amendment, orders, ages)
         return state
+    }
+
+    /// An IPv6 address, and perhaps that of a node.
+    private static let sourceSizes = 16...16 + PackedKey.fieldBytesMax
+
+    private static func openPort(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> OpenPort? {
+        var (message, address, source) = (message, 0 as UInt8, 0..<0)
+        while let (field, value) = try message.next(Schema.OpenPort.self, bytes) {
+            switch field {
+            case .address: address = try value.varint(UInt8.self)
+            case .source: source = try value.range()
+            }
+        }
+        guard sourceSizes.contains(source.count) else { return nil }
+        return OpenPort(address: address, source: bytes.copy(source))
     }
 
     private static func orderVersions(
@@ -190,14 +205,18 @@ enum RecordReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> SilenceReport? {
         var (message, health, check, age) = (message, Health?.none, 0, 0 as Int64)
+        var isOfMass = false
         while let (field, value) = try message.next(Schema.Silence.self, bytes) {
             switch field {
             case .health: health = try Self.health(value.reader(), bytes)
             case .check: check = try value.varint(Int.self)
             case .age: age = try value.varint(Int64.self)
+            case .isOfMassTimeout: isOfMass = try value.flag()
             }
         }
-        return health.map { SilenceReport(health: $0, check: check, age: age) }
+        var report = health.map { SilenceReport(health: $0, check: check, age: age) }
+        report?.isOfMassTimeout = isOfMass
+        return report
     }
 
     private static func header(

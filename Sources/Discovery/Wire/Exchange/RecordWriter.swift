@@ -9,7 +9,6 @@ enum RecordWriter {
         out.append(Field.silence, duration: record.leastSilence)
         out.append(Field.origin, text: record.origin)
         if record.isAgeEstimated { out.append(Field.isAgeEstimated, varint: 1) }
-        if record.isPresumedDead { out.append(Field.isPresumedDead, varint: 1) }
         switch record.kind {
         case .instance(let state):
             out.append(Field.instance) { out in
@@ -66,6 +65,15 @@ enum RecordWriter {
                 out.append(Schema.Silence.health) { append(silence.health, to: &$0) }
                 out.append(Schema.Silence.check, varint: UInt64(silence.check))
                 out.append(Schema.Silence.age, duration: silence.age)
+                if silence.isOfMassTimeout {
+                    out.append(Schema.Silence.isOfMassTimeout, flag: true)
+                }
+            }
+        }
+        if let port = state.openPort {
+            out.append(Field.openPort) { out in
+                out.append(Schema.OpenPort.address, varint: UInt64(port.address))
+                out.append(Schema.OpenPort.source, bytes: port.source)
             }
         }
         if let amendment = state.amendment {

@@ -104,6 +104,7 @@ enum Schema {
         case isRecent = 3
         case reason = 4
         case outFor = 5
+        case isOfMassTimeout = 6
     }
 
     /// A record has one of the fields from `instance` on, which is its kind.
@@ -119,7 +120,7 @@ enum Schema {
         case critical = 9
         case order = 10
         case isAgeEstimated = 11
-        case isPresumedDead = 12
+        // Stores of release 1.2 may have a flag with the number 12, which is skipped.
     }
 
     enum Critical: UInt8, ProtobufField {
@@ -139,6 +140,12 @@ enum Schema {
         case amendment = 10
         case orders = 11
         case heartbeats = 12
+        case openPort = 13
+    }
+
+    enum OpenPort: UInt8, ProtobufField {
+        case address = 1
+        case source = 2
     }
 
     enum Orders: UInt8, ProtobufField {
@@ -167,6 +174,7 @@ enum Schema {
         case health = 1
         case check = 2
         case age = 3
+        case isOfMassTimeout = 4
     }
 
     enum Evicted: UInt8, ProtobufField {

@@ -73,7 +73,9 @@ package struct RequestReader: ~Copyable {
         case .cancel: return (.cancel(try cancellation(&batch)), .plain)
         case .set: return (.set(try setting()), .plain)
         case .fetch: return (.query(try fetch(&batch).judgedAlone()), .fetch(requestedShape))
-        case .fetchs: return (.query(try fetchMany(&batch).judgedAlone()), .fetchs(requestedShape))
+        case .fetchs:
+            let query = try fetchMany(&batch).judgedAlone()
+            return (.query(query), asksForLiveness ? .liveness : .fetchs(requestedShape))
         case .fetchAll: return (.query(Query(.everything).judgedAlone()), .plain)
         case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
         case .polls:
@@ -112,6 +114,11 @@ package struct RequestReader: ~Copyable {
     private var requestedShape: InstancesShape {
         let format = fields.bytes.span.extracting(fields.first(.format).range)
         return format.holds("array") ? .array : shape
+    }
+
+    private var asksForLiveness: Bool {
+        let format = fields.bytes.span.extracting(fields.first(.format).range)
+        return format.holds("liveness")
     }
 
     /// Stores the only app of a query.

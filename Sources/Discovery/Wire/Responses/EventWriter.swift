@@ -16,6 +16,7 @@ package enum EventWriter {
             out.append(quoted: row.key.zone, of: row.key.packed)
             out.append(#","status":"#)
             out.append(number: Int64(row.status.rawValue))
+            out.append(#","liveness":"\#(row.liveness.name)""#)
             out.append(#","drained":\#(row.isDrained),"overdue":\#(row.isOverdue)"#)
             out.append(#","silent_milliseconds":"#)
             out.append(number: row.silence / Duration.millisecond)
@@ -43,6 +44,7 @@ package enum EventWriter {
         }
         out.append(#"],"evictions_paused":\#(report.isSelfPreserving),"unheard":"#)
         out.append(list: report.unheard.map { Array($0.utf8) })
+        if report.isFailingOpen { out.append(#","failing_open":true"#) }
         out.append("}}")
     }
 

@@ -7,6 +7,8 @@ package enum ResponseFormat: Hashable, Sendable {
     case renew
     case fetch(InstancesShape)
     case fetchs(InstancesShape)
+    /// `fetchs` by zone, and a list of the instances in it that are not healthy.
+    case liveness
     case poll
     case polls
     /// `polls` with cursors.
@@ -31,7 +33,7 @@ package enum ResponseFormat: Hashable, Sendable {
     var isAboutOneApp: Bool {
         switch self {
         case .fetch, .poll, .balance: true
-        case .plain, .renew, .fetchs, .polls, .deltas: false
+        case .plain, .renew, .fetchs, .liveness, .polls, .deltas: false
         }
     }
 
@@ -39,7 +41,7 @@ package enum ResponseFormat: Hashable, Sendable {
     package var shape: InstancesShape {
         switch self {
         case .fetch(let shape), .fetchs(let shape): shape
-        case .plain, .renew, .poll, .polls, .deltas, .balance: .byZone
+        case .plain, .renew, .liveness, .poll, .polls, .deltas, .balance: .byZone
         }
     }
 }

@@ -59,6 +59,7 @@ package enum ResponseWriter {
         if format == .polls || format == .deltas {
             return ViewWriter.parts(views, missing: missing.map(\.key))
         }
+        if format == .liveness { return ViewWriter.partsWithLiveness(views) }
         if !format.isAboutOneApp { return ViewWriter.parts(views) }
         if let view = views.first {
             if case .balance = format { return [.fragment(view)] }

@@ -87,6 +87,37 @@ package enum ViewWriter {
         return parts.end(with: "}")
     }
 
+    /// The same with the member `unhealthy`. Liveness is no part of a fragment, because a change of
+    /// it alone must not change what consumers get.
+    static func partsWithLiveness(_ views: [AppView]) -> [ResponsePart] {
+        var parts = PartList(ResponseWriter.dataHead)
+        appendMap(views, to: &parts)
+        parts.bytes.append(#","unhealthy":["#)
+        var isFirst = true
+        for view in sorted(views) {
+            for zone in view.zones {
+                for row in zone.rows where row.instance.liveness != .healthy {
+                    if !isFirst { parts.bytes.append(",") }
+                    isFirst = false
+                    appendLiveness(of: row.instance, to: &parts.bytes)
+                }
+            }
+        }
+        return parts.end(with: "]}")
+    }
+
+    private static func appendLiveness(of instance: Instance, to out: inout [UInt8]) {
+        let key = instance.key
+        out.append(#"{"appid":"#)
+        out.append(quoted: key.appid, of: key.packed)
+        out.append(#","zone":"#)
+        out.append(quoted: key.zone, of: key.packed)
+        out.append(#","hostname":"#)
+        out.append(quoted: key.hostname, of: key.packed)
+        out.append(#","liveness":"\#(instance.liveness.name)""#)
+        out.append(#","failing_open":\#(instance.isFailingOpen)}"#)
+    }
+
     /// The answer to polls: the applications with news, and the names of those that do not exist.
     static func parts(_ views: [AppView], missing: [AppKey]) -> [ResponsePart] {
         var parts = PartList(#"{"code":0,"data":"#)

@@ -40,6 +40,15 @@ const exceptions = (counts) =>
     troubles.filter((state) => counts[state])
         .map((state) => badge(state, `${number(counts[state])} ${state}`));
 
+const liveness = (app) =>
+    app.liveness.map(([name, count]) => `${number(count)} ${name}`).join(", ");
+const failingOpen = "Too few instances are known to be healthy, so unreachable ones stay listed. ";
+const livenessMeanings = {
+    unknown: "no node can tell whether the instance is alive",
+    unreachable: "it times out at every reachable node of its zone",
+    failing: "a refused connection or an error response",
+};
+
 const filter = (label, name, choices) =>
     h("nav", { class: "filter", "aria-label": label }, choices.map(([value, text]) =>
         h("a", { href: link({ [name]: value }),
@@ -96,11 +105,18 @@ function headline(answer, all) {
             h("p", { class: "lead" }, "Register the first instance: ",
                 h("code", null, "discovery register demo.hello --addr http://10.0.0.1:8080"))];
     }
+    if (answer.failingOpenTotal) {
+        return [h("h1", null, mark("critical"),
+            `${many(answer.failingOpenTotal, "app fails", "apps fail")} open`),
+            h("p", { class: "lead" }, failingOpen, "Is a rack or a link down? ",
+                answer.failingOpen.map((id) => [appLink(id), " "]))];
+    }
     if (answer.isKeeping) {
         return [h("h1", null, mark("overdue"),
-            `${many(answer.overdue, "instance")} fell silent at the same time`),
+            `${many(answer.overdue, "instance")} stopped renewing at the same time`),
             h("p", { class: "lead" },
-                "The registry suspects the network, so it keeps them. Is a rack or a link down? ",
+                "The registry suspects the network, so it keeps their records. ",
+                "Is a rack or a link down? ",
                 h("a", { class: "name", href: to("/apps", { only: "overdue" }) },
                     "Show their apps"))];
     }
@@ -112,7 +128,7 @@ function headline(answer, all) {
     }
     if (counts.critical) {
         return [h("h1", null, mark("critical"), many(counts.critical, "critical instance")),
-            h("p", { class: "lead" }, "They have crashed or fail a check, and take no traffic. ",
+            h("p", { class: "lead" }, "They are failing or unreachable, and take no traffic. ",
                 h("a", { class: "name", href: to("/apps", { only: "critical" }) },
                     "Show their apps"))];
     }
@@ -153,13 +169,15 @@ function apps(answer) {
         h("h1", null, many(answer.total, "app")),
         stateFilter(),
         answer.apps.length > 0 && table("Apps",
-            [["App"], ["Instances", "n"], ["Problems"], ["Zones", "wide"],
+            [["App"], ["Instances", "n"], ["Problems"], ["Liveness", "wide"], ["Zones", "wide"],
                 ["Versions", "wide"]],
             answer.apps.map((app) => h("tr", { "data-key": app.id },
                 h("th", { scope: "row" }, appLink(app.id),
                     app.found.length > 0 && h("small", null, " ", app.found.join(", "))),
                 h("td", { class: "n" }, number(sum(app.counts))),
-                h("td", null, exceptions(app.counts)),
+                h("td", null, app.isFailingOpen && badge("critical", "fails open"),
+                    exceptions(app.counts)),
+                h("td", { class: "wide" }, liveness(app)),
                 h("td", { class: "wide" },
                     app.zones.map(([zone, count]) => `${zone} ${number(count)}`).join(", ")),
                 h("td", { class: "wide" },
@@ -185,6 +203,8 @@ function app(answer) {
         back, h("h1", null, answer.id),
         h("p", { class: "lead" }, `${many(answer.counts.up, "instance")} of ${number(all)} up. `,
             exceptions(answer.counts)),
+        h("p", { class: "lead" }, `Liveness: ${liveness(answer)}. `,
+            answer.isFailingOpen && [badge("critical", "This app fails open"), failingOpen]),
         h("div", { class: "columns" },
             h("section", null, h("h2", null, "Where requests go"),
                 answer.traffic.map((row) => traffic(row, answer.steering))),
@@ -202,8 +222,8 @@ function app(answer) {
             filter("Zone", "zone",
                 [["", "All zones"], ...answer.zones.map(([zone]) => [zone, zone])]),
             table("Instances",
-                [["Instance"], ["Zone"], ["Address", "wide"], ["Version", "wide"],
-                    ["Last renewal", "lease"]],
+                [["Instance"], ["Zone"], ["Liveness", "wide"], ["Address", "wide"],
+                    ["Version", "wide"], ["Last renewal", "lease"]],
                 answer.instances.flatMap((one) => instance(answer, one))),
             rest(answer, answer.instances.length)),
         h("section", null, h("h2", null, "What happened"), feed(answer.events)),
@@ -253,8 +273,8 @@ function instance({ id, hasActions }, one) {
         h("th", { scope: "row" },
             h("a", { href: link({ open: isOpen ? "" : key }), "aria-expanded": String(isOpen) },
             mark(one.state), one.host), one.state !== "up" && h("small", null, ` ${one.state}`)),
-        h("td", null, one.zone), h("td", { class: "wide" }, one.addrs[0]),
-            h("td", { class: "wide" }, one.version),
+        h("td", null, one.zone), h("td", { class: "wide" }, one.liveness),
+        h("td", { class: "wide" }, one.addrs[0]), h("td", { class: "wide" }, one.version),
         one.isPermanent ? h("td", null, "permanent") : h("td", { class: "lease" },
             h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
                 h("rect", { width: 100, height: 6 }),
@@ -265,10 +285,11 @@ function instance({ id, hasActions }, one) {
     const name = `${shell(id)} ${shell(one.host)} --env ${shell(answer.env)}`;
     const exactly = `${name} --zone ${shell(one.zone)}`;
     const line = (title, content) => [h("dt", null, title), h("dd", null, content)];
-    return [row, h("tr", { "data-key": `${key} more` }, h("td", { colspan: 5 }, h("dl", null,
+    return [row, h("tr", { "data-key": `${key} more` }, h("td", { colspan: 6 }, h("dl", null,
         line("Addresses", one.addrs.join(", ")),
         line("Metadata", one.metadata.map((pair) => pair.join("=")).join(", ") || "none"),
         line("Registered", clock(one.registered)),
+        line("Liveness", [one.liveness, livenessMeanings[one.liveness]].filter(Boolean).join(": ")),
         one.health && line(one.health.state === "critical" ? "Critical" : "Warning",
             [`${one.health.reason}, seen by ${one.health.node} at `, clock(one.health.since)]),
         one.evacuation && line("Evacuated", `by the ${one.evacuation}`),

@@ -1,0 +1,130 @@
+/// What consumers see of a time-out. The instance is out, or has a warning while its app fails
+/// open. After `remove_after` it is hidden. Any answer brings it back.
+extension CheckTable {
+    /// Shows the time-out with the latest reason. `findings`: those of the agreement's round.
+    mutating func show(
+        _ listing: Timeout.Listing, began: Instant, isOfMass: Bool,
+        by agreement: Suspicion.Agreement, _ findings: [Finding], of index: Int, in step: inout Step
+    ) {
+        let entry = self[index]
+        let state: Health.State = listing == .out ? .critical : .warning
+        let same = entry.timeout.flatMap { $0.health.state == state ? $0 : nil }
+        var health = Health(
+            state, reason: listing == .out ? agreement.reason : agreement.reason.failingOpen,
+            observer: Array(agreement.node.utf8), since: same?.health.since ?? step.version)
+        health.setResults(
+            entry.checks.enumerated().map { position, check in
+                if position == agreement.check { return CheckResult(state, health.reason) }
+                switch position < findings.count ? findings[position] : .pending {
+                case .silent: return CheckResult(state, .silent(check))
+                case .pending, .unable: return same?.health.result(of: position) ?? .passing
+                case .passing, .failing: return .passing
+                }
+            })
+        let firstOut = listing == .out ? agreement.outSince ?? step.now : nil
+        let timeout = Timeout(
+            health: health, check: agreement.check, listing: listing, began: began,
+            firstOut: entry.timeout?.firstOut ?? firstOut, isOfMass: isOfMass,
+            hiddenAt: same?.hiddenAt)
+        if same?.health == health { return update(index) { $0.timeout = timeout } }
+        set(timeout, of: index, in: &step)
+    }
+
+    /// Each node concludes by itself, so only the checking node records the event.
+    mutating func set(_ timeout: Timeout?, of index: Int, in step: inout Step) {
+        let old = self[index]
+        show(index, in: &step) { $0.timeout = timeout }
+        let new = self[index]
+        guard old.isOwned, new.state != old.state else { return }
+        let health = Health(
+            new.state, reason: new.health?.reason ?? .none,
+            observer: timeout?.health.observer ?? origin, since: step.version)
+        step.record(health, of: old.key)
+    }
+
+    /// Takes what the nodes find together at the port of an overdue instance.
+    mutating func takePortFinding(_ finding: Finding, of index: Int, in step: inout Step) {
+        let old = self[index]
+        var port = old.port
+        port?.take(
+            finding,
+            refusal: Health(
+                .critical, reason: .portRefuses(old.checks[0].port), observer: origin,
+                since: step.version))
+        guard port?.finding != old.port?.finding else { return }
+        show(index, in: &step) { $0.port = port }
+        guard old.isOwned, self[index].state != old.state else { return }
+        let recovery = Health(.passing, reason: .none, observer: origin, since: step.version)
+        step.record(port?.refusal ?? recovery, of: old.key)
+    }
+
+    /// Takes over the time-out that another node has found, or this node before its restart.
+    mutating func adopt(_ report: SilenceReport, for index: Int, in step: inout Step) {
+        let entry = self[index]
+        guard entry.timeout == nil, entry.canTimeOut, entry.checks.indices.contains(report.check),
+            report.health.state == .critical
+        else { return }
+        let since = step.now - min(max(0, report.age), Timeout.ageMax)
+        show(index, in: &step) {
+            $0.timeout = Timeout(
+                health: report.health, check: report.check, listing: .out, began: since,
+                firstOut: since, isOfMass: report.isOfMassTimeout)
+        }
+        hideIfDue(index, in: &step)
+    }
+
+    mutating func hideIfDue(_ index: Int, in step: inout Step) {
+        let entry = self[index]
+        guard entry.hiding ?? .max <= step.now else { return }
+        let endpoint = endpoint(of: entry.key, entry.firstAddress, entry.source)
+        show(index, in: &step) { $0.timeout?.hiddenAt = endpoint }
+        step.log(.hidden(entry.key))
+    }
+
+    /// A new process has all of `remove_after` to come up.
+    mutating func restartTimeout(of index: Int, in step: inout Step) {
+        guard self[index].isOut else { return }
+        let now = step.moment
+        show(index, in: &step) {
+            $0.timeout?.firstOut = now.instant
+            $0.timeout?.health.since = now.wall
+            $0.timeout?.hiddenAt = nil
+        }
+    }
+
+    /// The hidden instance whose address a client has given to the new one at `slot`. The word of
+    /// the same machine counts, and that of the same app if the new instance would answer the
+    /// probes of the hidden one.
+    func predecessor(
+        of slot: Slot, from source: Source, _ registry: Registry, isolatesApps: Bool
+    ) -> Int? {
+        func endpoint(of instance: Instance, _ source: Source) -> UInt64 {
+            self.endpoint(of: instance.key, instance.content.addresses.first ?? [], source)
+        }
+        let taken = endpoint(of: registry[slot], source)
+        guard case let indices = indices(hiddenAt: taken), indices.count == 1 else { return nil }
+        let entry = self[indices[0]]
+        let app = registry.app(of: entry.slot)
+        let isProbed = entry.timeout.map { entry.checks[$0.check].kind != .ttl } == true
+        let isSameApp = app == registry.app(of: slot)
+        let isSameMachine = source.isKnown && source == entry.source
+        guard isSameApp ? isProbed || isSameMachine : isSameMachine && !isolatesApps else {
+            return nil
+        }
+        // An address that several replicas share is a gateway's.
+        let isShared = registry.apps[Int(app)].zones.flatMap(\.members).contains {
+            let source = self.entry(of: $0.slot)?.source ?? .unknown
+            return $0.slot != slot && endpoint(of: $0.instance, source) == taken
+        }
+        return isShared ? nil : indices[0]
+    }
+
+    /// The hash of zone, machine and port.
+    private func endpoint(of key: InstanceKey, _ address: [UInt8], _ source: Source) -> UInt64 {
+        let parts = URLParts(address)
+        // Instances without a port have no address in common.
+        let host = parts.map { Array($0.host) } ?? key.packed
+        let zone = hash.wide(key.packed.span.extracting(key.zone.range))
+        return ByteHash.join(zone &+ UInt64(parts?.port ?? 0), source.machine(host, hash))
+    }
+}

@@ -1,0 +1,378 @@
+/// Runs checks from this node, and counts their results. It reads the `CheckTable`, whose indices
+/// it shares, and changes nothing there.
+struct DirectChecker {
+    /// What this node knows of one check that it runs.
+    struct Progress {
+        /// When the check runs next, or when the present run was due.
+        fileprivate var due: Instant
+        /// The kind of result that enough runs in a row have had; nil until then.
+        fileprivate(set) var outcome: CheckOutcome?
+        fileprivate(set) var reason = Reason.none
+        /// Results in a row that were worse than `outcome`; below 0: better.
+        fileprivate var streak = 0
+        /// When the run of the latest result began.
+        fileprivate var began = Instant.min
+        /// A node waits for the result of a run that begins at this time or later.
+        fileprivate var wanted = Instant.min
+        /// Whether a run waits in the queue, or is under way.
+        fileprivate var isRunning = false
+        /// Whether the last run may have waited for a time-out, or for a name server.
+        fileprivate var isSlow = false
+
+        var finding: Finding { streak == 0 ? outcome?.finding ?? .pending : .pending }
+    }
+
+    /// A run that has ended.
+    struct Result {
+        let index: Int
+        let finding: Finding
+        /// Whether the finding has changed, or a node was waiting for this run.
+        let isNews: Bool
+        /// Whether a probe has had neither an answer nor a refusal.
+        let isUnanswered: Bool
+    }
+
+    /// A run that is due, or under way.
+    private struct Run {
+        let index: Int
+        let check: Int
+        /// As in `serials` when the run was due.
+        let serial: UInt64
+        /// The hash of host and port.
+        let target: UInt64
+    }
+
+    /// How much later than the client's own node this one may hear of a renewal.
+    private static let renewalSlack = 500 * Duration.millisecond
+    /// So long after a registration, one failure is enough: the instance has never passed.
+    private static let probation = 10 * Duration.second
+    /// The least time between two runs that are slowed down.
+    private static let slowInterval = Duration.minute
+
+    /// One for each check of an entry that this node runs; otherwise empty.
+    private var progress: [[Progress]] = []
+    /// These tell results that still matter from those of earlier runs.
+    private var serials: [UInt64] = []
+    private var lastSerial: UInt64 = 0
+    private var wheel: TimerWheel
+    private var queue: ProbeScheduler<Run>
+    /// Nil: only TTL checks are made.
+    private var rule: CheckRule?
+    /// Nil: no implicit checks are made.
+    private var probeRule: ProbeRule?
+    private let ceiling: Int64
+
+    init(settings: NodeSettings, now: Instant) {
+        wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 2_048, now: now)
+        queue = ProbeScheduler(.checks(socketsMax: settings.checkSocketsMax))
+        ceiling = settings.protectionCeiling
+    }
+
+    var nextDue: Instant? { earlier(wheel.nextDue, queue.nextDue()) }
+    var waitingCount: Int { queue.count }
+
+    subscript(index: Int) -> [Progress] { index < progress.count ? progress[index] : [] }
+
+    // MARK: Whom this node may call
+
+    mutating func allowChecks(_ rule: @escaping CheckRule) { self.rule = rule }
+    mutating func allowProbes(_ rule: @escaping ProbeRule) { probeRule = rule }
+
+    func objection(to check: Check, source: [UInt8]) -> String? { rule?(check, source) }
+
+    func mayProbe(_ entry: CheckedInstance, from origin: [UInt8]) -> Bool {
+        let target = Array("tcp://\(entry.checks[0].authority)".utf8)
+        return probeRule?(target, Source.halves(of: entry.source.address(at: origin))) == true
+    }
+
+    /// Why this node does not even try the check; nil if it does.
+    private func obstacle(to check: Check, of entry: CheckedInstance, from origin: [UInt8])
+        -> String?
+    {
+        if rule == nil { return "this node makes no checks" }
+        if Check.isLoopback(check.host), entry.source.isOfOtherMachine(than: origin) {
+            return "only the machine that took the registration can call its loopback address"
+        }
+        return entry.isImplicit && !mayProbe(entry, from: origin)
+            ? "crash detection may not call it" : nil
+    }
+
+    // MARK: Timers
+
+    /// Starts all checks of the entry anew, each at `due`.
+    mutating func start(_ index: Int, _ entry: CheckedInstance, due: Instant, now: Instant) {
+        while progress.count <= index {
+            progress.append([])
+            serials.append(0)
+        }
+        lastSerial += 1
+        serials[index] = lastSerial
+        progress[index] = entry.checks.map { _ in Progress(due: due) }
+        for check in entry.checks.indices { schedule(index, check, at: due, now: now) }
+    }
+
+    mutating func stop(_ index: Int) {
+        guard index < progress.count else { return }
+        for check in progress[index].indices { wheel.cancel(Self.timer(index, check)) }
+        (progress[index], serials[index]) = ([], 0)
+    }
+
+    /// Schedules each probe of the entry that has not begun since `time`.
+    mutating func requireRuns(
+        of index: Int, _ entry: CheckedInstance, since time: Instant, at now: Instant
+    ) {
+        for (check, old) in self[index].enumerated()
+        where entry.checks[check].kind != .ttl && old.began < time {
+            progress[index][check].wanted = max(old.wanted, min(time, now))
+            if !old.isRunning, old.due > now { schedule(index, check, at: now, now: now) }
+        }
+    }
+
+    /// Called when the client of the instance was heard, here or at a peer.
+    mutating func noteHeartbeat(of index: Int, _ entry: CheckedInstance, at now: Instant) {
+        for (check, old) in self[index].enumerated()
+        where entry.checks[check].kind == .ttl && old.outcome != .passed {
+            schedule(index, check, at: now, now: now)
+        }
+    }
+
+    /// Called when a peer has reported another state. This node needs as many results again as for
+    /// any change.
+    mutating func recount(_ index: Int, _ entry: CheckedInstance, at now: Instant) {
+        for check in self[index].indices {
+            if entry.checks[check].kind == .ttl {
+                schedule(index, check, at: now, now: now)
+            } else if progress[index][check].outcome != .silent {
+                (progress[index][check].outcome, progress[index][check].streak) = (nil, 0)
+            }
+        }
+    }
+
+    private mutating func schedule(_ index: Int, _ check: Int, at due: Instant, now: Instant) {
+        (progress[index][check].due, progress[index][check].isRunning) = (due, false)
+        wheel.catchUp(to: now)
+        wheel.schedule(Self.timer(index, check), at: due)
+    }
+
+    private static func timer(_ index: Int, _ check: Int) -> UInt32 {
+        UInt32(index * Declarations.checksMax + check)
+    }
+
+    // MARK: Runs
+
+    /// Queues the probes that are due, up to the next check that needs no connection.
+    mutating func nextResult(
+        _ table: borrowing CheckTable, _ heartbeats: Heartbeats, in step: inout Step
+    ) -> Result? {
+        while let timer = wheel.popDue(at: step.now) {
+            let (index, check) = Int(timer).quotientAndRemainder(dividingBy: Declarations.checksMax)
+            let (entry, due) = (table[index], progress[index][check].due)
+            let declared = entry.checks[check]
+            if due > step.now {
+                schedule(index, check, at: due, now: step.now)
+            } else if declared.kind == .ttl {
+                if let result = checkTTL(index, check, entry, heartbeats, at: step.moment) {
+                    return result
+                }
+            } else if let obstacle = obstacle(to: declared, of: entry, from: table.origin) {
+                return finish(index, check, entry, .skipped(obstacle), in: &step)
+            } else {
+                let machine = entry.source.machine(Array(declared.host.utf8), table.hash)
+                let run = Run(
+                    index: index, check: check, serial: serials[index],
+                    target: ByteHash.join(machine, UInt64(declared.port)))
+                progress[index][check].isRunning = true
+                queue.append(run, to: lane(of: entry, progress[index][check], at: step.now))
+            }
+        }
+        return nil
+    }
+
+    /// Runs that may well time out wait behind the others. A node that is not the checking node is
+    /// mostly asked because the check has timed out elsewhere.
+    private func lane(of entry: CheckedInstance, _ progress: Progress, at now: Instant) -> ProbeLane
+    {
+        if entry.role == .lease { return .low }
+        if entry.isOwned, !progress.isSlow { return .high }
+        return Timeout.isSettled(outSince: entry.outSince, at: now) ? .low : .normal
+    }
+
+    /// Begins the queued probes for which there is room.
+    mutating func beginRuns(_ table: borrowing CheckTable, in step: inout Step) {
+        let now = step.now
+        while let (run, lane) = queue.pop(at: now) {
+            guard serials[run.index] == run.serial else { continue }
+            guard queue.admits(run.target, at: now) else {
+                let pause = step.random.jittered(Duration.second, downTo: 10)
+                schedule(run.index, run.check, at: now + pause, now: now)
+                continue
+            }
+            progress[run.index][run.check].due = now
+            let entry = table[run.index]
+            let check = entry.checks[run.check]
+            queue.charge(check.usesTLS ? ProbeLimits.tlsCost : 1, to: lane)
+            step.effects.append(
+                .check(
+                    CheckRun(
+                        id: queue.begin(run, target: run.target), app: entry.key.app, check: check,
+                        source: entry.source.address(at: table.origin),
+                        headers: entry.headers.filter { $0.check == run.check })))
+        }
+    }
+
+    /// Nil if the result does not matter any more.
+    mutating func checked(
+        _ id: UInt64, _ result: CheckRun.Result, _ table: borrowing CheckTable, in step: inout Step
+    ) -> Result? {
+        guard let run = queue.end(id), serials[run.index] == run.serial else { return nil }
+        // A result that has waited for the end of a pause says nothing of the present.
+        if step.input.age > 0 {
+            schedule(run.index, run.check, at: step.now, now: step.now)
+            return nil
+        }
+        let entry = table[run.index]
+        if entry.isImplicit {
+            step.journal.statistics.countProbe(result.outcome)
+        } else {
+            step.journal.statistics.checks[result.outcome, default: 0] += 1
+        }
+        return finish(run.index, run.check, entry, result, in: &step)
+    }
+
+    /// Counts the result of a probe, and schedules the next run.
+    private mutating func finish(
+        _ index: Int, _ check: Int, _ entry: CheckedInstance, _ result: CheckRun.Result,
+        in step: inout Step
+    ) -> Result {
+        let before = progress[index][check]
+        let counted = count(
+            result.outcome, result.reason(of: entry.checks[check]), index, check, entry,
+            began: before.due, at: step.moment)
+        // The jitter spreads checks that began together.
+        let pause = step.random.jittered(interval(index, check, entry, at: step.moment), downTo: 95)
+        let due = before.due < before.wanted ? step.now : before.due + pause
+        schedule(index, check, at: due, now: step.now)
+        return counted
+    }
+
+    private func interval(_ index: Int, _ check: Int, _ entry: CheckedInstance, at now: Moment)
+        -> Int64
+    {
+        let (usual, last) = (entry.checks[check].interval, progress[index][check])
+        // A first failure of a port is followed up at once, and a new instance may not listen yet.
+        if entry.isImplicit {
+            if last.streak > 0 { return 250 * Duration.millisecond }
+            return last.outcome != .passed && isNew(entry, now) ? 3 * Duration.second : usual
+        }
+        // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
+        guard entry.isHidden, let since = entry.outSince,
+            !entry.isOwned || now.instant - since >= ceiling
+        else { return usual }
+        return max(usual, Self.slowInterval)
+    }
+
+    /// The timer notices that a TTL expires, and `noteHeartbeat` that it is renewed after that.
+    private mutating func checkTTL(
+        _ index: Int, _ check: Int, _ entry: CheckedInstance, _ heartbeats: Heartbeats,
+        at moment: Moment
+    ) -> Result? {
+        let (declared, now) = (entry.checks[check], moment.instant)
+        let last = heartbeats[entry.slot, check: check]
+        let allowed = declared.interval + (last.isHere ? 0 : Self.renewalSlack)
+        let isInTime = now < last.time + allowed
+        // After a start or a pause of this node, the client has a whole TTL to be heard.
+        if !isInTime, now < heartbeats.listeningSince + allowed {
+            schedule(index, check, at: now + Self.renewalSlack, now: now)
+            return nil
+        }
+        let due = isInTime ? last.time + allowed : now + declared.interval
+        schedule(index, check, at: due, now: now)
+        return count(
+            isInTime ? .passed : .silent, isInTime ? .none : .expired(declared), index, check,
+            entry, began: now, at: moment)
+    }
+
+    /// Changes the outcome of the check once there are enough such results in a row.
+    private mutating func count(
+        _ outcome: CheckOutcome, _ reason: @autoclosure () -> Reason, _ index: Int, _ check: Int,
+        _ entry: CheckedInstance, began: Instant, at now: Moment
+    ) -> Result {
+        let (declared, before) = (entry.checks[check], progress[index][check])
+        var after = before
+        let assumed = entry.isOut ? .critical : entry.acceptedState
+        let (old, new) = (before.outcome?.severity ?? assumed, outcome.severity)
+        after.streak = new > old ? max(before.streak, 0) + 1 : min(before.streak, 0) - 1
+        let isFirst = before.outcome == nil
+        let isDecided =
+            switch outcome {
+            case _ where new == old: true
+            case .failed where isFirst && !entry.isImplicit && isNew(entry, now): true
+            // The node that asks has counted already.
+            case .silent where isFirst && !entry.isOwned: true
+            case .skipped where isFirst && !entry.isOwned: true
+            default: abs(after.streak) >= (new > old ? declared.failures : declared.successes)
+            }
+        if isDecided { (after.outcome, after.streak, after.reason) = (outcome, 0, reason()) }
+        (after.began, after.isSlow) = (began, outcome == .silent || outcome == .skipped)
+        progress[index][check] = after
+        return Result(
+            index: index, finding: after.finding,
+            isNews: after.finding != before.finding || before.began < before.wanted,
+            isUnanswered: after.isSlow && declared.kind != .ttl)
+    }
+
+    private func isNew(_ entry: CheckedInstance, _ now: Moment) -> Bool {
+        (now.wallTime - entry.upSince).magnitude < Self.probation
+    }
+
+    // MARK: What this node finds
+
+    /// Heartbeats that other nodes have passed on count too. Runs from `since` on are recent.
+    func testimony(
+        on index: Int, _ entry: CheckedInstance, since: Instant, _ heartbeats: Heartbeats,
+        at now: Instant
+    ) -> Testimony {
+        var testimony = entry.blankTestimony(at: now)
+        let all = self[index]
+        for (position, check) in entry.checks.enumerated() {
+            let progress = all.isEmpty ? nil : all[position]
+            var (finding, reason) = (progress?.finding ?? .unable, progress?.reason ?? .none)
+            if check.kind != .ttl {
+                if progress?.began ?? since < since { testimony.isRecent = false }
+                // A result from before a pause of this node may be hours old.
+                if progress?.began ?? now < heartbeats.listeningSince { finding = .pending }
+            } else if heartbeats.age(of: entry.slot, check: position, at: now) < check.interval {
+                finding = .passing
+            } else if progress != nil, now - heartbeats.listeningSince >= check.interval {
+                (finding, reason) = (.silent, .expired(check))
+            } else {
+                finding = .unable
+            }
+            if finding == .silent, testimony.reason == .none { testimony.reason = reason }
+            testimony.findings.append(finding)
+        }
+        return testimony
+    }
+
+    /// Whether an answer or a heartbeat is outstanding; nil if no run has begun since `time`.
+    func isLate(
+        _ index: Int, _ entry: CheckedInstance, since time: Instant, _ heartbeats: Heartbeats,
+        at now: Instant
+    ) -> Bool? {
+        var isLate: Bool?
+        let all = self[index]
+        for (position, check) in entry.checks.enumerated() {
+            if check.kind == .ttl {
+                let age = heartbeats.age(of: entry.slot, check: position, at: now)
+                if age > check.interval / 2 { return true }
+                isLate = false
+            } else if !all.isEmpty {
+                if all[position].isSlow || all[position].began < all[position].wanted {
+                    return true
+                }
+                if all[position].began >= time { isLate = false }
+            }
+        }
+        return isLate
+    }
+}

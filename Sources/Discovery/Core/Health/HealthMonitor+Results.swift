@@ -1,0 +1,273 @@
+/// Routes the results of direct and indirect checks to the table.
+extension HealthMonitor {
+    /// Handles the timers that are due, and begins the runs for which there is room.
+    mutating func advance(_ heartbeats: Heartbeats, in step: inout Step) {
+        while true {
+            if let result = direct.nextResult(table, heartbeats, in: &step) {
+                take(result, heartbeats, in: &step)
+            } else if let index = indirect.popDue(at: step.now) {
+                beginRound(index, heartbeats, in: &step)
+            } else {
+                return direct.beginRuns(table, in: &step)
+            }
+        }
+    }
+
+    // MARK: This node's results
+
+    mutating func checked(
+        _ id: UInt64, _ result: CheckRun.Result, _ heartbeats: Heartbeats, in step: inout Step
+    ) {
+        guard let result = direct.checked(id, result, table, in: &step) else { return }
+        take(result, heartbeats, in: &step)
+    }
+
+    /// Called when the client of an instance was heard, here or at a peer, if `hasSuspicions`.
+    mutating func noteHeartbeat(of slot: Slot, at now: Instant) {
+        guard let index = table.index(of: slot) else { return }
+        let entry = table[index]
+        direct.noteHeartbeat(of: index, entry, at: now)
+        let isInQuestion = entry.checks.indices.contains {
+            entry.checks[$0].kind == .ttl
+                && (entry.timeout?.health.result(of: $0).state ?? .passing != .passing
+                    || entry.hasUnconfirmedReport)
+        }
+        if isInQuestion { indirect.hasten(index, at: now) }
+    }
+
+    /// The entry may be gone afterwards.
+    private mutating func take(
+        _ result: DirectChecker.Result, _ heartbeats: Heartbeats, in step: inout Step
+    ) {
+        let (index, now) = (result.index, step.now)
+        if result.isUnanswered { table.update(index) { $0.failingSince = now } }
+        let entry = table[index]
+        if entry.raisesSuspicion(result.finding) { indirect.suspect(index, at: now) }
+        if result.isNews { indirect.announceNews(of: index, roster, at: now) }
+        guard entry.port == nil, isReporter(of: index) else { return }
+        let progress = direct[index]
+        if entry.isImplicit {
+            let isOff =
+                progress[0].outcome == .skipped && !direct.mayProbe(entry, from: table.origin)
+            return reporting(on: index, at: now) {
+                $0.reportPort(progress[0].outcome, isOff: isOff, of: index, in: &step)
+            }
+        }
+        var stillFails = false
+        reporting(on: index, at: now) {
+            stillFails = $0.reportResults(progress, of: index, in: &step)
+        }
+        guard stillFails, let limit = entry.removeAfter,
+            now - max(entry.failingSince, heartbeats.listeningSince) >= limit
+        else { return }
+        let length = DurationText.text(milliseconds: Int(limit / Duration.millisecond))
+        removeForGood(entry.slot, because: "it was critical for \(length)", in: &step)
+    }
+
+    /// Whether this node's results count: it is the checking node, or the first in line after nodes
+    /// at which the checks time out.
+    private func isReporter(of index: Int) -> Bool {
+        if table[index].isOwned { return true }
+        guard let suspicion = indirect[index],
+            !direct[index].contains(where: { $0.outcome == .skipped })
+        else { return false }
+        let first = roster.owner(of: table[index]) { member in
+            let findings = suspicion.statement(of: member)?.testimony.findings ?? []
+            return member.isWitness && !findings.contains(.silent) && !findings.contains(.unable)
+        }
+        return first?.id == roster.ownID
+    }
+
+    // MARK: Asking other nodes
+
+    private mutating func beginRound(_ index: Int, _ heartbeats: Heartbeats, in step: inout Step) {
+        weigh(index, heartbeats, in: &step)
+        guard let entry = table.entries[index] else { return }
+        let view = view(heartbeats, at: step.now)
+        let alarms = indirect[index] != nil && direct.alarms(about: index, entry, view)
+        if !indirect.proceed(index, entry, alarms: alarms, view), !entry.isWatched {
+            direct.stop(index)
+        }
+    }
+
+    mutating func nextInquiries(
+        to peer: String, _ limits: ClusterSettings, _ heartbeats: Heartbeats, at now: Instant
+    ) -> [Inquiry]? {
+        let view = view(heartbeats, at: now)
+        return indirect.nextInquiries(to: peer, table, limits, view) { [direct, table] in
+            direct.alarms(about: $0, table[$0], view)
+        }
+    }
+
+    mutating func dropInquiries(to peer: String) { indirect.dropInquiries(to: peer) }
+
+    mutating func takeTestimonies(
+        _ testimonies: [Testimony], from peer: String, _ heartbeats: Heartbeats, in step: inout Step
+    ) {
+        for index in indirect.take(testimonies, from: peer, table) {
+            weigh(index, heartbeats, in: &step)
+        }
+    }
+
+    /// Draws the conclusions from what the nodes have said so far. The entry may be gone then.
+    private mutating func weigh(_ index: Int, _ heartbeats: Heartbeats, in step: inout Step) {
+        guard indirect[index] != nil else { return }
+        let (entry, view, now) = (table[index], view(heartbeats, at: step.now), step.now)
+        let since = indirect.runsSince(index, entry, view)
+        if roster.panel(of: entry).hasThisNode { runChecks(index, since: since, at: now) }
+        let own = direct.testimony(on: index, entry, since: since, heartbeats, at: now)
+        guard let round = indirect.weigh(index, entry, own: own, view) else { return }
+        if round.findings.allSatisfy({ $0 == .passing }) {
+            table.update(index) { $0.lastAnswer = max($0.lastAnswer, round.since) }
+        }
+        if entry.port != nil { table.takePortFinding(round.findings[0], of: index, in: &step) }
+        if entry.hasUnconfirmedReport {
+            let wait =
+                indirect.lastDisturbance(index, entry, view) + IndirectChecker.reconnectionTime
+            reporting(on: index, at: now) {
+                $0.confirmReport(of: index, by: round, mayGiveUp: now > wait, heartbeats, in: &step)
+            }
+        }
+        reviewTimeout(of: index, round.findings, heartbeats, in: &step)
+        guard let entry = table.entries[index] else { return }
+        if round.agreement?.isConfirmed == true, entry.awaitsTimeout { timeouts.propose(index) }
+        indirect.close(index, entry, after: round, view)
+    }
+
+    // MARK: Being asked
+
+    /// `slot`: that of the inquiry's instance, if it is here.
+    mutating func testify(
+        _ inquiry: Inquiry, about slot: Slot?, _ heartbeats: Heartbeats, at now: Instant
+    ) -> Testimony? {
+        guard let slot, let index = table.index(of: slot),
+            table[index].signature == inquiry.signature
+        else { return inquiry.ageMax == nil ? nil : Testimony() }
+        let entry = table[index]
+        if inquiry.isSuspected {
+            indirect.suspect(index, at: now)
+            // The client may renew here, outside its zone, and that zone may have missed it.
+            if entry.isWithinTTL(heartbeats, at: now) {
+                if !heartbeats.checkAges(of: slot, at: now).isEmpty {
+                    table.request(.replicate(slot))
+                } else if heartbeats[slot].isHere {
+                    table.request(.replicateHeartbeat(slot))
+                }
+            }
+        }
+        if inquiry.hasNews { indirect.hasten(index, at: now) }
+        guard let ageMax = inquiry.ageMax else { return nil }
+        let panel = roster.panel(of: entry)
+        if panel.isRelayed { return Testimony() }
+        if !panel.hasThisNode { indirect.suspect(index, at: now) }
+        indirect.noteAsked(about: index, at: now)
+        guard panel.hasThisNode else { return indirect.relayedTestimony(on: index, entry, at: now) }
+        let since = max(now.subtractingSaturated(ageMax), heartbeats.listeningSince)
+        runChecks(index, since: since, at: now)
+        return direct.testimony(on: index, entry, since: since, heartbeats, at: now)
+    }
+
+    private mutating func runChecks(_ index: Int, since: Instant, at now: Instant) {
+        if direct[index].isEmpty { direct.start(index, table[index], due: now, now: now) }
+        direct.requireRuns(of: index, table[index], since: since, at: now)
+    }
+
+    // MARK: Time-outs that last
+
+    /// Ends the time-out of an instance that answers. One that lasts beyond the ceiling removes a
+    /// hidden instance, so the entry may be gone afterwards.
+    private mutating func reviewTimeout(
+        of index: Int, _ findings: [Finding], _ heartbeats: Heartbeats, in step: inout Step
+    ) {
+        let (entry, now) = (table[index], step.now)
+        guard let timeout = entry.timeout else { return }
+        // After a failure the time-out stays until the report of it has come.
+        let isAnswered = findings.allSatisfy {
+            $0 == .passing || $0 == .unable || ($0 == .failing && entry.probing == .fails)
+        }
+        if isAnswered, findings[timeout.check] != .unable {
+            table.update(index) { $0.failingSince = now }
+            // The runs for a hidden instance may have been slowed down.
+            if entry.isHidden { direct.requireRuns(of: index, entry, since: now, at: now) }
+            table.set(nil, of: index, in: &step)
+            return indirect.announceNews(of: index, roster, at: now)
+        }
+        table.hideIfDue(index, in: &step)
+        guard let agreement = indirect[index]?.agreement, agreement.isConfirmed else { return }
+        if entry.isOut {
+            decide(.init(index, .out, began: timeout.began, isOfMass: timeout.isOfMass), in: &step)
+        }
+        guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
+        // A registration from the machine's address shows that the path of heartbeats works, but
+        // not that of probes. So a probe that is kept stays, unless some node has it out.
+        let check = entry.checks[timeout.check]
+        if entry.key.isOfMachine, !entry.isImplicit,
+            check.kind == .ttl || entry.isOut || agreement.outSince != nil
+        {
+            // A partition may put off the conclusion, or hide a short end of the time-out. The last
+            // heartbeat is the same at all nodes.
+            let unheard = heartbeats.age(of: entry.slot, check: timeout.check, at: now)
+            let since = max(entry.outSince ?? timeout.began, agreement.lastOutSince ?? .min)
+            let length = check.kind == .ttl ? unheard - check.ttl : now - since
+            table.request(.reviewMachine(entry.slot, timedOutSince: step.wall - length))
+        }
+        guard entry.isHidden, let outSince = entry.outSince,
+            now - max(outSince, majority, heartbeats.listeningSince) >= ceiling,
+            !table.keepsAny(in: entry.zone)
+        else { return }
+        let seconds = Int((now - outSince) / Duration.second)
+        let length = DurationText.text(milliseconds: seconds * 1_000)
+        removeForGood(entry.slot, because: "it was unreachable for \(length)", in: &step)
+    }
+
+    /// Decides which of the instances that time out are listed.
+    mutating func reviewTimeouts(_ registry: Registry, _ leases: Leases, in step: inout Step) {
+        guard nextCount ?? .max <= step.now else { return }
+        let decisions = timeouts.review(table, &direct, &indirect, registry, leases, in: &step)
+        for decision in decisions { decide(decision, in: &step) }
+        timeouts.noteFailingOpen(table, in: &step)
+    }
+
+    private mutating func decide(_ decision: TimeoutReview.Decision, in step: inout Step) {
+        let (index, old, now) = (decision.index, table[decision.index], step.now)
+        if decision.listing == .rechecking {
+            table.update(index) { $0.timeout?.listing = .rechecking }
+            return indirect.recheck(index, at: now)
+        }
+        guard let suspicion = indirect[index], let agreement = suspicion.agreement else { return }
+        table.show(
+            decision.listing, began: decision.began, isOfMass: decision.isOfMass, by: agreement,
+            suspicion.findings, of: index, in: &step)
+        let entry = table[index]
+        if entry.timeout?.health.state != old.timeout?.health.state {
+            indirect.announceNews(of: index, roster, at: now)
+        }
+        guard entry.isOwned else { return }
+        if entry.port != nil, old.timeout == nil { table.request(.replicatePort(entry.slot)) }
+        // Release 1.1 asks no other node, and takes an instance out only on a report. It ignores
+        // the checks of machines, whose removal a report would prevent.
+        guard entry.isOut, !entry.isImplicit, entry.latestState != .critical,
+            !entry.key.isOfMachine, roster.members.contains(where: { !$0.isWitness }),
+            let health = entry.timeout?.health
+        else { return }
+        let results = zip(entry.results, entry.checks.indices).compactMap {
+            [health.result(of: $1), $0].worst
+        }
+        reporting(on: index, at: now) {
+            $0.report(.critical, health.reason, results, of: index, in: &step)
+        }
+    }
+}
+
+extension DirectChecker {
+    /// Whether all nodes should ask about the instance, because of what this node finds.
+    fileprivate func alarms(
+        about index: Int, _ entry: CheckedInstance, _ view: IndirectChecker.View
+    )
+        -> Bool
+    {
+        entry.isOut
+            || testimony(on: index, entry, since: .min, view.heartbeats, at: view.now).findings
+                .contains(where: entry.raisesSuspicion)
+    }
+}

@@ -1,0 +1,337 @@
+/// Asks other nodes to check an instance, as in SWIM's indirect probe.
+///
+/// A time-out says something of one path through the network, so no node passes it on as a fact. A
+/// node at which a check times out tells all others that it suspects the instance. Each of them
+/// then asks the nodes of the instance's zone that it reaches, and these make the checks
+/// themselves. So what a node concludes holds on its own side of a partition alone.
+///
+/// Indices are those of the `CheckTable`.
+struct IndirectChecker {
+    /// What this node knows of the cluster at one moment.
+    struct View {
+        let roster: Roster
+        let heartbeats: Heartbeats
+        let now: Instant
+    }
+
+    /// What the nodes have said of an instance so far.
+    struct Round {
+        /// The greatest finding of each check.
+        let findings: [Finding]
+        /// Nil unless a check times out at all nodes.
+        let agreement: Suspicion.Agreement?
+        /// A probe that passes has done so at this time or later.
+        let since: Instant
+        fileprivate let statements: [Suspicion.Statement]
+        fileprivate let isComplete: Bool
+        fileprivate let notBefore: Instant
+
+        /// Whether all nodes have spoken of runs after the last `recheck`.
+        var isAllNew: Bool { isComplete && statements.allSatisfy { $0.isRecent(since: notBefore) } }
+
+        /// What the probes after the last `recheck` say together.
+        func newFinding(of checks: [Check]) -> Finding {
+            let new = statements.filter { $0.isRecent(since: notBefore) }
+            let findings = checks.indices.filter { checks[$0].kind != .ttl }.map { check in
+                new.map { $0.testimony[check] }.max() ?? .pending
+            }
+            return [.failing, .silent, .pending, .unable].first(where: findings.contains)
+                ?? .passing
+        }
+    }
+
+    /// After one node has come or gone, any other that can be reached answers within this time.
+    static let reconnectionTime = 5 * Duration.second
+    /// The longest time between two rounds. News brings the next round forward.
+    private static let roundMax = 10 * Duration.second
+    /// How long a node goes on checking after it was asked: a little over the longest round.
+    private static let dutyTime = roundMax + 2 * Duration.second
+    /// A testimony that is older confirms no time-out.
+    private static let testimonyAgeMax = 5 * Duration.second
+    /// How long nodes that come and go can put off the decision on a time-out.
+    private static let postponementMax = 30 * Duration.second
+
+    /// No result depends on the order of these three tables.
+    private var suspicions: [Int: Suspicion] = [:]
+    /// Until when other nodes want this node's findings.
+    private var askedUntil: [Int: Instant] = [:]
+    /// When this node last wanted a sign of life.
+    private var answerWanted: [Int: Instant] = [:]
+    /// Of the peers for which inquiries wait or are under way.
+    private var queues: [InquiryQueue] = []
+    /// The next round of each suspicion, or the end of each duty.
+    private var wheel: TimerWheel
+
+    init(now: Instant) {
+        wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 512, now: now)
+    }
+
+    @inline(__always)
+    var hasSuspicions: Bool { !suspicions.isEmpty }
+    @inline(__always)
+    var hasInquiries: Bool { !queues.isEmpty }
+    var suspicionCount: Int { suspicions.count }
+    var suspectedIndices: [Int] { suspicions.keys.sorted() }
+    var nextDue: Instant? { wheel.nextDue }
+
+    subscript(index: Int) -> Suspicion? { suspicions[index] }
+
+    /// Whether a round or the end of a duty is still to come.
+    func isBusy(with index: Int) -> Bool { wheel.isScheduled(UInt32(index)) }
+
+    // MARK: Suspicions
+
+    mutating func suspect(_ index: Int, at now: Instant) {
+        guard suspicions[index] == nil else { return }
+        suspicions[index] = Suspicion(at: now)
+        hasten(index, at: now)
+    }
+
+    /// Brings the next round forward, if the instance is suspected.
+    mutating func hasten(_ index: Int, at now: Instant) {
+        if suspicions[index] != nil { schedule(index, at: now, now: now) }
+    }
+
+    /// Lets only new runs decide, after the time that a change of the network takes.
+    mutating func recheck(_ index: Int, at now: Instant) {
+        suspect(index, at: now)
+        suspicions[index]?.requireNewRuns(at: now)
+        hasten(index, at: now)
+    }
+
+    /// Asks whether the instance still answers, unless that has been asked since `time`.
+    mutating func requireAnswer(of index: Int, since time: Instant, at now: Instant) {
+        let last = answerWanted[index] ?? .min
+        guard last < time || (suspicions[index] == nil && last + Self.roundMax <= now) else {
+            return
+        }
+        answerWanted[index] = now
+        suspect(index, at: now)
+        hasten(index, at: now)
+    }
+
+    mutating func forget(_ index: Int) {
+        (suspicions[index], askedUntil[index], answerWanted[index]) = (nil, nil, nil)
+        wheel.cancel(UInt32(index))
+    }
+
+    private mutating func schedule(_ index: Int, at due: Instant, now: Instant) {
+        wheel.catchUp(to: now)
+        wheel.schedule(UInt32(index), at: due)
+    }
+
+    mutating func popDue(at now: Instant) -> Int? { wheel.popDue(at: now).map(Int.init) }
+
+    // MARK: Rounds
+
+    /// The last sign that the network has changed.
+    func lastDisturbance(_ index: Int, _ entry: CheckedInstance, _ view: View) -> Instant {
+        let suspicion = suspicions[index]
+        let limit = suspicion?.agreement.map { $0.since + Self.postponementMax } ?? .max
+        return max(
+            min(view.roster.lastChange(in: entry.zone), limit), view.heartbeats.listeningSince,
+            suspicion?.notBefore ?? .min)
+    }
+
+    /// From when on runs count as recent.
+    func runsSince(_ index: Int, _ entry: CheckedInstance, _ view: View) -> Instant {
+        max(lastDisturbance(index, entry, view), answerWanted[index] ?? .min)
+    }
+
+    /// When a time-out of the check can be confirmed at the earliest. After a change of the
+    /// network, the other nodes and the client need time to be heard again.
+    private func graceEnd(_ index: Int, _ entry: CheckedInstance, _ check: Int, _ view: View)
+        -> Instant
+    {
+        let heartbeat = min(entry.checks[check].ttl, Duration.minute)
+        return lastDisturbance(index, entry, view)
+            + max(heartbeat, view.roster.isAlone ? 0 : Self.reconnectionTime)
+    }
+
+    /// Puts together what the nodes have said. `own`: this node's findings since `runsSince`.
+    mutating func weigh(_ index: Int, _ entry: CheckedInstance, own: Testimony, _ view: View)
+        -> Round?
+    {
+        guard var suspicion = suspicions[index] else { return nil }
+        let (since, now) = (runsSince(index, entry, view), view.now)
+        let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
+        suspicion.forgetAll(but: peers)
+        let statements =
+            [.init(node: view.roster.ownAddress, testimony: own, asked: now, since: since)]
+            + peers.compactMap(suspicion.statement)
+        let isComplete = statements.count > peers.count
+        let findings = entry.checks.enumerated().map { position, check in
+            statements.reduce(isComplete ? Finding.unable : .pending) {
+                max($0, $1.finding(of: check, at: position, since: since))
+            }
+        }
+        let agreement = findings.firstIndex(of: .silent).map {
+            self.agreement(on: index, entry, $0, statements, view)
+        }
+        suspicion.update(findings, agreement, at: now)
+        suspicions[index] = suspicion
+        return Round(
+            findings: findings, agreement: agreement, since: since, statements: statements,
+            isComplete: isComplete, notBefore: suspicion.notBefore)
+    }
+
+    private func agreement(
+        on index: Int, _ entry: CheckedInstance, _ check: Int, _ statements: [Suspicion.Statement],
+        _ view: View
+    ) -> Suspicion.Agreement {
+        let timedOut = statements.filter { $0.testimony[check] == .silent }
+        // All nodes name the same one.
+        let owner = view.roster.owner(of: entry) { member in
+            timedOut.contains { $0.node == member.address }
+        }
+        let first = timedOut.first { $0.node == owner?.address } ?? timedOut[0]
+        let since = lastDisturbance(index, entry, view)
+        let askedFrom = max(graceEnd(index, entry, check, view), view.now - Self.testimonyAgeMax)
+        return Suspicion.Agreement(
+            check: check, reason: first.testimony.reason, node: first.node,
+            since: suspicions[index]?.agreement?.since ?? view.now,
+            outSince: timedOut.compactMap(\.outSince).min(),
+            lastOutSince: timedOut.compactMap(\.outSince).max(),
+            isOfMass: timedOut.contains(where: \.testimony.isOfMassTimeout),
+            isConfirmed: statements.allSatisfy {
+                $0.isRecent(since: since) && $0.asked >= askedFrom
+            })
+    }
+
+    /// Ends the suspicion if nothing is in question any more.
+    mutating func close(_ index: Int, _ entry: CheckedInstance, after round: Round, _ view: View) {
+        let isOpen =
+            !round.isComplete || entry.timeout != nil || entry.hasUnconfirmedReport
+            || entry.port?.finding ?? .passing != .passing || round.findings.contains(.pending)
+            || round.statements.contains(where: \.isUnanswered)
+        // A node of another zone can answer only from a suspicion of its own.
+        let isRelay = isAsked(index, at: view.now) && !view.roster.panel(of: entry).hasThisNode
+        if !isOpen, !isRelay { suspicions[index] = nil }
+    }
+
+    /// Begins the next round. Returns false if this node neither suspects the instance nor is asked
+    /// about it. `alarms`: whether all nodes are to hear of the suspicion.
+    mutating func proceed(_ index: Int, _ entry: CheckedInstance, alarms: Bool, _ view: View)
+        -> Bool
+    {
+        let now = view.now
+        guard let suspicion = suspicions[index] else {
+            guard let end = askedUntil[index], now < end else {
+                askedUntil[index] = nil
+                return false
+            }
+            schedule(index, at: end, now: now)
+            return true
+        }
+        let members = alarms ? view.roster.members : view.roster.panel(of: entry).members
+        enqueue(index, for: members, hasNews: false, view.roster)
+        var due = now + min(max(now - suspicion.lastChange, Duration.second), Self.roundMax)
+        if let agreement = suspicion.agreement, entry.awaitsTimeout {
+            let graceEnd = graceEnd(index, entry, agreement.check, view)
+            due = min(due, max(graceEnd, now + Duration.second))
+        }
+        if let hiding = entry.hiding, hiding > now { due = min(due, hiding) }
+        if !isBusy(with: index) { schedule(index, at: due, now: now) }
+        return true
+    }
+
+    // MARK: Asking
+
+    /// Called when this node would answer differently. Whoever cares asks again at once.
+    mutating func announceNews(of index: Int, _ roster: Roster, at now: Instant) {
+        hasten(index, at: now)
+        if suspicions[index] != nil || isAsked(index, at: now) {
+            enqueue(index, for: roster.members, hasNews: true, roster)
+        }
+    }
+
+    private mutating func enqueue(
+        _ index: Int, for members: [Roster.Member], hasNews: Bool, _ roster: Roster
+    ) {
+        for member in members where member.isWitness && member.id != roster.ownID {
+            let queue = queues.firstIndex { $0.peer == member.address } ?? queues.count
+            if queue == queues.count { queues.append(InquiryQueue(peer: member.address)) }
+            queues[queue].append(index, hasNews: hasNews)
+        }
+    }
+
+    /// The next message for the peer; nil if there is none, or one is under way. `take` or
+    /// `dropInquiries` must follow. `alarms`: as for `proceed`.
+    mutating func nextInquiries(
+        to peer: String, _ table: CheckTable, _ limits: ClusterSettings, _ view: View,
+        alarms: (Int) -> Bool
+    ) -> [Inquiry]? {
+        guard let queue = queues.firstIndex(where: { $0.isReady && $0.peer == peer }) else {
+            return nil
+        }
+        var (message, items, size): ([Inquiry], [InquiryQueue.Flight.Item], _) = ([], [], 0)
+        while size < limits.batchBytesMax, items.count < limits.batchCountMax,
+            let (index, hasNews) = queues[queue].popFirst()
+        {
+            guard let entry = table.entries[index] else { continue }
+            let isSuspected = suspicions[index] != nil
+            let isAsked =
+                isSuspected && view.roster.panel(of: entry).members.contains { $0.address == peer }
+            let since = isAsked ? runsSince(index, entry, view) : nil
+            var inquiry = Inquiry(key: entry.key, signature: entry.signature)
+            inquiry.ageMax = since.map { max(0, view.now - $0) }
+            (inquiry.isSuspected, inquiry.hasNews) = (isSuspected && alarms(index), hasNews)
+            message.append(inquiry)
+            items.append(.init(index: index, created: entry.created, since: since))
+            size += inquiry.key.packed.count + 32
+        }
+        if !items.isEmpty { queues[queue].flight = .init(sent: view.now, items: items) }
+        queues.removeAll(where: \.isIdle)
+        return items.isEmpty ? nil : message
+    }
+
+    /// Called when the peer is unreachable, or gone.
+    mutating func dropInquiries(to peer: String) { queues.removeAll { $0.peer == peer } }
+
+    /// Returns the indices that have a new statement.
+    mutating func take(_ testimonies: [Testimony], from peer: String, _ table: CheckTable) -> [Int]
+    {
+        guard let queue = queues.firstIndex(where: { $0.peer == peer }),
+            let flight = queues[queue].flight.take()
+        else { return [] }
+        queues.removeAll(where: \.isIdle)
+        var indices: [Int] = []
+        for testimony in testimonies.prefix(flight.items.count)
+        where Int(testimony.inquiry) < flight.items.count {
+            let item = flight.items[Int(testimony.inquiry)]
+            guard let since = item.since, suspicions[item.index] != nil,
+                table.entries[item.index]?.created == item.created
+            else { continue }
+            suspicions[item.index]?.add(
+                .init(node: peer, testimony: testimony, asked: flight.sent, since: since))
+            indices.append(item.index)
+        }
+        return indices
+    }
+
+    // MARK: Being asked
+
+    private func isAsked(_ index: Int, at now: Instant) -> Bool { now < askedUntil[index] ?? .min }
+
+    mutating func noteAsked(about index: Int, at now: Instant) {
+        askedUntil[index] = now + Self.dutyTime
+        if !isBusy(with: index) { schedule(index, at: now + Self.dutyTime, now: now) }
+    }
+
+    /// What the nodes of the instance's zone have said to this one, for a node that reaches none.
+    mutating func relayedTestimony(on index: Int, _ entry: CheckedInstance, at now: Instant)
+        -> Testimony
+    {
+        suspect(index, at: now)
+        guard let suspicion = suspicions[index], !suspicion.findings.isEmpty else {
+            return Testimony(findings: entry.checks.map { _ in .pending }, isRecent: false)
+        }
+        var testimony = entry.blankTestimony(at: now)
+        (testimony.findings, testimony.reason) = (
+            suspicion.findings, suspicion.agreement?.reason ?? .none
+        )
+        testimony.isRecent =
+            suspicion.agreement.map { $0.isConfirmed && entry.isOut } ?? !entry.hasUnconfirmedReport
+        return testimony
+    }
+}

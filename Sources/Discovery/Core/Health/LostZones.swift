@@ -1,0 +1,46 @@
+/// The zones none of whose nodes has been reachable for 30 s, from this node or from a peer that it
+/// reaches. No node can say what has become of their instances. Zones are hashes of their names.
+struct LostZones {
+    /// A zone that no node reaches now.
+    struct Unreached {
+        let zone: UInt64
+        /// Whether peers have missed the zone ever since this node's start. They have waited
+        /// already, so this node does not.
+        let isOldNews: Bool
+    }
+
+    private static let patience = 30 * Duration.second
+    /// How often the instances of a lost zone are looked at, because their heartbeats may stop.
+    private static let reviewInterval = 5 * Duration.second
+
+    /// Sorted where its order would matter.
+    private var unreachedSince: [UInt64: Instant] = [:]
+    private var lost: Set<UInt64> = []
+    private var lastReview = Instant.min
+    /// When to call `update`; nil while all peers are reachable.
+    private(set) var nextDue: Instant?
+
+    @inline(__always)
+    var isEmpty: Bool { lost.isEmpty }
+
+    /// Nil unless the zone is lost.
+    func since(_ zone: UInt64) -> Instant? { lost.contains(zone) ? unreachedSince[zone] : nil }
+
+    /// Called when a peer has come or gone.
+    mutating func noteChange(at now: Instant) { nextDue = now }
+
+    /// Returns whether the liveness of instances may have changed.
+    mutating func update(_ zones: [Unreached], missesPeer: Bool, at now: Instant) -> Bool {
+        nextDue = missesPeer ? now + Duration.second : nil
+        let old = unreachedSince
+        unreachedSince = Dictionary(
+            uniqueKeysWithValues: zones.map {
+                ($0.zone, old[$0.zone] ?? ($0.isOldNews ? now - Self.patience : now))
+            })
+        let new = Set(unreachedSince.filter { now - $1 >= Self.patience }.keys)
+        let isDue = !new.isEmpty && now >= lastReview + Self.reviewInterval
+        guard exchange(&lost, with: new) != new || isDue else { return false }
+        lastReview = now
+        return true
+    }
+}

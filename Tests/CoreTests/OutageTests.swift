@@ -1,0 +1,232 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// Machines lose their power or their network, in a cluster of two zones.
+@Suite final class OutageTests {
+    private let rig: CheckRig
+    private let timeout = CheckRun.Result.silent("does not answer")
+    private let probe = "/ interval=2s failures=1"
+    private let hosts = (0..<10).map { "h\($0)" }
+    /// The hosts that send heartbeats, with their zones, and the node that gets them.
+    private var renewing: [String: String] = [:]
+    private var heartbeatsGoTo = "d1"
+
+    init() {
+        rig = CheckRig(["sh001": ["d1", "d2"], "sh002": ["e1"]]) {
+            ($0.lease, $0.overdueAfter) = (18 * Duration.second, 12 * Duration.second)
+        }
+        rig.allowsProbes = true
+    }
+
+    private func run(seconds: Double, eachSecond: () -> Void = {}) {
+        rig.run(seconds: seconds) {
+            for (host, zone) in renewing.sorted(by: <) {
+                _ = rig[heartbeatsGoTo].renew(host, zone: zone)
+            }
+            eachSecond()
+        }
+    }
+
+    private func startWithLeases() {
+        for host in hosts {
+            rig.register(host, lease: "")
+            renewing[host] = "sh001"
+        }
+        run(seconds: 20)
+    }
+
+    private func switchOff(_ hosts: some Sequence<String>) {
+        for host in hosts { (rig.results[host], renewing[host]) = (timeout, nil) }
+    }
+
+    private func allList(_ hosts: some Sequence<String>, app: String = "a.b") -> Bool {
+        rig.nodes.allSatisfy { $0.hostsInTraffic(app) == Array(hosts) }
+    }
+
+    private func liveness(_ host: String, zone: String = "sh001") -> Set<Liveness?> {
+        Set(rig.nodes.map { $0.node.held(key(host, zone: zone))?.liveness })
+    }
+
+    // MARK: Leases
+
+    @Test(arguments: [false, true])
+    func `half of an app leaves when its leases end, also if its node has gone`(nodeToo: Bool) {
+        startWithLeases()
+        switchOff(hosts[..<5])
+        if nodeToo { rig.cluster.kill("d1") }
+        heartbeatsGoTo = "d2"
+        run(seconds: 16) { #expect(allList(hosts)) }
+        run(seconds: 4)
+        #expect(allList(hosts[5...]) && liveness("h0") == [.unreachable])
+        #expect(rig["d2"].isSelfPreserving && rig["d2"].hosts().count == 10)
+        #expect(rig["d2"].renew("h0")?.instance?.status == .up)
+        run(seconds: 1)
+        #expect(allList(["h0"] + hosts[5...]))
+    }
+
+    @Test func `instances whose ports accept are healthy without heartbeats, until they refuse`() {
+        startWithLeases()
+        renewing = [:]
+        run(seconds: 60) { #expect(allList(hosts) && liveness("h0") == [.healthy]) }
+        rig.results["h0"] = .failed("refuses connections")
+        run(seconds: 4)
+        #expect(allList(hosts[1...]) && liveness("h0") == [.failing])
+        rig.results["h0"] = timeout
+        run(seconds: 20) { #expect(allList(hosts[1...])) }
+        rig.results = [:]
+        run(seconds: 4)
+        #expect(allList(hosts))
+    }
+
+    @Test func `one node that reaches the ports keeps the instances in`() {
+        startWithLeases()
+        switchOff(hosts[..<5])
+        rig.answer = { [timeout] node, _ in node == "d2" ? .connected : timeout }
+        run(seconds: 60) { #expect(allList(hosts)) }
+    }
+
+    @Test func `an app that the nodes lose one by one fails open, and comes back without a gap`() {
+        startWithLeases()
+        for host in hosts { rig.results[host] = timeout }
+        for host in hosts {
+            renewing[host] = nil
+            run(seconds: 0.6)
+        }
+        run(seconds: 60) { #expect(allList(hosts)) }
+        #expect(rig.nodes.allSatisfy { $0.node.healthReport.appsFailingOpen == 1 })
+        rig.results = [:]
+        for host in hosts {
+            renewing[host] = "sh001"
+            run(seconds: 1) { #expect(allList(hosts)) }
+        }
+        #expect(rig.nodes.allSatisfy { $0.node.healthReport.appsFailingOpen == 0 })
+    }
+
+    @Test func `a port that never accepted says nothing`() {
+        for host in hosts { rig.results[host] = timeout }
+        startWithLeases()
+        switchOff(hosts[..<5])
+        run(seconds: 60) { #expect(allList(hosts)) }
+        #expect(liveness("h0") == [.unknown])
+    }
+
+    @Test func `a new node lists what its peers do from its first moment`() {
+        startWithLeases()
+        switchOff(hosts[..<5])
+        run(seconds: 25)
+        rig.cluster.kill("d2")
+        rig.start("d2")
+        run(seconds: 30) { #expect(allList(hosts[5...]) && liveness("h0") == [.unreachable]) }
+    }
+
+    @Test func `a restart after a scale-down brings no dead instance back`() {
+        startWithLeases()
+        switchOff(hosts[..<7])
+        run(seconds: 90)
+        renewing["h7"] = nil
+        _ = rig["d1"].cancel("h7")
+        run(seconds: 10) { #expect(rig["d1"].listed == ["h8", "h9"]) }
+    }
+
+    @Test func `nodes count for no threshold, and are forgotten after a lease`() {
+        for host in hosts[..<3] {
+            rig.results[host] = timeout
+            rig.register(host, lease: "")
+            renewing[host] = "sh001"
+        }
+        run(seconds: 20)
+        for node in ["d2", "e1"] { rig.cluster.kill(node) }
+        renewing["h0"] = nil
+        run(seconds: 20)
+        #expect(rig["d1"].hosts() == ["h1", "h2"])
+        #expect(rig["d1"].hosts(app: "infra.discovery") == ["d1"])
+    }
+
+    // MARK: Checks
+
+    @Test func `a scale-down keeps no dead instance in, of its own app or of another`() {
+        for host in hosts { rig.register(host, probe) }
+        for host in ["s0", "s1", "s2"] { rig.register(host, probe, app: "shop") }
+        run(seconds: 12)
+        switchOff(hosts[..<7])
+        run(seconds: 15)
+        #expect(allList(hosts[7...]))
+        switchOff(["s0"])
+        run(seconds: 15)
+        #expect(allList(["s1", "s2"], app: "shop") && rig["d1"].node.healthReport.isInMassTimeout)
+    }
+
+    @Test func `an app goes on failing open after the others have gone out, also at a new node`() {
+        for host in hosts { rig.register(host, probe) }
+        for host in ["s0", "s1"] { rig.register(host, probe, app: "shop") }
+        run(seconds: 12)
+        switchOff(hosts[..<6] + ["s0", "s1"])
+        run(seconds: 90) { #expect(allList(["s0", "s1"], app: "shop")) }
+        rig.cluster.kill("d2")
+        rig.start("d2")
+        run(seconds: 60) { #expect(allList(["s0", "s1"], app: "shop") && allList(hosts[6...])) }
+    }
+
+    @Test func `the threshold 100 keeps all that time out together`() {
+        let rig = CheckRig { $0.failOpenPercent = 100 }
+        for host in hosts { rig.register(host, probe) }
+        for host in hosts[..<6] { rig.results[host] = timeout }
+        rig.run(seconds: 90) { #expect(rig["d1"].listed == hosts) }
+    }
+
+    @Test(arguments: [false, true])
+    func `a time-out takes a permanent instance out, but no pod and not the last`(isPod: Bool) {
+        for host in hosts[..<3] {
+            rig.register(host, more: isPod ? [(Declarations.importerKey, "east")] : [])
+        }
+        run(seconds: 5)
+        switchOff(["h0"])
+        run(seconds: 40)
+        #expect(allList(isPod ? hosts[..<3] : hosts[1..<3]))
+        switchOff(["h1", "h2"])
+        run(seconds: 60) { #expect(rig["d1"].listed.suffix(2) == ["h1", "h2"]) }
+        #expect(liveness("h1") == [isPod ? .healthy : .unreachable])
+    }
+
+    // MARK: Zones
+
+    private func evacuateBesideOtherZone() {
+        rig.register("near", probe)
+        rig.register("far", probe, zone: "sh002", at: "e1")
+        rig["d1"].steering(.zone("sh001"), .forAnHour)
+        run(seconds: 5)
+        #expect(allList(["far"]))
+    }
+
+    @Test func `an evacuation keeps no healthy instance out for those of a lost zone`() {
+        evacuateBesideOtherZone()
+        rig.cluster.kill("e1")
+        run(seconds: 30) { #expect(allList(["far"])) }
+        run(seconds: 15)
+        #expect(allList(["near", "far"]) && liveness("far", zone: "sh002") == [.unknown])
+        rig.cluster.kill("d2")
+        rig.start("d2")
+        run(seconds: 2)
+        #expect(allList(["near", "far"]))
+        rig.start("e1")
+        run(seconds: 10)
+        #expect(allList(["far"]))
+    }
+
+    @Test func `a zone that a peer reaches is not lost`() {
+        evacuateBesideOtherZone()
+        rig.cluster.cut("d1", "e1")
+        run(seconds: 90) { #expect(allList(["far"])) }
+    }
+
+    @Test func `an instance of a lost zone is healthy while another zone gets its heartbeats`() {
+        rig.register("far", "ttl=5s", zone: "sh002", at: "e1")
+        renewing["far"] = "sh002"
+        rig.cluster.kill("e1")
+        run(seconds: 60) { #expect(liveness("far", zone: "sh002") == [.healthy]) }
+        renewing = [:]
+        run(seconds: 12)
+        #expect(liveness("far", zone: "sh002") == [.unknown])
+    }
+}
