@@ -121,7 +121,7 @@ class Promises:
         changed = life.rewritten | life.drained | life.removed
         if self.kind.is_unchecked:
             rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_HEALING)
-            changed |= (~rechecked).since(during(life.failures))
+            changed |= (~rechecked).since(during(life.failures) | self.timed_out())
         self.due = (life.whole & life.healthy & self.calling & ~changed).lasted(BACK_AFTER_HEALING)
         # After a write, only a whole network is sure to bring all nodes the same record.
         self.known = ~(~self.due).since(changed)
@@ -145,7 +145,7 @@ class Promises:
         yield demand(Guarantee.HEALING, learnt & self.aftermath, False,
                      "fails, and is let in after the healing")
         yield demand(Guarantee.BAD_LINK, self.vouched(node) & ~self.due & ~kept, True,
-                     "is missing, though the node can call one that hears or reaches it")
+                     "is missing, though the node can call a node that has contact with it")
         yield demand(Guarantee.UNEARNED, learnt & ~self.aftermath, False,
                      "fails, was out, and is listed again")
         yield demand(Guarantee.UNEARNED, self.overdue & ~learnt, False,
@@ -168,6 +168,13 @@ class Promises:
             (union(self.paths[node]) | apart) & ~self.cluster.killed[node]).lasted(MOMENT)
         return (self.aftermath & untroubled & self.calling).since(
             self.aftermath.starts() & rightly.delayed(0.1))
+
+    def timed_out(self) -> Spans:
+        """A node has the instance out, and has just had no path to it."""
+        return union(
+            (~union(self.paths[node]) & self.cluster.up[node]).lasted(TIMEOUT).extended(MOMENT)
+            & ~self.life.shown[node] & ALWAYS.since(self.life.shown[node])
+            for node in NODES if node not in self.cluster.history.released)
 
     def may_be_hidden(self) -> Spans:
         remove_after = self.life.instance.remove_after

@@ -173,6 +173,12 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history, missing(50, 60)), set())
         self.assertEqual(broken(history, missing(55, 60)), {Guarantee.UNEARNED})
 
+    def test_a_port_without_a_check_that_has_timed_out_is_back_with_its_next_probe(self) -> None:
+        history = history_of(Fault(5, 12, Effect.CUT, "", MACHINE_CUT.links), kind="unchecked")
+        self.assertEqual(broken(history, missing(10, 50)), set())
+        self.assertEqual(broken(history, missing(10, 60)), {Guarantee.NO_LOSS})
+        self.assertEqual(broken(history, missing(25, 30)), {Guarantee.NO_LOSS})
+
     def test_what_never_passed_is_never_listed(self) -> None:
         history = history_of(ALONE, kind="gated", born=State.HANGING)
         self.assertEqual(broken(history, missing(0, 59.5)), {Guarantee.UNEARNED})
