@@ -4,8 +4,8 @@ import random
 from collections.abc import Iterable, Sequence
 
 from cast import (
-    BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, MACHINES, MUTED, NODES, RACK, SCALED_DOWN,
-    ZONES, Instance, State, draw_instances, within)
+    BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, LONE_MACHINE, MACHINES, MUTED, NODES, RACK,
+    SCALED_DOWN, ZONES, Instance, State, draw_instances, within)
 from history import Effect, Fault, Link
 
 # Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
@@ -77,6 +77,8 @@ class Plan:
         draw = self.draw
         if self.shape == "outages":
             self.faults.append(Fault(2, 26, Effect.MUTE, " ".join(MUTED), calls(MUTED, NODES)))
+            # No target lives there. So one stall cannot leave the end of a partition unjudged.
+            self.cut(14, 21, f"a1 from {LONE_MACHINE}", both_ways(["a1"], [LONE_MACHINE]))
             self.add_episode(36, 51, ["all machines"])
             self.add_episode(54, end, ["lost zone"])
             return
