@@ -35,10 +35,11 @@ final class CheckRig {
     }
 
     /// The rule objects to hosts that begin with "forbidden".
-    func start(_ address: String) {
+    func start(_ address: String, stored: Transaction? = nil) {
         let zone = zones.first { $0.value.contains(address) }?.key ?? ""
         let node = cluster.start(
-            address, zone: zone, seeds: zones[zone] ?? [], zones: zones.filter { $0.key != zone }
+            address, zone: zone, seeds: zones[zone] ?? [], zones: zones.filter { $0.key != zone },
+            stored: stored
         ) {
             $0.isHealthAware = !address.hasPrefix("old")
             change(&$0)

@@ -79,6 +79,20 @@ import Testing
         #expect(allList(hosts))
     }
 
+    @Test func `a heartbeat from before a refusal does not end it`() throws {
+        startWithLeases()
+        renewing["h0"] = nil
+        run(seconds: 13)
+        rig.results["h0"] = .failed("refuses connections")
+        run(seconds: 3)
+        var late = Changes(isSameZone: true)
+        let version = try #require(rig["d2"].held("h0")?.version)
+        late.renew(key("h0"), version: version, silence: 4 * Duration.second)
+        rig["d2"].hear(late)
+        #expect(rig["d2"].listed == Array(hosts[1...]))
+        #expect(rig["d2"].renew("h0")?.instance?.status == .up)
+    }
+
     @Test func `one node that reaches the ports keeps the instances in`() {
         startWithLeases()
         switchOff(hosts[..<5])
@@ -127,6 +141,32 @@ import Testing
         renewing["h7"] = nil
         _ = rig["d1"].cancel("h7")
         run(seconds: 10) { #expect(rig["d1"].listed == ["h8", "h9"]) }
+    }
+
+    @Test func `an app that loses its machines in two waves goes on failing open`() {
+        startWithLeases()
+        switchOff(hosts[..<6])
+        run(seconds: 20)
+        #expect(allList(hosts[6...]))
+        switchOff(hosts[6..<9])
+        run(seconds: 25)
+        run(seconds: 90) { #expect(allList(hosts)) }
+    }
+
+    @Test func `a node that starts from a store without ports is told of them`() {
+        startWithLeases()
+        let rows = hosts.compactMap { host -> Transaction.Row? in
+            guard var row = rig["d2"].node.records.record(of: key(host), at: rig["d2"].now.instant),
+                var state = row.state
+            else { return nil }
+            state.openPort = nil
+            row.kind = .instance(state)
+            return Transaction.Row(key: row.key, record: row, heard: nil)
+        }
+        rig.cluster.kill("d2")
+        rig.start("d2", stored: Transaction(time: rig.cluster.now.wall, rows: rows))
+        run(seconds: 15)
+        #expect(rig["d2"].node.openPorts.slots.count == 10)
     }
 
     @Test func `nodes count for no threshold, and are forgotten after a lease`() {
@@ -189,6 +229,18 @@ import Testing
         #expect(liveness("h1") == [isPod ? .healthy : .unreachable])
     }
 
+    @Test func `instances that cannot be probed keep no dead one in`() {
+        for host in hosts[1..<9] { rig.results[host] = timeout }
+        for host in hosts[..<9] { rig.register(host) }
+        run(seconds: 5)
+        switchOff(["h0"])
+        run(seconds: 40)
+        #expect(allList(hosts[1..<9]))
+        rig.results["h0"] = nil
+        run(seconds: 6)
+        #expect(allList(hosts[..<9]))
+    }
+
     // MARK: Zones
 
     private func evacuateBesideOtherZone() {
@@ -220,13 +272,17 @@ import Testing
         run(seconds: 90) { #expect(allList(["far"])) }
     }
 
-    @Test func `an instance of a lost zone is healthy while another zone gets its heartbeats`() {
-        rig.register("far", "ttl=5s", zone: "sh002", at: "e1")
+    @Test(arguments: [false, true])
+    func `an instance of a lost zone is healthy while another zone gets its heartbeats`(isTTL: Bool)
+    {
+        rig.register(
+            "far", isTTL ? "ttl=5s" : probe, lease: isTTL ? "permanent" : "", zone: "sh002",
+            at: "e1")
         renewing["far"] = "sh002"
         rig.cluster.kill("e1")
         run(seconds: 60) { #expect(liveness("far", zone: "sh002") == [.healthy]) }
         renewing = [:]
-        run(seconds: 12)
+        run(seconds: 14)
         #expect(liveness("far", zone: "sh002") == [.unknown])
     }
 }

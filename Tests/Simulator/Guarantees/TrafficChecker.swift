@@ -9,6 +9,9 @@ final class TrafficChecker: Checker {
     /// By subject: the last order about it, and whether no crash can have lost that.
     private var last: [TrafficOrder.Subject: (order: TrafficOrder, isSafe: Bool)] = [:]
 
+    /// The hosts that have noted no change since they were last judged at rest.
+    private var judged: Set<Int> = []
+
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .steering(let request):
@@ -20,7 +23,9 @@ final class TrafficChecker: Checker {
             for (subject, given) in last where given.order.reason == report.entry.order.reason {
                 last[subject]?.isSafe = report.isStored != false
             }
-        case .stepped(let host): return misjudged(at: host, world)
+        case .noted(let host, _), .started(let host): judged.remove(host.index)
+        case .stepped(let host) where !judged.contains(host.index):
+            return misjudged(at: host, world)
         case .mustHaveConverged where !world.dropsTrafficOrders:
             return disagreement(world) ?? lostOrder(world) ?? untoldGoNode(world)
         default: break
@@ -35,6 +40,7 @@ final class TrafficChecker: Checker {
     private func misjudged(at host: Host, _ world: World) -> String? {
         guard !last.isEmpty, let own = host.own else { return nil }
         let isSettled = own.read { $0.isTrafficSettled }
+        if isSettled { judged.insert(host.index) }
         let subjects = orders(at: host, world).map(\.subject)
         for app in (0..<world.options.apps).map(Names.app) {
             let all = own.read { $0.held(app) }?.instances ?? []

@@ -48,7 +48,8 @@ final class UnearnedChecker: Checker {
         if provider.profile.service == .hanging { return "\(what) has never passed" }
         // A heartbeat ends the refusal of a port, and a delayed one looks younger than it is.
         let isByLease = !provider.profile.hasChecks && !provider.profile.isPermanent
-        if isByLease, !world.options.hasPlainLinks { return nil }
+        let mayDelay = !world.options.hasPlainLinks || world.options.faults.contains(.pauses)
+        if isByLease, mayDelay { return nil }
         guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
             // A result that was under way when the failure began says nothing of it.
             facts.failingSince[provider.index] ?? .max < seen - 5 * Duration.millisecond

@@ -83,15 +83,15 @@ extension Cluster {
         }
     }
 
-    /// No digest covers verdicts or heartbeats. And a store has no times of heartbeats: without
-    /// them, a peer that has started would keep a recovered instance out until its next one.
+    /// No digest covers verdicts, open ports or heartbeats. A store has no times of heartbeats:
+    /// without them, a peer that has started would keep a recovered instance out until the next.
     private mutating func resendUndigested(to peer: Int, _ records: RecordSource, at now: Instant) {
         if peers[peer].gaps.contains(.health) { return }
         for key in records.verdictKeys { peers[peer].resends.append(key, since: now) }
         guard peers[peer].isWitness, exchange(&peers[peer].lacksHeartbeats, with: false) else {
             return
         }
-        for key in records.overduePortKeys { peers[peer].resends.append(key, since: now) }
+        for key in records.openPortKeys { peers[peer].resends.append(key, since: now) }
         for slot in records.slotsWithinTTL(at: now) { peers[peer].outbox.renew(slot, at: now) }
     }
 

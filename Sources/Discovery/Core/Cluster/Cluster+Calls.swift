@@ -123,7 +123,7 @@ extension Cluster {
         peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
         if case .answered(.changes(let changes)) = reply.outcome {
             peers[peer].missesThisNode = changes.missed.contains(address)
-            peers[peer].missed = changes.missed
+            peers[peer].missedZones = changes.missedZones
             peers[peer].lastChangesReply = step.now
         }
         if reply.version.rawValue < peers[peer].version.rawValue {

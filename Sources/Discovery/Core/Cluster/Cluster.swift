@@ -144,24 +144,29 @@ struct Cluster {
         return nodes
     }
 
-    /// The peers of each other zone of which this node reaches none.
-    private var missedZones: [[Peer]] {
-        Dictionary(grouping: others.map { peers[$0] }.filter { $0.zone != zone }, by: \.zone)
-            .values.filter { $0.allSatisfy(\.isMissed) }
+    /// The other zones of which this node reaches no node, sorted. A zone whose nodes are still to
+    /// answer their first call is among them, so that a starting node vouches for none.
+    var missedZones: [String] {
+        let missed = peers.indices.filter { index in
+            !peers[index].isReachable && peers[index].state != .thisNode
+                && peers[index].zone != zone
+                && !peers.indices.contains {
+                    peers[$0].isReachable && peers[$0].zone == peers[index].zone
+                }
+        }
+        return missed.isEmpty ? [] : Set(missed.map { peers[$0].zone }).sorted()
     }
 
-    var missesWholeZone: Bool { missesPeer && !missedZones.isEmpty }
-
-    /// The zones that no reachable peer reaches either, in no particular order.
+    /// The zones that no reachable peer reaches either, as far as the peers have said.
     func unreachedZones() -> [LostZones.Unreached] {
-        let reporters = peers.filter(\.isWitness)
-        return missedZones.filter { nodes in
-            reporters.allSatisfy { peer in nodes.allSatisfy { peer.missed.contains($0.address) } }
-        }.map { nodes in
-            LostZones.Unreached(
-                zone: Roster.zone(nodes[0].zone.utf8.span),
-                isOldNews: !reporters.isEmpty && nodes.allSatisfy { $0.lastAnswered == nil })
-        }
+        let reporters = peers.filter { $0.isWitness && $0.lastChangesReply != nil }
+        return missedZones.filter { name in reporters.allSatisfy { $0.missedZones.contains(name) } }
+            .map { name in
+                LostZones.Unreached(
+                    zone: Roster.zone(name.utf8.span),
+                    wasNeverReached: !reporters.isEmpty
+                        && peers.allSatisfy { $0.zone != name || $0.lastAnswered == nil })
+            }
     }
 
     // MARK: Time

@@ -63,8 +63,8 @@ struct Peer {
     var capabilities: Capabilities = []
     /// Whether the peer has said that its calls to this node fail.
     var missesThisNode = false
-    /// The addresses of all the nodes that the peer has said so of.
-    var missed: [String] = []
+    /// The zones of which the peer has said that it reaches no node.
+    var missedZones: [String] = []
     /// When the peer last had the occasion to say so.
     var lastChangesReply: Instant?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.

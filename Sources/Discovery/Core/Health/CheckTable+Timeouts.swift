@@ -21,10 +21,15 @@ extension CheckTable {
                 case .passing, .failing: return .passing
                 }
             })
-        let firstOut = listing == .out ? agreement.outSince ?? step.now : nil
+        var firstOut = entry.timeout?.firstOut
+        if listing == .out {
+            firstOut = firstOut ?? agreement.outSince ?? step.now
+        } else if !Timeout.isSettled(outSince: firstOut, at: step.now) {
+            firstOut = nil
+        }
         let timeout = Timeout(
             health: health, check: agreement.check, listing: listing, began: began,
-            firstOut: entry.timeout?.firstOut ?? firstOut, isOfMass: isOfMass,
+            firstOut: firstOut, isOfMass: isOfMass,
             hiddenAt: same?.hiddenAt)
         if same?.health == health { return update(index) { $0.timeout = timeout } }
         set(timeout, of: index, in: &step)
@@ -46,16 +51,14 @@ extension CheckTable {
     mutating func takePortFinding(_ finding: Finding, of index: Int, in step: inout Step) {
         let old = self[index]
         var port = old.port
-        port?.take(
-            finding,
-            refusal: Health(
-                .critical, reason: .portRefuses(old.checks[0].port), observer: origin,
-                since: step.version))
+        let reason = Reason.portRefuses(old.checks[0].port)
+        let refusal = Health(.critical, reason: reason, observer: origin, since: step.version)
+        port?.take(finding, refusal: .init(health: refusal, reported: step.now))
         guard port?.finding != old.port?.finding else { return }
         show(index, in: &step) { $0.port = port }
         guard old.isOwned, self[index].state != old.state else { return }
         let recovery = Health(.passing, reason: .none, observer: origin, since: step.version)
-        step.record(port?.refusal ?? recovery, of: old.key)
+        step.record(port?.refusal?.health ?? recovery, of: old.key)
     }
 
     /// Takes over the time-out that another node has found, or this node before its restart.

@@ -19,6 +19,8 @@ struct CheckTable {
         case reviewMachine(Slot, timedOutSince: WallTime)
     }
 
+    static let checkBytes = 600
+
     let hash: ByteHash
     /// host:port of this node; empty until it listens.
     private(set) var origin: [UInt8] = []
@@ -51,10 +53,10 @@ struct CheckTable {
 
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
-    var byteCount: Int { checkCount * 600 + headerBytes }
+    var byteCount: Int { checkCount * Self.checkBytes + headerBytes }
     /// What counts against the limit for instances. A store of a release without implicit checks
     /// must still fit.
-    var declaredBytes: Int { declaredCount * 600 + headerBytes }
+    var declaredBytes: Int { declaredCount * Self.checkBytes + headerBytes }
     var allIndices: [Int] { entries.indices.filter { entries[$0] != nil } }
     @inline(__always)
     var hasTimeouts: Bool { !timedOut.isEmpty }
@@ -63,11 +65,6 @@ struct CheckTable {
     var hiddenIndices: [Int] { hidden.values.joined().sorted() }
 
     func indices(hiddenAt endpoint: UInt64) -> [Int] { hidden[endpoint] ?? [] }
-
-    /// Whether an instance of the zone is listed only because its app fails open.
-    func keepsAny(in zone: UInt64) -> Bool {
-        timedOut.contains { self[$0].zone == zone && !self[$0].isImplicit && !self[$0].isOut }
-    }
 
     @inline(__always)
     func index(of slot: Slot) -> Int? { isEmpty ? nil : indices[slot] }

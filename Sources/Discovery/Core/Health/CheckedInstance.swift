@@ -70,7 +70,7 @@ struct CheckedInstance {
     }
 
     private var failure: Health? {
-        port?.refusal ?? (acceptedState == .critical ? accepted?.health : nil)
+        port?.refusal?.health ?? (acceptedState == .critical ? accepted?.health : nil)
     }
 
     /// What consumers are shown.
@@ -208,16 +208,16 @@ struct OverduePort {
     /// The last finding that was neither pending nor a time-out. Until the first probe, the
     /// instance is like one that cannot be probed.
     private(set) var finding = Finding.unable
-    private(set) var refusal: Health?
+    private(set) var refusal: CheckedInstance.Report?
 
     init(hasLeaseEnded: Bool) { self.hasLeaseEnded = hasLeaseEnded }
 
-    /// Only a connection that is accepted ends a refusal.
-    mutating func take(_ new: Finding, refusal: @autoclosure () -> Health) {
+    /// Of the findings, only a connection that is accepted ends a refusal.
+    mutating func take(_ new: Finding, refusal: CheckedInstance.Report) {
         if new == .passing || (new == .unable && finding != .failing) {
             (finding, self.refusal) = (new, nil)
         } else if new == .failing, finding != .failing {
-            (finding, self.refusal) = (new, refusal())
+            (finding, self.refusal) = (new, refusal)
         }
     }
 }
@@ -245,7 +245,7 @@ struct Timeout {
     var listing: Listing
     /// By this time the instance had stopped answering.
     var began: Instant
-    /// When the instance first went out, here or at a peer. Failing open does not reset it.
+    /// When the instance went out, here or at a peer. Failing open resets it unless it is settled.
     var firstOut: Instant?
     /// Whether the time-out came during a mass time-out.
     var isOfMass = false

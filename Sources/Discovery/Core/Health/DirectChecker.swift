@@ -262,7 +262,11 @@ struct DirectChecker {
         // A first failure of a port is followed up at once, and a new instance may not listen yet.
         if entry.isImplicit {
             if last.streak > 0 { return 250 * Duration.millisecond }
-            return last.outcome != .passed && isNew(entry, now) ? 3 * Duration.second : usual
+            if last.outcome != .passed, isNew(entry, now) { return 3 * Duration.second }
+            // The end of a partition brings a permanent instance back without any heartbeat.
+            let isMissed = entry.outSince.map { now.instant - $0 < ceiling } == true
+            return entry.role == .permanent && entry.isOwned && isMissed
+                ? 5 * Duration.second : usual
         }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
         guard entry.isHidden, let since = entry.outSince,

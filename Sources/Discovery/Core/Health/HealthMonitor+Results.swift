@@ -213,7 +213,7 @@ extension HealthMonitor {
         }
         guard entry.isHidden, let outSince = entry.outSince,
             now - max(outSince, majority, heartbeats.listeningSince) >= ceiling,
-            !table.keepsAny(in: entry.zone)
+            !timeouts.zonesFailingOpen.contains(entry.zone)
         else { return }
         let seconds = Int((now - outSince) / Duration.second)
         let length = DurationText.text(milliseconds: seconds * 1_000)
@@ -241,12 +241,17 @@ extension HealthMonitor {
         let entry = table[index]
         if entry.timeout?.health.state != old.timeout?.health.state {
             indirect.announceNews(of: index, roster, at: now)
+            // The next run was planned at the usual interval.
+            if entry.role == .permanent {
+                direct.requireRuns(of: index, entry, since: now, at: now)
+            }
         }
-        guard entry.isOwned else { return }
-        if entry.port != nil, old.timeout == nil { table.request(.replicatePort(entry.slot)) }
+        if entry.port != nil, entry.isWatched, old.timeout == nil {
+            table.request(.replicatePort(entry.slot))
+        }
         // Release 1.1 asks no other node, and takes an instance out only on a report. It ignores
         // the checks of machines, whose removal a report would prevent.
-        guard entry.isOut, !entry.isImplicit, entry.latestState != .critical,
+        guard entry.isOwned, entry.isOut, !entry.isImplicit, entry.latestState != .critical,
             !entry.key.isOfMachine, roster.members.contains(where: { !$0.isWitness }),
             let health = entry.timeout?.health
         else { return }

@@ -13,11 +13,13 @@ struct HealthMonitor {
     private static let rosterDelay = 100 * Duration.millisecond
     /// An older report was delayed by a partition, and may be outdated.
     private static let timelyAgeMax = 2 * Duration.second
-    /// Further overdue instances count as ones that cannot be probed. So many take 30 MB.
-    private static let overduePortsMax = 20_000
+    private static let suspicionBytes = 800
 
     /// How long a time-out has to last before it removes an instance.
     let ceiling: Int64
+    /// Further overdue instances count as ones that cannot be probed. So many take a quarter of the
+    /// memory that instances may.
+    private let overduePortsMax: Int
     var table: CheckTable
     var direct: DirectChecker
     var indirect: IndirectChecker
@@ -27,6 +29,8 @@ struct HealthMonitor {
 
     init(id: NodeID, settings: NodeSettings, hashSeed: UInt64, now: Instant) {
         ceiling = settings.protectionCeiling
+        overduePortsMax =
+            settings.instanceBytesMax / 4 / (CheckTable.checkBytes + Self.suspicionBytes)
         table = CheckTable(hashSeed: hashSeed)
         direct = DirectChecker(settings: settings, now: now)
         indirect = IndirectChecker(now: now)
@@ -56,7 +60,7 @@ struct HealthMonitor {
     var hasInquiries: Bool { indirect.hasInquiries }
     @inline(__always)
     var entries: CheckTable { table }
-    var byteCount: Int { table.byteCount + indirect.suspicionCount * 800 }
+    var byteCount: Int { table.byteCount + indirect.suspicionCount * Self.suspicionBytes }
     var declaredBytes: Int { table.declaredBytes }
     var slots: [Slot] { table.entries.compactMap { $0?.slot } }
     var hiddenKeys: [InstanceKey] { table.hiddenIndices.map { table[$0].key } }
@@ -69,9 +73,16 @@ struct HealthMonitor {
     /// Whether the instance has checks for as long as it is registered.
     func isChecked(_ slot: Slot) -> Bool { table.entry(of: slot).map { $0.port == nil } == true }
 
+    @inline(__always)
+    func port(of slot: Slot) -> OverduePort? {
+        table.overduePortCount == 0 ? nil : table.entry(of: slot)?.port
+    }
+
     func isFailingOpen(_ app: AppKey) -> Bool { timeouts.failingOpen.contains(app) }
 
-    func source(of slot: Slot) -> Source { table.entry(of: slot)?.source ?? .unknown }
+    func source(of slot: Slot) -> Source {
+        table.entry(of: slot).flatMap { $0.port == nil ? $0.source : nil } ?? .unknown
+    }
 
     /// host:port of the node that makes the declared checks of the instance; nil if none does.
     func owner(of slot: Slot) -> String? {
@@ -175,7 +186,7 @@ struct HealthMonitor {
             }
             return indirect.hasten(index, at: step.now)
         }
-        guard table.overduePortCount < Self.overduePortsMax,
+        guard table.overduePortCount < overduePortsMax,
             let check = Check.ofOverdue(port, among: instance.content.addresses, lease: lease)
         else { return }
         var entry = CheckedInstance(slot: slot, key: instance.key, checks: [check], at: step.now)
@@ -216,7 +227,7 @@ struct HealthMonitor {
             let index = table.predecessor(
                 of: slot, from: source, registry, isolatesApps: isolatesApps),
             case let zone = table[index].zone, indirect[index]?.findings.contains(.silent) == true,
-            !table.keepsAny(in: zone), roster.majoritySince(in: zone) != nil,
+            !timeouts.zonesFailingOpen.contains(zone), roster.majoritySince(in: zone) != nil,
             step.now - roster.lastChange(in: zone) >= IndirectChecker.reconnectionTime
         else { return }
         removeForGood(table[index].slot, because: "a newer instance has its address", in: &step)
@@ -292,11 +303,11 @@ struct HealthMonitor {
             table.request(.persist(slot))
         }
         // No consumer has had these checks from this node, so the sender's word does no harm.
-        let isUnlisted =
+        let isUnserved =
             table.origin.isEmpty || isNew || (isChecked(slot) && table[index].created == step.now)
-        let comparison = mergeReport(of: state, into: index, isTrusted: isUnlisted, in: &step)
+        let comparison = mergeReport(of: state, into: index, isTrusted: isUnserved, in: &step)
         if let report = state.silenceReport {
-            if isUnlisted { table.adopt(report, for: index, in: &step) }
+            if isUnserved { table.adopt(report, for: index, in: &step) }
             indirect.suspect(index, at: step.now)
         }
         return comparison

@@ -4,9 +4,9 @@ struct LostZones {
     /// A zone that no node reaches now.
     struct Unreached {
         let zone: UInt64
-        /// Whether peers have missed the zone ever since this node's start. They have waited
-        /// already, so this node does not.
-        let isOldNews: Bool
+        /// Whether neither this node nor its peers have reached the zone since this node's start.
+        /// The peers have probably waited for it already, so this node does not.
+        let wasNeverReached: Bool
     }
 
     private static let patience = 30 * Duration.second
@@ -35,7 +35,7 @@ struct LostZones {
         let old = unreachedSince
         unreachedSince = Dictionary(
             uniqueKeysWithValues: zones.map {
-                ($0.zone, old[$0.zone] ?? ($0.isOldNews ? now - Self.patience : now))
+                ($0.zone, min(old[$0.zone] ?? now, $0.wasNeverReached ? now - Self.patience : now))
             })
         let new = Set(unreachedSince.filter { now - $1 >= Self.patience }.keys)
         let isDue = !new.isEmpty && now >= lastReview + Self.reviewInterval

@@ -40,6 +40,8 @@ struct TimeoutReview {
     /// Sorted where their order would matter.
     private var proposed: Set<Int> = []
     private(set) var failingOpen: Set<AppKey> = []
+    /// The zones in which an instance is listed although its declared checks time out.
+    private(set) var zonesFailingOpen: Set<UInt64> = []
     private var reviewed = Instant.min
     /// Whether the end of a mass time-out, or of failing open, is still to come.
     private var isActive = false
@@ -100,13 +102,15 @@ struct TimeoutReview {
 
     /// Called when the decisions have been carried out.
     mutating func noteFailingOpen(_ table: CheckTable, in step: inout Step) {
-        let kept = table.timedOutIndices.map { table[$0] }.filter(\.isFailingOpen)
-        let old = exchange(&failingOpen, with: Set(kept.map(\.key.app)))
+        let listed = table.timedOutIndices.lazy.map { table[$0] }.filter { !$0.isOut }
+        zonesFailingOpen = Set(listed.filter { !$0.isImplicit }.map { $0.zone })
+        let kept = listed.filter { $0.state != .critical && !$0.key.isOfMachine }
+        let old = exchange(&failingOpen, with: Set(kept.map { $0.key.app }))
         for app in old.symmetricDifference(failingOpen).sorted(by: { $0.packed.precedes($1.packed) }
         ) {
             step.log(.failingOpen(app, isOn: !old.contains(app)))
         }
-        isActive = mass.isOn || !failingOpen.isEmpty
+        isActive = mass.isOn || !failingOpen.isEmpty || !zonesFailingOpen.isEmpty
     }
 
     // MARK: Mass time-outs
@@ -232,12 +236,13 @@ struct TimeoutReview {
             if let isMember = isMember[slot] {
                 if !isMember { continue }
             } else if instance.liveness == .healthy {
-                let index = table.index(of: slot)
-                heard =
-                    index.map { table[$0].lastHeard(heartbeats) }
-                    ?? (heartbeats[slot].isTracked ? heartbeats[slot].time : .min)
-                if let index, table[index].hasProbe {
-                    probed.append((index, table[index].lastAnswer))
+                // An instance that cannot time out is not about to.
+                heard = heartbeats[slot].isTracked ? heartbeats[slot].time : .max
+                if let index = table.index(of: slot), case let entry = table[index],
+                    entry.canTimeOut || entry.port != nil
+                {
+                    heard = entry.lastHeard(heartbeats)
+                    if entry.hasProbe { probed.append((index, entry.lastAnswer)) }
                 }
             } else if instance.liveness != .unknown {
                 continue
@@ -282,5 +287,4 @@ extension CheckedInstance {
     fileprivate var isCounted: Bool { !isImplicit && acceptedState != .critical }
     /// Whether the instance is listed, and no time-out has made a difference to it yet.
     fileprivate var isUndecided: Bool { isCounted && timeout == nil }
-    fileprivate var isFailingOpen: Bool { !isOut && state != .critical && !key.isOfMachine }
 }

@@ -23,9 +23,9 @@ extension Leases {
         precondition(all == overall.all, "renewals miscounted")
         precondition(
             neverRenewed == overall.neverRenewed, "instances that never renewed miscounted")
-        precondition(leases.count { $0.exemption != nil } == exemptCount, "exemptions miscounted")
-        precondition(
-            zones.reduce(0) { $0 + $1.count } == all.expected + exemptCount, "members miscounted")
+        let held = leases.filter { $0.state != .none }
+        precondition(held.count { $0.state != .fresh } == lateCount, "late leases miscounted")
+        precondition(zones.reduce(0) { $0 + $1.count } == held.count, "members miscounted")
         precondition(lapsed == lapsedCount, "lapsed leases miscounted")
         precondition(
             zones.reduce(0) { $0 + $1.guardState.all.expected } == all.expected,

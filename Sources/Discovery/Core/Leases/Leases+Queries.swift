@@ -4,11 +4,6 @@ extension Leases {
 
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
-    /// Whether the lease is over, and the instance is only waiting for its eviction.
-    func isLapsed(_ slot: Slot) -> Bool {
-        self[slot].state.rawValue >= State.lapsed.rawValue && !isPermanent(slot)
-    }
-
     /// Whether the instance has not renewed since the entry was made.
     static func isValid(_ lapse: Lapse, _ leases: [Lease], _ heartbeats: Heartbeats) -> Bool {
         leases[Int(lapse.slot)].state.rawValue >= State.lapsed.rawValue
@@ -23,7 +18,7 @@ extension Leases {
     /// All overdue instances, also those that self-preservation keeps. Walks all leases, unless no
     /// instance is overdue.
     var late: [Slot] {
-        if overall.all.overdue == 0, exemptCount == 0 { return [] }
+        if lateCount == 0 { return [] }
         return leases.indices.map { Slot(UInt32($0)) }.filter(isOverdue)
     }
 

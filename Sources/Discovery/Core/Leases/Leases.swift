@@ -22,7 +22,8 @@ struct Leases {
     private(set) var expired = Queue<Lapse>()
     /// Exempt instances whose lease is over.
     private(set) var unprotected = Queue<Lapse>()
-    private(set) var exemptCount = 0
+    /// Leases that are not `fresh`, exempt ones too.
+    private(set) var lateCount = 0
     private var budget: EvictionBudget
     /// Leases that are over, `expired` ones among them.
     private(set) var lapsedCount = 0
@@ -63,14 +64,16 @@ struct Leases {
     /// Called after a pause. A long one gives every instance a whole lease to renew.
     mutating func resume(afterPauseOf length: Int64, isLong: Bool, at now: Instant) {
         heartbeats.listeningSince = now
-        noteGap(of: length, at: now)
+        noteGap(of: length, grace: length, at: now)
         if isLong { evictsFrom = now.addingSaturated(settings.lease) }
     }
 
-    /// Called when this node has been paused or down for so long.
-    mutating func noteGap(of length: Int64, at now: Instant) {
-        let began = min(gap?.began ?? now, now.subtractingSaturated(length))
-        gap = Gap(began: began, graceEnd: now + renewalGrace)
+    /// Called when this node has been paused or down for so long. Clients have `grace` to be heard,
+    /// or the time between two renewals if that is less.
+    mutating func noteGap(of length: Int64, grace: Int64 = .max, at now: Instant) {
+        gap = Gap(
+            began: min(gap?.began ?? now, now.subtractingSaturated(length)),
+            graceEnd: max(gap?.graceEnd ?? now, now + min(grace, renewalGrace)))
     }
 
     /// Called when a peer has sent everything. Its heartbeats follow within moments.
@@ -180,6 +183,7 @@ struct Leases {
         if leases[index].state == .fresh { return }
         if leases[index].state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         leases[index].state = .fresh
+        lateCount -= 1
         count(slot) { $0.overdue -= 1 }
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
     }
@@ -203,7 +207,6 @@ struct Leases {
         count(slot, by: -1)
         leases[Int(slot)].exemption = exemption
         count(slot, by: 1)
-        exemptCount += (exemption == nil ? 0 : 1) - (old.exemption == nil ? 0 : 1)
         if old.state != .fresh { markTroubled(Int(old.zone)) }
         if exemption != nil, old.state.rawValue >= State.lapsed.rawValue {
             unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
@@ -242,7 +245,7 @@ struct Leases {
         wheel.cancel(slot.index)
         if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         count(slot, by: -1)
-        if lease.exemption != nil { exemptCount -= 1 }
+        if lease.state != .fresh { lateCount -= 1 }
         leases[index] = Lease()
         heartbeats.forget(slot)
         if !lengths.isEmpty { lengths[slot] = nil }
@@ -343,6 +346,7 @@ struct Leases {
         let zone = Int(leases[index].zone)
         if leases[index].state == .fresh {
             leases[index].state = .overdue
+            lateCount += 1
             count(slot) { $0.overdue += 1 }
             newlyOverdue.append(slot)
             markTroubled(zone)

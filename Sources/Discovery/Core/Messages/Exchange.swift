@@ -87,6 +87,8 @@ package struct ChangesReply: Equatable, Sendable {
     package var refused: [InstanceKey] = []
     /// The addresses of the nodes that the responder calls in vain, if it has checks.
     package var missed: [String] = []
+    /// The zones of which the responder reaches no node.
+    package var missedZones: [String] = []
 
     package init() {}
 }

@@ -107,7 +107,7 @@ extension Node {
         }
         if new.liveness != old.liveness {
             step.log(.livenessChanged(new.key, new.liveness))
-            if registry.apps[Int(app)].hasSchedule { steer(app, in: &step) }
+            if registry.follow(app) { publish(app, version: step.version, in: &step) }
             if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
         }
         if old.key.isOfMachine {

@@ -67,7 +67,11 @@ extension Node {
     @inline(__always)
     mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
         if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
-        if leases[slot].lateness != .timely || !lostZones.isEmpty { regrade(slot, in: &step) }
+        if leases[slot].lateness != .timely || checks.port(of: slot) != nil
+            || (!lostZones.isEmpty && registry[slot].liveness == .unknown)
+        {
+            regrade(slot, in: &step)
+        }
         guard !crashes.verdicts.isEmpty, let verdict = crashes.verdicts[slot],
             leases.heartbeats[slot].time >= verdict.time
         else { return }

@@ -31,6 +31,7 @@ extension Node {
                 || !entry.wasHeard(within: now - since, heartbeats, now)
         }
         return !heartbeats[slot].isTracked || heartbeats[slot].time <= since
+            || leases[slot].lateness != .timely
     }
 
     /// Called when an observation has changed that is no condition of the instance.
@@ -63,8 +64,8 @@ extension Node {
 
     mutating func reviewLostZones(in step: inout Step) {
         let zones = cluster.unreachedZones()
-        // The responses say whom the peers miss.
-        if cluster.missesWholeZone {
+        // The responses say which zones the peers miss.
+        if !cluster.missedZones.isEmpty {
             cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
         }
         if lostZones.update(zones, missesPeer: cluster.missesPeer, at: step.now) {
@@ -74,10 +75,13 @@ extension Node {
 
     // MARK: The ports of instances with a lease
 
-    /// The nodes probe a port that once accepted for as long as heartbeats are overdue.
+    /// The nodes probe a port that once accepted for as long as heartbeats are overdue. A heartbeat
+    /// from before a refusal, which a peer may pass on late, does not end that refusal.
     private mutating func reviewPort(of slot: Slot, in step: inout Step) {
         let lateness = leases[slot].lateness
-        if lateness != .timely, crashes.verdicts[slot] == nil,
+        let isRefusing =
+            checks.port(of: slot)?.refusal?.reported ?? .min > leases.heartbeats[slot].time
+        if lateness != .timely || isRefusing, crashes.verdicts[slot] == nil,
             registry[slot].declared.checksToRun.isEmpty, let port = openPorts[slot]
         {
             checks.watchPort(

@@ -115,9 +115,8 @@ extension Node {
 
     mutating func take(_ changes: Changes, in step: inout Step) -> ChangesReply {
         var (reply, size) = (ChangesReply(), 0)
-        reply.refused = changes.unreadable
-        // Peers need this to choose who checks, and to tell whether a zone is lost.
-        if !checks.isEmpty || cluster.missesWholeZone { reply.missed = cluster.missedAddresses }
+        (reply.refused, reply.missedZones) = (changes.unreadable, cluster.missedZones)
+        if !checks.isEmpty { reply.missed = cluster.missedAddresses }
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {

@@ -86,7 +86,7 @@ extension Node {
     package func drains(at now: Moment) -> [DrainEntry] { registry.drainEntries(at: now) }
 
     package var healthReport: HealthReport {
-        var liveness = registry.unhealthyCounts
+        var liveness = registry.traffic.unhealthyCounts
         liveness.add(instanceCount - liveness.values.reduce(0, +), to: .healthy)
         return checks.report(
             crashed: crashes.verdicts.unorderedSlots, permanent: leases.permanents.count,

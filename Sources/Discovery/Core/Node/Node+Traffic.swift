@@ -5,7 +5,7 @@ extension Node {
         if let app = registry.findApp(key.packed.span) { steer(app, in: &step) }
     }
 
-    mutating func steer(_ app: AppIndex, in step: inout Step) {
+    private mutating func steer(_ app: AppIndex, in step: inout Step) {
         if registry.steer(app) { publish(app, version: step.version, in: &step) }
     }
 

@@ -57,9 +57,11 @@ struct RecordSource {
         checks.entries.compactMap { $0?.latestState ?? .passing == .passing ? nil : $0?.key }
     }
 
-    /// The keys of the overdue instances whose ports are probed.
-    var overduePortKeys: [InstanceKey] {
-        checks.entries.compactMap { $0?.port == nil ? nil : $0?.key }
+    /// The instances with an open port that this node is to tell a new peer of: those whose
+    /// heartbeats come here, or nowhere.
+    var openPortKeys: [InstanceKey] {
+        openPorts.slots.filter { leases.heartbeats[$0].isHere || leases.isOverdue($0) }
+            .map { registry[$0].key }
     }
 
     var verdictKeys: [InstanceKey] { verdicts.slots.map { registry[$0].key.health } }

@@ -41,7 +41,6 @@ struct App {
         self.timestamp = timestamp
     }
 
-    var hasSchedule: Bool { schedule != nil || steered != nil }
     var historyCount: Int { history?.count ?? 0 }
 
     func hasHistory(since change: UInt64) -> Bool { change >= history?.oldest ?? .max }

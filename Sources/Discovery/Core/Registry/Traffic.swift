@@ -22,6 +22,8 @@ struct Traffic {
     /// By evacuation: how many instances it keeps out, and how many apps it spares.
     private(set) var evacuatedCounts: [InstanceKey: Int] = [:]
     private(set) var sparedCounts: [InstanceKey: Int] = [:]
+    /// The instances that count for no traffic decision.
+    private(set) var unhealthyCounts: [Liveness: Int] = [:]
 
     /// Whether an evacuation is in force, or still keeps instances out after its end.
     @inline(__always)
@@ -79,6 +81,7 @@ struct Traffic {
     @inline(__always)
     mutating func count(_ instance: Instance, by difference: Int) {
         if let key = instance.evacuation { evacuatedCounts.add(difference, to: key) }
+        if instance.liveness != .healthy { unhealthyCounts.add(difference, to: instance.liveness) }
     }
 }
 

@@ -62,6 +62,7 @@ enum Schema {
         case newer = 3
         case refused = 4
         case missed = 5
+        case missedZones = 6
     }
 
     enum Heard: UInt8, ProtobufField {

@@ -146,6 +146,9 @@ struct Version2Reader {
             case .newer: try readRecord(value.reader(), bytes, into: &reply.newer)
             case .refused:
                 if let entry = try entry(value.reader(), bytes) { reply.refused.append(entry.key) }
+            case .missedZones:
+                let zone = String(decoding: bytes.copy(try value.range()), as: UTF8.self)
+                reply.missedZones.append(zone)
             case .missed:
                 reply.missed.append(String(decoding: bytes.copy(try value.range()), as: UTF8.self))
             }

@@ -101,6 +101,7 @@ enum Version2Writer {
         append(Field.newer, reply.newer, to: &out)
         append(Field.refused, reply.refused, to: &out)
         for address in reply.missed { out.append(Field.missed, bytes: address.utf8) }
+        for zone in reply.missedZones { out.append(Field.missedZones, bytes: zone.utf8) }
     }
 
     private static func append(
