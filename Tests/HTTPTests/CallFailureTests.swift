@@ -43,6 +43,25 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         first.close()
     }
 
+    @Test func `a call that times out resets its connection`() throws {
+        let (listener, port) = try LoopbackSocket.listen(backlog: 1)
+        defer { close(listener) }
+        let server = try TestServer()
+        server.call(
+            TestCall(
+                id: 1, host: "127.0.0.1", port: port, method: .get, target: "/",
+                timeoutMilliseconds: 500, replyBytesMax: 10))
+        let accepted = LoopbackSocket.accept(listener)
+        defer { close(accepted) }
+        #expect(server.events.next() == .failed(1, .timedOut))
+        var (buffer, count) = ([UInt8](repeating: 0, count: 4_096), 1)
+        while count > 0 {
+            count = TestSocket.restarting { unsafe recv(accepted, &buffer, 4_096, 0) }
+        }
+        let code = errno
+        #expect(count == -1 && code == ECONNRESET)
+    }
+
     @Test func `a name that does not resolve`() throws {
         let server = try TestServer()
         // Longer than a label may be, so that no name server is asked.

@@ -69,6 +69,9 @@ internal import Glibc
 
     override func timedOut() {
         guard state == .dialing, let call, call.deadline > loop.monotonicNanoseconds else {
+            // A reset drops the unsent request. Otherwise the kernel would deliver it after a
+            // partition, and a peer would take its old heartbeats for new ones.
+            if state == .busy { setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0) }
             return fail(.timedOut)
         }
         dialNext(for: call, after: "no answer within \(loop.limits.dialMilliseconds) ms")

@@ -252,7 +252,7 @@ func openSocket(family: Int32) -> Int32 {
     socket(family, Int32(SOCK_STREAM.rawValue) | O_NONBLOCK | O_CLOEXEC, 0)
 }
 
-func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
-    let status = unsafe setsockopt(descriptor, level, name, [value], 4)
+func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ values: Int32...) {
+    let status = unsafe setsockopt(descriptor, level, name, values, socklen_t(4 * values.count))
     assert(status == 0, "setsockopt \(name) failed: errno \(errno)")
 }
