@@ -129,7 +129,7 @@ extension SideBySideTests {
             let (node, folder) = (try NodeProcess(), try TemporaryFolder())
             let words = [
                 "kubernetes", "import", "--cluster", "c", "--server", node.clientAddress,
-                "--api-ca", folder.path(of: "missing"),
+                "--env", "dev", "--api-ca", folder.path(of: "missing"),
             ]
             let all = [
                 "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "\(node.port)",

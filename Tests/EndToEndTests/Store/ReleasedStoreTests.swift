@@ -5,7 +5,8 @@ import Testing
 @testable import DiscoveryStore
 
 extension SideBySideTests {
-    /// Each release wrote its store-VERSION.db, and gave the responses in store-VERSION.json.
+    /// The releases wrote store-1.1.0.db and store-1.2.0.db, and gave the responses in
+    /// store-1.1.0.json and store-1.2.0.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
