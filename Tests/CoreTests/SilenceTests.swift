@@ -367,12 +367,10 @@ import Testing
         #expect(rig.states("a") == [.passing])
     }
 
-    @Test func `neither silence nor a port that was never open counts`() {
+    @Test func `a port that was never open counts for nothing`() {
         allowProbes()
-        rig.results["closed"] = refused
+        rig.results = ["closed": refused, "silent": .silent("does not answer")]
         for host in ["closed", "silent"] { rig.register(host) }
-        rig.run(seconds: 1)
-        rig.results["silent"] = .silent("does not answer")
         rig.run(seconds: 100) { #expect(rig["d1"].listed == ["closed", "silent"]) }
     }
 

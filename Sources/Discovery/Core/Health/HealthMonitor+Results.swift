@@ -272,7 +272,7 @@ extension DirectChecker {
         -> Bool
     {
         entry.isOut
-            || testimony(on: index, entry, since: .min, view.heartbeats, at: view.now).findings
+            || testimony(on: index, entry, since: .min, view.heartbeats, at: view.time).findings
                 .contains(where: entry.raisesSuspicion)
     }
 }

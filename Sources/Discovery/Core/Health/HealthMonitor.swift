@@ -103,7 +103,7 @@ struct HealthMonitor {
     }
 
     func view(_ heartbeats: Heartbeats, at now: Instant) -> IndirectChecker.View {
-        .init(roster: roster, heartbeats: heartbeats, now: now)
+        .init(roster: roster, heartbeats: heartbeats, time: now)
     }
 
     // MARK: Instances

@@ -11,7 +11,7 @@ struct IndirectChecker {
     struct View {
         let roster: Roster
         let heartbeats: Heartbeats
-        let now: Instant
+        let time: Instant
     }
 
     /// What the nodes have said of an instance so far.
@@ -153,7 +153,7 @@ struct IndirectChecker {
         -> Round?
     {
         guard var suspicion = suspicions[index] else { return nil }
-        let (since, now) = (runsSince(index, entry, view), view.now)
+        let (since, now) = (runsSince(index, entry, view), view.time)
         let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
         suspicion.forgetAll(but: peers)
         let statements =
@@ -186,10 +186,10 @@ struct IndirectChecker {
         }
         let first = timedOut.first { $0.node == owner?.address } ?? timedOut[0]
         let since = lastDisturbance(index, entry, view)
-        let askedFrom = max(graceEnd(index, entry, check, view), view.now - Self.testimonyAgeMax)
+        let askedFrom = max(graceEnd(index, entry, check, view), view.time - Self.testimonyAgeMax)
         return Suspicion.Agreement(
             check: check, reason: first.testimony.reason, node: first.node,
-            since: suspicions[index]?.agreement?.since ?? view.now,
+            since: suspicions[index]?.agreement?.since ?? view.time,
             outSince: timedOut.compactMap(\.outSince).min(),
             lastOutSince: timedOut.compactMap(\.outSince).max(),
             isOfMass: timedOut.contains(where: \.testimony.isOfMassTimeout),
@@ -205,7 +205,7 @@ struct IndirectChecker {
             || entry.port?.finding ?? .passing != .passing || round.findings.contains(.pending)
             || round.statements.contains(where: \.isUnanswered)
         // A node of another zone can answer only from a suspicion of its own.
-        let isRelay = isAsked(index, at: view.now) && !view.roster.panel(of: entry).hasThisNode
+        let isRelay = isAsked(index, at: view.time) && !view.roster.panel(of: entry).hasThisNode
         if !isOpen, !isRelay { suspicions[index] = nil }
     }
 
@@ -214,7 +214,7 @@ struct IndirectChecker {
     mutating func proceed(_ index: Int, _ entry: CheckedInstance, alarms: Bool, _ view: View)
         -> Bool
     {
-        let now = view.now
+        let now = view.time
         guard let suspicion = suspicions[index] else {
             guard let end = askedUntil[index], now < end else {
                 askedUntil[index] = nil
@@ -274,13 +274,13 @@ struct IndirectChecker {
                 isSuspected && view.roster.panel(of: entry).members.contains { $0.address == peer }
             let since = isAsked ? runsSince(index, entry, view) : nil
             var inquiry = Inquiry(key: entry.key, signature: entry.signature)
-            inquiry.ageMax = since.map { max(0, view.now - $0) }
+            inquiry.ageMax = since.map { max(0, view.time - $0) }
             (inquiry.isSuspected, inquiry.hasNews) = (isSuspected && alarms(index), hasNews)
             message.append(inquiry)
             items.append(.init(index: index, created: entry.created, since: since))
             size += inquiry.key.packed.count + 32
         }
-        if !items.isEmpty { queues[queue].flight = .init(sent: view.now, items: items) }
+        if !items.isEmpty { queues[queue].flight = .init(sent: view.time, items: items) }
         queues.removeAll(where: \.isIdle)
         return items.isEmpty ? nil : message
     }

@@ -64,10 +64,10 @@ extension Node {
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         legacy.annotate(&draft, registry.drains)
         let new = Instance(draft)
-        var isStored = true
-        if case .liveness = change { isStored = false }
+        var (isStored, isShown) = (true, true)
+        if case .liveness = change { (isStored, isShown) = (false, false) }
         if case .evacuation = change { isStored = new.version != old.version }
-        registry.replace(slot, with: new, renewed: renewed, isStored: isStored)
+        registry.replace(slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown)
         step.journal.retiredBytes += old.byteCount
         watches.dropCatalog(of: app)
 
