@@ -51,9 +51,9 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             TestCall(
                 id: 1, host: "127.0.0.1", port: port, method: .get, target: "/",
                 timeoutMilliseconds: 500, replyBytesMax: 10))
+        #expect(server.events.next() == .failed(1, .timedOut))
         let accepted = LoopbackSocket.accept(listener)
         defer { close(accepted) }
-        #expect(server.events.next() == .failed(1, .timedOut))
         var (buffer, count) = ([UInt8](repeating: 0, count: 4_096), 1)
         while count > 0 {
             count = TestSocket.restarting { unsafe recv(accepted, &buffer, 4_096, 0) }

@@ -264,7 +264,8 @@ import Testing
         let rig = try makeRig(300)
         let reader = rig.eureka(.delta, refills: refills)
         rig.pass(RecentChanges.window + Duration.second)
-        #expect(try rig.read(reader).body.count < 1_000)
+        // The leases end in the step of the first read, which is no change for the delta.
+        for _ in 0..<2 { #expect(try rig.read(reader).body.count < 1_000) }
         try rig.register(sample(1, value: 1))
         #expect(rig.instances.count == 300)
         let response = try Responder.encode(
