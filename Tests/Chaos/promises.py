@@ -97,7 +97,8 @@ def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans,
             when = usable(machines - lost, NODES).lasted(OUT_IF_UNREACHABLE) & intersection(
                 found_dead(cluster, target.kind, each, cluster.dead(each)) for each in lost)
             yield when, machines - lost, "does not send its callers to just the living machines"
-    if lost and "b" not in (target.callers, zone_of(node)) and node not in history.released:
+    # A node of 1.2 does not tell its peers which zones it cannot reach.
+    if lost and "b" not in (target.callers, zone_of(node)) and not within("a", history.released):
         left = {each for each in machines if zone_of(each) != "b"}
         dark = intersection(cluster.dead(each) for each in machines - left) & intersection(
             surely_during(history.faults_of(each, Effect.KILL)) for each in within("b", NODES))
