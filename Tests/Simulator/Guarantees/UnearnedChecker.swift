@@ -16,6 +16,8 @@ final class UnearnedChecker: Checker {
     private var times: [Evidence: Int64] = [:]
     /// By host and instance: the time of the evidence that the node has shown last.
     private var shown: [Int: [InstanceKey: Int64]] = [:]
+    /// By host and instance: the registration that the node held then.
+    private var registrations: [Int: [InstanceKey: WallTime]] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
@@ -31,6 +33,7 @@ final class UnearnedChecker: Checker {
             // What a starting node is the first to show comes from its store, and may be old.
             if times[evidence] == nil, host.isListening { times[evidence] = world.now }
             shown[host.index]?[key] = times[evidence]
+            registrations[host.index, default: [:]][key] = world.instance(key, on: host)?.registered
         case .stepped(let host):
             for change in facts.changes {
                 if let what = judge(change, at: host, world) { return what }
@@ -49,7 +52,11 @@ final class UnearnedChecker: Checker {
         // A heartbeat ends the refusal of a port, and a delayed one looks younger than it is.
         let isByLease = !provider.profile.hasChecks && !provider.profile.isPermanent
         let mayDelay = !world.options.hasPlainLinks || world.options.faults.contains(.pauses)
-        if isByLease, mayDelay { return nil }
+        // So does a registration that the node had missed, because it may be of another process.
+        let registered = world.instance(provider.key, on: host)?.registered
+        if isByLease, mayDelay || registered != registrations[host.index]?[provider.key] {
+            return nil
+        }
         guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
             // A result that was under way when the failure began says nothing of it.
             facts.failingSince[provider.index] ?? .max < seen - 5 * Duration.millisecond
