@@ -3,7 +3,7 @@ import DiscoveryCore
 /// "Dead instances attract no traffic": an instance whose machine has no power leaves the lists
 /// unless its app fails open, keeps no healthy instance out of traffic, and earns no share.
 ///
-/// Who is dead and who is healthy follows from the world alone. Of a node, the checker reads only
+/// The world alone says which instances are dead or healthy. From a node the checker reads only
 /// what consumers get: statuses and the schedule.
 final class DeadTrafficChecker: Checker {
     let name = "dead-traffic"

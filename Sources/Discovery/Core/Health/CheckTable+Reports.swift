@@ -121,7 +121,7 @@ extension CheckTable {
     ) {
         let entry = self[index]
         let claim: Finding = entry.latestState == .critical ? .failing : .passing
-        // Of an instance with only TTLs, release 1.1 reports an expiry, which a heartbeat refutes.
+        // Release 1.1 reports an expired TTL as a failure, which a heartbeat refutes.
         let byTTL: Finding = entry.hasExpiredTTL(heartbeats, at: step.now) ? .failing : .passing
         switch entry.hasProbe ? round.newFinding(of: entry.checks) : byTTL {
         case claim: acceptLatest(of: index, in: &step)

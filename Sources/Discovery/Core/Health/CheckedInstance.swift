@@ -64,7 +64,7 @@ struct CheckedInstance {
         if failure != nil { return .fails }
         if timeout != nil { return .timesOut }
         if let port { return port.finding == .unable ? .impossible : .answers }
-        // Of the warnings, only 429 surely is an answer.
+        // A warning is surely an answer only if it is for status 429.
         let isSkipped = acceptedState == .warning && accepted?.health.reason.isOverload != true
         return hasProbe && !isSkipped ? .answers : .impossible
     }
@@ -212,7 +212,7 @@ struct OverduePort {
 
     init(hasLeaseEnded: Bool) { self.hasLeaseEnded = hasLeaseEnded }
 
-    /// Of the findings, only a connection that is accepted ends a refusal.
+    /// A refusal lasts through time-outs, until a connection is accepted.
     mutating func take(_ new: Finding, refusal: CheckedInstance.Report) {
         if new == .passing || (new == .unable && finding != .failing) {
             (finding, self.refusal) = (new, nil)

@@ -57,7 +57,7 @@ struct IndirectChecker {
     private var askedUntil: [Int: Instant] = [:]
     /// When this node last wanted a sign of life.
     private var answerWanted: [Int: Instant] = [:]
-    /// Of the peers for which inquiries wait or are under way.
+    /// One queue for each peer for which inquiries wait or are under way.
     private var queues: [InquiryQueue] = []
     /// The next round of each suspicion, or the end of each duty.
     private var wheel: TimerWheel
