@@ -65,6 +65,11 @@ import Testing
         }
     }
 
+    @Test func `a node's earlier pass does not undo the refusal of a port`() {
+        let result = Runner.run(Options(seed: 11_594))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `machines without power attract no traffic`() {
         for seed in 1...40 as ClosedRange<UInt64> {
             var options = Options(seed: seed)

@@ -161,9 +161,11 @@ struct IndirectChecker {
             + peers.compactMap(suspicion.statement)
         let isComplete = statements.count > peers.count
         let findings = entry.checks.enumerated().map { position, check in
-            statements.reduce(isComplete ? Finding.unable : .pending) {
+            let finding = statements.reduce(isComplete ? Finding.unable : .pending) {
                 max($0, $1.finding(of: check, at: position, since: since))
             }
+            // A node that has yet to answer may have an earlier pass, which would undo a refusal.
+            return finding == .failing && entry.port != nil && !isComplete ? .pending : finding
         }
         let agreement = findings.firstIndex(of: .silent).map {
             self.agreement(on: index, entry, $0, statements, view)
