@@ -312,9 +312,9 @@ struct DrainTests {
         node.tick()
         node.now.monotonic += 10 * Duration.minute
         node.tick()
-        let drain = Drain(length: 5 * Duration.minute, reason: [], author: [])
+        let drain = OperatorRule.drain(length: 5 * Duration.minute, reason: [], author: [])
         node.hear([
-            Record(key: key("h1").drain, version: node.now.wall, kind: .drained(drain))
+            Record(key: key("h1").drain, version: node.now.wall, kind: .rule(drain))
         ])
         #expect(node.up == ["h2"])
     }

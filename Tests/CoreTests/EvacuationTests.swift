@@ -7,7 +7,7 @@ struct EvacuationTests {
     @Test func `a zone is out with all that registers later, until the order ends`() {
         node.fill(["x": 2, "y": 1])
         let poll = node.poll([("a.b", node.latest())])
-        let report = node.steer(.zone("x"), TrafficOrder(length: Duration.minute))?.trafficReport
+        let report = node.steer(.zone("x"), OperatorRule(length: Duration.minute))?.trafficReport
         #expect(report?.effect.evacuatedDifference == 2)
         #expect(node.take(poll)?.view?.hosts == ["y0"])
         _ = node.register("late", zone: "x")
@@ -19,7 +19,7 @@ struct EvacuationTests {
 
     @Test func `an app is spared for just as long as it has no other instance`() {
         node.fill(["x": 2])
-        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.spared
+        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
         #expect(spared?.map(\.app) == [appKey("a.b")] && node.hostsInTraffic() == ["x0", "x1"])
         node.fill(["y": 1])
         #expect(node.hostsInTraffic() == ["y0"])
@@ -29,7 +29,7 @@ struct EvacuationTests {
         #expect(node.take(poll)?.view?.hosts == ["x0", "x1"])
         node.fill(["x": 1], app: "new")
         #expect(node.hostsInTraffic("new") == ["x0"])
-        #expect(node.node.report(at: node.now).traffic.spared == 2)
+        #expect(node.node.report(at: node.now).traffic.exempt == 2)
     }
 
     private func renew(_ zones: String..., seconds: Int) {
@@ -67,7 +67,7 @@ struct EvacuationTests {
     @Test func `of two evacuations that would empty an app the earlier holds, also if extended`() {
         node.fill(["x": 1, "y": 1])
         node.steer(.zone("y"), .forAnHour)
-        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.spared
+        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
         #expect(spared?.map(\.isPartlyEvacuated) == [true] && node.hostsInTraffic() == ["x0"])
         node.steer(.zone("y"), .forAnHour)
         #expect(node.hostsInTraffic() == ["x0"])
@@ -109,7 +109,7 @@ struct EvacuationTests {
     @Test func `an evacuation that is over stays so at a start with an earlier clock`() throws {
         let node = TestNode { $0.hasStore = true }
         node.send { _, _ in .started }
-        node.steer(.zone("x"), TrafficOrder(length: Duration.minute), isForced: true)
+        node.steer(.zone("x"), OperatorRule(length: Duration.minute), isForced: true)
         node.send { _, _ in .saved(isEmpty: false) }
         var stored = try #require(node.saves.first { !$0.rows.isEmpty })
         for (later, count) in [(Duration.second * 30, 1), (Duration.day, 0)] {
@@ -146,7 +146,7 @@ struct EvacuationTests {
         let callers = effect?.apps.first?.callers ?? []
         #expect(callers.map { $0.after.map(\.zone) } == [[Array("y".utf8)], [Array("y".utf8)]])
         #expect(
-            callers.first?.before.map(\.zone) == [Array("sh001".utf8)] && effect?.sparedCount == 0)
+            callers.first?.before.map(\.zone) == [Array("sh001".utf8)] && effect?.exemptCount == 0)
         #expect(node.steer(.zone("sh01"), .forAnHour)?.refusalText.contains("zone sh01") == true)
         #expect(node.orderNames == [] && node.hostsInTraffic().count == 2)
         _ = node.register("d2", app: "infra.discovery", zone: "y", status: .waiting)
@@ -175,7 +175,7 @@ struct EvacuationTests {
         save()
         #expect(node.hostsInTraffic().count == 500)
         #expect(
-            node.saves[before...].flatMap(\.rows).map(\.key) == [TrafficOrder.Subject.zone("x").key]
+            node.saves[before...].flatMap(\.rows).map(\.key) == [OperatorRule.Subject.zone("x").key]
         )
     }
 
@@ -198,10 +198,10 @@ struct EvacuationTests {
         rig.cluster.wait(5 * Duration.second)
         let app = appKey("a.b")
         for (subject, order, share) in [
-            (.spillOver(app), .percent(50), 50), (.rule(from: "x"), .shares(["y": 1]), 0),
+            (.spillOver(app), .percent(50), 50), (.shares(from: "x"), .shares(["y": 1]), 0),
             (.schedule(app), .end, 100), (.zone("x"), .forAnHour, 0), (.zone("x"), .end, 100),
             (.machine("x-0"), .forAnHour, 0), (.machine("x-0"), .end, 100),
-        ] as [(TrafficOrder.Subject, TrafficOrder, Int)] {
+        ] as [(OperatorRule.Subject, OperatorRule, Int)] {
             _ = rig[taker].steering(subject, order)
             rig.cluster.wait(Duration.second)
             #expect(rig.nodes.allSatisfy { $0.shares(from: "x")["x", default: 0] == share })
@@ -211,7 +211,7 @@ struct EvacuationTests {
     @Test func `an order that has waited for a paused node ends there in time`() {
         let rig = CheckRig(["sh001": ["d1", "d2"]])
         rig.cluster.stop("d2")
-        _ = rig["d1"].steering(.zone("sh001"), TrafficOrder(length: 10 * Duration.minute))
+        _ = rig["d1"].steering(.zone("sh001"), OperatorRule(length: 10 * Duration.minute))
         rig.cluster.wait(5 * Duration.minute)
         rig.cluster.resume("d2")
         rig.cluster.wait(5 * Duration.minute - Duration.second)
@@ -234,7 +234,7 @@ struct EvacuationTests {
         let go = cluster.record("go", isGo: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])
-        func give(_ order: TrafficOrder) throws -> Record {
+        func give(_ order: OperatorRule) throws -> Record {
             _ = node.steering(.zone("x"), order)
             cluster.wait(Duration.second)
             return try #require(go.records.last { $0.key == key("x0", zone: "x") })

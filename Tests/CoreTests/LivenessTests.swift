@@ -169,7 +169,7 @@ struct UnknownInstanceTests {
     func `nothing spills over to a zone that has died`(isGivenFirst: Bool) {
         if isGivenFirst { node.steer(.spillOver(appKey("a.b")), .percent(50)) }
         renew("x", seconds: 100)
-        let rule = (TrafficOrder.Subject.spillOver(appKey("a.b")), TrafficOrder.percent(50))
+        let rule = (OperatorRule.Subject.spillOver(appKey("a.b")), OperatorRule.percent(50))
         let report = node.steer(rule.0, rule.1, isDryRun: true)?.trafficReport
         if !isGivenFirst { node.steer(rule.0, rule.1) }
         let planned = report?.effect.apps.first?.callers.map { $0.after.map(\.zone) }
@@ -181,13 +181,13 @@ struct UnknownInstanceTests {
 
     @Test(arguments: [true, false])
     func `a schedule gives no share to a zone that has died`(isFile: Bool) {
-        let weights: [(String, TrafficOrder)] = [
+        let weights: [(String, OperatorRule)] = [
             ("x", .shares(["x": 1, "y": 1])), ("y", .shares(["y": 1])), ("z", .shares(["y": 1])),
         ]
         if isFile {
             node.schedule("a.b", weights.map { .init(caller: Array($0.utf8), shares: $1.shares) })
         } else {
-            for (zone, rule) in weights { node.steer(.rule(from: zone), rule, isForced: true) }
+            for (zone, rule) in weights { node.steer(.shares(from: zone), rule, isForced: true) }
         }
         renew("x", seconds: 100)
         for zone in ["x", "y", "z"] { #expect(node.shares(from: zone) == ["x": 100]) }

@@ -15,7 +15,7 @@ struct SteeringTests {
         node.fill(["x": 1, "y": 5])
         node.schedule("a.b", [rule("x", to: "y"), rule("y", to: "x")])
         let poll = node.poll([("a.b", node.latest())])
-        node.steer(.rule(from: "x"), .shares(["x": 3, "y": 1]))
+        node.steer(.shares(from: "x"), .shares(["x": 3, "y": 1]))
         #expect(node.take(poll)?.code == 0)
         #expect(
             node.shares(from: "x") == ["x": 75, "y": 25] && node.shares(from: "y") == ["x": 100])
@@ -42,7 +42,7 @@ struct SteeringTests {
     @Test func `a rule spills too, but not to a zone that it closes`() {
         node.fill(["x": 1, "y": 7, "z": 4])
         node.steer(.spillOver(app), .percent(50))
-        node.steer(.rule(from: "y"), .shares(["x": 1, "y": 1, "z": 0]))
+        node.steer(.shares(from: "y"), .shares(["x": 1, "y": 1, "z": 0]))
         #expect(node.shares(from: "y") == ["x": 25, "y": 75])
     }
 
@@ -72,23 +72,24 @@ struct SteeringTests {
     }
 
     @Test func `a rule that is redated to before the end of its schedule goes`() {
-        var orders = TrafficOrders()
+        var orders = RuleTable()
         for (subject, order, version) in [
-            (.schedule(app), .end, 50), (.rule(from: "x"), .shares(["y": 1]), 1_010),
-            (.rule(from: "y"), .shares(["y": 1]), 1_060),
-        ] as [(TrafficOrder.Subject, TrafficOrder, Int64)] {
-            let record = Record(key: subject.key, version: version, kind: .ordered(order))
+            (.schedule(app), .end, 50), (.shares(from: "x"), .shares(["y": 1]), 1_010),
+            (.shares(from: "y"), .shares(["y": 1]), 1_060),
+        ] as [(OperatorRule.Subject, OperatorRule, Int64)] {
+            let record = Record(key: subject.key, version: version, kind: .rule(order))
             orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
         }
-        let kept = TrafficOrder.Subject.rule(from: "y").key
-        #expect(orders.restamp(after: 100) { $0 - 1_000 } == [kept] && orders.count == 2)
+        let kept = OperatorRule.Subject.shares(from: "y").key
+        #expect(orders.restamp(after: 100) { $0 - 1_000 } == [kept] && orders.trafficRuleCount == 2)
     }
 
     @Test func `names that nobody knows are refused, unless the order is forced`() {
         node.fill(["x": 1])
-        let typo = TrafficOrder.shares(["x": 1, "w": 1])
+        let typo = OperatorRule.shares(["x": 1, "w": 1])
         #expect(
-            node.steer(.rule(from: "x"), typo)?.refusalText.contains("zone w (there are sh001, x)")
+            node.steer(.shares(from: "x"), typo)?.refusalText.contains(
+                "zone w (there are sh001, x)")
                 == true)
         #expect(node.steer(.spillOver(appKey("other")), .percent(1))?.code == -400)
         #expect(node.steer(.envSpillOver(Array("prod".utf8)), .percent(1))?.code == -400)
@@ -96,7 +97,7 @@ struct SteeringTests {
             node.steer(.spillOver(appKey("infra.discovery")), .percent(1), isForced: true)?.code
                 == -400)
         #expect(node.orderNames == [])
-        #expect(node.steer(.rule(from: "x"), typo, isForced: true)?.code == 0)
+        #expect(node.steer(.shares(from: "x"), typo, isForced: true)?.code == 0)
     }
 
     /// Defect: SDKs of the other shape then took no change of the nodes.
@@ -109,18 +110,18 @@ struct SteeringTests {
 
     @Test func `one address cannot take all the room for orders`() {
         func give(_ app: String, by author: String) -> Record {
-            var order = TrafficOrder.percent(1)
+            var order = OperatorRule.percent(1)
             order.author = Array(author.utf8)
             return Record(
-                key: TrafficOrder.Subject.spillOver(appKey(app)).key, version: 1,
-                kind: .ordered(order))
+                key: OperatorRule.Subject.spillOver(appKey(app)).key, version: 1,
+                kind: .rule(order))
         }
         node.hear((0..<10_000).map { give("app\($0)", by: "greedy") })
         for (author, code) in [("greedy", -503), ("other", 0)] {
-            let order = give("", by: author).trafficOrder ?? .end
+            let order = give("", by: author).trafficRule ?? .end
             #expect(node.steer(.spillOver(app), order, isForced: true)?.code == code)
         }
-        var end = TrafficOrder.end
+        var end = OperatorRule.end
         end.author = Array("greedy".utf8)
         #expect(node.steer(.schedule(appKey("app0")), end)?.code == 0)
     }
@@ -137,12 +138,12 @@ struct SteeringTests {
     @Test func `an end that has missed its rule undoes it, and no later one`() {
         let (cluster, one, other) = startPair()
         cluster.cut("d1", "d2")
-        _ = one.steering(.rule(from: "x"), .shares(["y": 1]))
+        _ = one.steering(.shares(from: "x"), .shares(["y": 1]))
         cluster.wait(15 * Duration.second)
         let end = other.steering(.schedule(app), .end)
         cluster.wait(3 * Duration.second)
         #expect(other.take(end)?.trafficReport?.untold == ["d1"])
-        _ = one.steering(.rule(from: "y"), .shares(["x": 1]))
+        _ = one.steering(.shares(from: "y"), .shares(["x": 1]))
         cluster.cuts = []
         cluster.wait(15 * Duration.second)
         for node in [one, other] { #expect(node.orderNames == ["schedule of dev/a.b from y"]) }
@@ -179,13 +180,13 @@ struct SteeringTests {
     }
 
     @Test func `an author with its share takes over no order, and any other may end one`() {
-        var orders = TrafficOrders()
+        var orders = RuleTable()
         func give(_ number: Int, by author: UInt8) -> Bool {
-            var order = TrafficOrder.percent(50)
+            var order = OperatorRule.percent(50)
             order.author = [author]
-            let subject = TrafficOrder.Subject.spillOver(appKey("\(number)"))
+            let subject = OperatorRule.Subject.spillOver(appKey("\(number)"))
             guard orders.hasRoom(for: subject, by: order.author) else { return false }
-            let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
+            let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
             orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             return true
         }
@@ -196,20 +197,20 @@ struct SteeringTests {
 
     @Test(arguments: [8, 250])
     func `greedy authors leave room for the orders of another`(nameLength: Int) {
-        var orders = TrafficOrders()
+        var orders = RuleTable()
         for author in 1...4 as ClosedRange<UInt8> {
-            var order = TrafficOrder.percent(50)
+            var order = OperatorRule.percent(50)
             order.author = [author]
-            for number in 0..<TrafficOrders.countMax {
+            for number in 0..<RuleTable.countMax {
                 let name = String(repeating: "a", count: nameLength - 8) + "\(author).\(number)"
-                let subject = TrafficOrder.Subject.rule(appKey(name), from: Array(name.utf8))
+                let subject = OperatorRule.Subject.shares(appKey(name), from: Array(name.utf8))
                 guard orders.hasRoom(for: subject, by: order.author) else { continue }
-                let record = Record(key: subject.key, version: 1, kind: .ordered(order), origin: [])
+                let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
                 orders.put(
                     record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             }
         }
-        #expect(orders.count > TrafficOrders.countMax / 2)
+        #expect(orders.trafficRuleCount > RuleTable.countMax / 2)
         #expect((0..<500).allSatisfy { orders.hasRoom(for: .spillOver(appKey("\($0)")), by: [9]) })
     }
 }

@@ -84,7 +84,7 @@ import Testing
         _ = test.register("new")
         let drained = Record(
             key: key("new").drain, version: start,
-            kind: .drained(Drain(length: Duration.hour, reason: [], author: [])))
+            kind: .rule(OperatorRule.drain(length: Duration.hour, reason: [], author: [])))
         var stored = Transaction(
             time: start,
             rows: [record("old", version: start), drained].map {

@@ -233,7 +233,7 @@ import Testing
     @Test func `starts with a clock that is days behind take nothing out of the store`() {
         var last = StoredNode()
         _ = last.node.register("a", metadata: [("discovery.lease", "permanent")])
-        last.node.steer(.rule(from: "sh001"), .shares(["sh001": 1]))
+        last.node.steer(.shares(from: "sh001"), .shares(["sh001": 1]))
         for days in [-2, 0, 2] as [Int64] {
             last.wait(5 * Duration.second)
             last = StoredNode(after: last, clockStep: days * Duration.day)
@@ -269,14 +269,14 @@ import Testing
     ) {
         let early = StoredNode(after: StoredNode(), away: 3 * Duration.day - Duration.hour)
         _ = early.node.register("a", metadata: [("discovery.lease", "permanent")])
-        early.node.steer(.rule(from: "sh001"), .shares(["sh001": 1]))
+        early.node.steer(.shares(from: "sh001"), .shares(["sh001": 1]))
         early.wait(5 * Duration.second)
         let cluster = TestCluster()
         let peer = cluster.start("d2", seeds: ["d1", "d3"])
         cluster.start("d3", seeds: ["d1", "d2"])
         func write(at node: TestNode, isOn: Bool) {
             _ = isOn ? node.registering("a") : node.cancelling("a")
-            _ = node.steering(.rule(from: "sh001"), isOn ? .shares(["sh001": 2]) : .end)
+            _ = node.steering(.shares(from: "sh001"), isOn ? .shares(["sh001": 2]) : .end)
             cluster.wait(5 * Duration.second)
         }
         for other in ["d2", "d3"] { cluster.cut("d1", other) }

@@ -1,26 +1,26 @@
 import DiscoveryCore
 
-extension TrafficOrder.Subject {
+extension OperatorRule.Subject {
     static func zone(_ name: String) -> Self { .zone(Array(name.utf8)) }
 
     static func machine(_ host: String, in zone: String = "") -> Self {
         .machine(Array(host.utf8), zone: Array(zone.utf8))
     }
 
-    static func rule(from zone: String) -> Self { .rule(appKey("a.b"), from: Array(zone.utf8)) }
+    static func shares(from zone: String) -> Self { .shares(appKey("a.b"), from: Array(zone.utf8)) }
 }
 
-extension TrafficOrder {
-    static let forAnHour = TrafficOrder(length: Duration.hour)
-    static let end = TrafficOrder(length: 0)
+extension OperatorRule {
+    static let forAnHour = OperatorRule(length: Duration.hour)
+    static let end = OperatorRule(length: 0)
 
-    static func shares(_ weights: KeyValuePairs<String, Int64>) -> TrafficOrder {
-        TrafficOrder(
+    static func shares(_ weights: KeyValuePairs<String, Int64>) -> OperatorRule {
+        OperatorRule(
             length: endless, shares: weights.map { .init(zone: Array($0.utf8), weight: $1) })
     }
 
-    static func percent(_ percent: Int64) -> TrafficOrder {
-        TrafficOrder(length: endless, percent: percent)
+    static func percent(_ percent: Int64) -> OperatorRule {
+        OperatorRule(length: endless, percent: percent)
     }
 }
 
@@ -34,7 +34,7 @@ extension Outcome {
 extension TestNode {
     @discardableResult
     func steering(
-        _ subject: TrafficOrder.Subject, _ order: TrafficOrder, isDryRun: Bool = false,
+        _ subject: OperatorRule.Subject, _ order: OperatorRule, isDryRun: Bool = false,
         isForced: Bool = false
     ) -> RequestID {
         let request = TrafficRequest(subject, order, isDryRun: isDryRun, isForced: isForced)
@@ -43,7 +43,7 @@ extension TestNode {
 
     @discardableResult
     func steer(
-        _ subject: TrafficOrder.Subject, _ order: TrafficOrder, isDryRun: Bool = false,
+        _ subject: OperatorRule.Subject, _ order: OperatorRule, isDryRun: Bool = false,
         isForced: Bool = false
     ) -> Outcome? {
         let id = steering(subject, order, isDryRun: isDryRun, isForced: isForced)
@@ -75,5 +75,5 @@ extension TestNode {
         }
     }
 
-    var orderNames: [String] { node.trafficOrders(at: now).entries.map(\.subject.name) }
+    var orderNames: [String] { node.trafficRules(at: now).entries.map(\.subject.name) }
 }

@@ -38,7 +38,7 @@ struct WithdrawalTests {
     @Test func `an estimate that is passed on corrects nobody`() {
         cluster.current = ["d1", "d2", "d3"]
         var order = Record(
-            key: TrafficOrder.Subject.zone("x").key, version: 1, kind: .ordered(.forAnHour))
+            key: OperatorRule.Subject.zone("x").key, version: 1, kind: .rule(.forAnHour))
         order.isAgeEstimated = true
         let right = cluster.start("d1", seeds: ["d2", "d3"])
         right.hear([order])

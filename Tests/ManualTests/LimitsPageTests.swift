@@ -36,7 +36,7 @@ import Testing
     private func times(_ unit: Int64, in length: Int64) -> Int { Int(length / unit) }
 
     @Test func requests() throws {
-        let (wire, zones) = (settings.wire.limits, TrafficOrder.zonesMax)
+        let (wire, zones) = (settings.wire.limits, OperatorRule.zonesMax)
         try check(
             "Requests",
             [
@@ -46,8 +46,11 @@ import Testing
                 "zones of an app": [NodeSettings.zonesPerAppMax], "apps in": [wire.appsMax],
                 "instances in": [settings.node.answerInstancesMax],
                 "one `set`": [wire.hostsMax, Node.setCostMax >> 20],
-                "a drain": [times(Duration.day, in: Drain.lengthMax), Drain.reasonBytesMax],
-                "a schedule": [zones, zones, Int(TrafficOrder.weightMax), zones],
+                "a drain": [
+                    times(Duration.day, in: OperatorRule.drainLengthMax),
+                    OperatorRule.reasonBytesMax,
+                ],
+                "a schedule": [zones, zones, Int(OperatorRule.weightMax), zones],
             ])
     }
 
@@ -71,10 +74,10 @@ import Testing
         try check(
             "A node",
             [
-                "drains": [Drains.countMax], "events": [Event.countMax],
+                "drains": [RuleTable.drainsMax], "events": [Event.countMax],
                 "traffic orders": [
-                    TrafficOrders.countMax, TrafficOrders.countMax / 2, TrafficOrders.perAppMax,
-                    TrafficOrders.countMax, Evacuations.countMax,
+                    RuleTable.countMax, RuleTable.countMax / 2, RuleTable.perAppMax,
+                    RuleTable.countMax, Evacuations.countMax,
                 ],
                 "tombstones": [
                     settings.node.tombstonesMax,

@@ -9,6 +9,12 @@ enum CoreRules {
         "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Node",
     ]
 
+    /// `Traffic/` has all of its subject, so some of its files are of later layers.
+    private static let laterTraffic = [
+        (prefix: "Node+", layer: "Node"), (prefix: "Registry+", layer: "Registry"),
+        (prefix: "Traffic.swift", layer: "Registry"), (prefix: "TrafficPreview", layer: "Registry"),
+    ]
+
     /// The parts of several files, whose state cannot be `private`, with their names in `Node`.
     static let parts = [
         (name: "checks", file: "Health/HealthMonitor.swift"),
@@ -63,7 +69,9 @@ enum CoreRules {
     }
 
     private static func layer(of file: SourceFile) -> Int? {
-        folders.firstIndex { file.isUnder("\(root)/\($0)") }
+        let traffic = laterTraffic.first { file.path.hasPrefix("\(root)/Traffic/\($0.prefix)") }
+        return folders.firstIndex { $0 == traffic?.layer ?? "" }
+            ?? folders.firstIndex { file.isUnder("\(root)/\($0)") }
     }
 
     /// The name of the type that a line declares at the top level of its file.

@@ -128,8 +128,8 @@ import Testing
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
         case .steer(let request):
-            #expect(TrafficOrder.Subject(request.subject.key) == request.subject)
-            checkText(request.order.reason + request.order.shares.flatMap(\.zone))
+            #expect(OperatorRule.Subject(request.subject.key) == request.subject)
+            checkText(request.rule.reason + request.rule.shares.flatMap(\.zone))
         case .orders(let app): if let app { checkKey(app.packed, 2) }
         case .nodes, .drains: break
         case .exchange(let exchange, _): check(exchange)

@@ -81,10 +81,11 @@ struct RandomValues {
             registered: number(Int64.self), upSince: number(Int64.self))
     }
 
-    private mutating func drain() -> Drain {
-        Drain(
-            length: chance(30) ? 0 : Int64.random(in: 0...Drain.lengthMax, using: &random),
-            remembered: Int64.random(in: 0...Drain.lengthMax, using: &random),
+    private mutating func drain() -> OperatorRule {
+        OperatorRule.drain(
+            length: chance(30)
+                ? 0 : Int64.random(in: 0...OperatorRule.drainLengthMax, using: &random),
+            lifetime: Int64.random(in: 0...OperatorRule.drainLengthMax, using: &random),
             reason: chance(20) ? [] : name(), author: chance(20) ? [] : name())
     }
 
@@ -92,7 +93,7 @@ struct RandomValues {
         let key = key()
         let kind: Record.Kind =
             switch Int.random(in: 0..<4, using: &random) {
-            case _ where key.isDrain: .drained(drain())
+            case _ where key.isDrain: .rule(drain())
             case 0: .cancelled
             case 1: .evicted
             default: .instance(state())

@@ -13,7 +13,7 @@ import Testing
 
     private static func record(_ kind: Record.Kind) -> Record {
         var record = Record(key: key, version: 7, kind: kind, origin: [0x6F], silence: 300)
-        if record.drain != nil { record.key = key.drain }
+        if record.rule != nil { record.key = key.drain }
         return record
     }
 
@@ -29,7 +29,7 @@ import Testing
         changes.records = [
             .instance(.init(content: content, status: .waiting, registered: 7, upSince: 7)),
             .cancelled, .evicted,
-            .drained(Drain(length: 5, remembered: 6, reason: [0x72], author: [0x61])),
+            .rule(OperatorRule.drain(length: 5, lifetime: 6, reason: [0x72], author: [0x61])),
         ].map(Self.record)
         let entry = Entries.Entry(key: Self.key.drain, version: 7, digest: 7)
         let query = EventQuery(app: AppKey(packed: [1, 0x65, 1, 0x61]), hostname: [0x68], since: 7)

@@ -49,15 +49,13 @@ package enum Backup {
 
     /// A node remembers the end of a drain or an order for a while, so that is known too.
     private static func hasOrder(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
-        func length(_ row: Transaction.Row) -> Int64? {
-            row.record?.drain?.length ?? row.record?.trafficOrder?.length
-        }
+        func length(_ row: Transaction.Row) -> Int64? { row.record?.rule?.length }
         let known = Set(stored.rows.lazy.filter { length($0) != nil }.map(\.key))
         return (earlier?.rows ?? []).contains { row in
             guard let length = length(row), let begin = row.heard else { return false }
-            let wholeSchedule = TrafficOrder.Subject.schedule(row.key.app).key
+            let wholeSchedule = OperatorRule.Subject.schedule(row.key.app).key
             return begin.addingSaturated(length) > stored.time && !known.contains(row.key)
-                && !(row.key.isTrafficOrder && known.contains(wholeSchedule))
+                && !(row.key.isTrafficRule && known.contains(wholeSchedule))
         }
     }
 

@@ -170,7 +170,7 @@ struct Tables {
                 ? "REPLACE INTO records (key, heard, record) VALUES (?, ?, ?)"
                 : "REPLACE INTO records (key, heard, record, kind) VALUES (?, ?, ?, ?)")
         let deletion = try database.prepare(Self.recordDeletion)
-        for row in rows where format != .v1 || !row.key.isTrafficOrder {
+        for row in rows where format != .v1 || !row.key.isTrafficRule {
             guard let record = row.record else {
                 deletion.bind(row.key.packed, at: 1)
                 try deletion.run()

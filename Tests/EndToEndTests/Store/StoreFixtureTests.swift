@@ -61,7 +61,7 @@ extension SideBySideTests {
             let records = stored.contents.stored?.rows.compactMap(\.record) ?? []
             #expect(stored.format == .current && records.count == 11)
             #expect(records.count { $0.kind == .evicted } == 1)
-            #expect(records.count { $0.drain?.isEnded == true } == 1)
+            #expect(records.count { $0.drain?.isEnd == true } == 1)
         }
 
         @Test(arguments: StoreFormat.allCases)

@@ -145,7 +145,7 @@ import Testing
     }
 
     @Test func `lists of drains cannot pile up`() {
-        let drain = Drain(length: 1, reason: [], author: [])
+        let drain = OperatorRule.drain(length: 1, reason: [], author: [])
         let entry = DrainEntry(key: instance.key, drain: drain, begin: 1, end: 2, status: nil)
         for _ in 0..<40 { _ = ask(.drains(Array(repeating: entry, count: 250))) }
         #expect(written().count == 20)

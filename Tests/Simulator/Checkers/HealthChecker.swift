@@ -72,7 +72,7 @@ final class HealthChecker: Checker {
             if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
             // `TrafficChecker` judges who is evacuated.
             let evacuation = (world.instance(provider.key, on: host) ?? held).evacuation
-            if host.isGo, world.dropsTrafficOrders { continue }
+            if host.isGo, world.dropsTrafficRules { continue }
             if status != (fails || held.isDrained || evacuation != nil ? .waiting : held.ownStatus)
             {
                 return

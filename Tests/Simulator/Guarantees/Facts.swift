@@ -68,7 +68,7 @@ final class Facts: Checker {
             if write.version < highest { misdated.insert(write.key) }
             if write.version > highest, write.kind == .register { misdated.remove(write.key) }
         case .ordered(let key, _): drained.insert(key)
-        case .steering(let request) where !request.order.isEnd:
+        case .steering(let request) where !request.rule.isEnd:
             drained.formUnion(world.providers.map(\.key).filter(request.subject.covers))
         case .answered(let host, _, let request, let answer) where Delivery.code(answer) == 0:
             heard(request, at: host, world)

@@ -7,7 +7,7 @@ final class TrafficChecker: Checker {
     let seesSteps = true
 
     /// By subject: the last order about it, and whether no crash can have lost that.
-    private var last: [TrafficOrder.Subject: (order: TrafficOrder, isSafe: Bool)] = [:]
+    private var last: [OperatorRule.Subject: (order: OperatorRule, isSafe: Bool)] = [:]
 
     /// The hosts that have noted no change since they were last judged at rest.
     private var judged: Set<Int> = []
@@ -18,15 +18,15 @@ final class TrafficChecker: Checker {
             let ended = last.keys.filter {
                 request.subject.kind == .schedule && $0.app == request.subject.app
             }
-            for subject in ended + [request.subject] { last[subject] = (request.order, false) }
+            for subject in ended + [request.subject] { last[subject] = (request.rule, false) }
         case .steered(let report):
-            for (subject, given) in last where given.order.reason == report.entry.order.reason {
+            for (subject, given) in last where given.order.reason == report.entry.rule.reason {
                 last[subject]?.isSafe = report.isStored != false
             }
         case .noted(let host, _), .started(let host): judged.remove(host.index)
         case .stepped(let host) where !judged.contains(host.index):
             return misjudged(at: host, world)
-        case .mustHaveConverged where !world.dropsTrafficOrders:
+        case .mustHaveConverged where !world.dropsTrafficRules:
             return disagreement(world) ?? lostOrder(world) ?? untoldGoNode(world)
         default: break
         }
@@ -34,7 +34,7 @@ final class TrafficChecker: Checker {
     }
 
     private func orders(at host: Host, _ world: World) -> [TrafficEntry] {
-        host.own?.read { $0.trafficOrders(at: host.clock.moment(at: world.now)).entries } ?? []
+        host.own?.read { $0.trafficRules(at: host.clock.moment(at: world.now)).entries } ?? []
     }
 
     private func misjudged(at host: Host, _ world: World) -> String? {
@@ -71,7 +71,7 @@ final class TrafficChecker: Checker {
 
     private func disagreement(_ world: World) -> String? {
         let own = world.hosts.filter { $0.own != nil }
-        let all = own.map { host in orders(at: host, world).map(\.order) }
+        let all = own.map { host in orders(at: host, world).map(\.rule) }
         return all.firstIndex { $0 != all[0] }.map {
             "\(own[0].name) and \(own[$0].name) have different orders in force"
         }
@@ -83,7 +83,7 @@ final class TrafficChecker: Checker {
         else { return nil }
         let held = orders(at: world.hosts[0], world)
         let lost = last.filter { subject, given in
-            let reason = held.first { $0.subject == subject }?.order.reason
+            let reason = held.first { $0.subject == subject }?.rule.reason
             if !given.isSafe || reason == given.order.reason { return false }
             return reason != nil || given.order.length >= Duration.day
         }

@@ -3,7 +3,7 @@ import DiscoveryCore
 /// Operators' traffic orders.
 extension FaultPlan {
     /// Few subjects, so that orders at different nodes meet.
-    func drawTrafficOrders(_ options: Options, _ random: inout SplitMix64) -> [(Int64, Fault)] {
+    func drawTrafficRules(_ options: Options, _ random: inout SplitMix64) -> [(Int64, Fault)] {
         let end = Int64(options.seconds) * Duration.second
         let hostCount = options.nodes.reduce(0, +)
         // An order in a store begins again if the clock was set back.
@@ -14,16 +14,16 @@ extension FaultPlan {
         return (0..<8).map { _ in
             let app = Names.app(random.number(0...min(1, options.apps - 1)))
             let machine = Array("10.1.0.\(random.number(0...3))".utf8)
-            let subjects: [TrafficOrder.Subject] = [
+            let subjects: [OperatorRule.Subject] = [
                 .zone(zone(&random)), .machine(machine, zone: zone(&random)),
-                .machine(machine, zone: zone(&random)), .rule(app, from: zone(&random)),
-                .rule(app, from: zone(&random)), .spillOver(app), .envSpillOver(Names.env),
+                .machine(machine, zone: zone(&random)), .shares(app, from: zone(&random)),
+                .shares(app, from: zone(&random)), .spillOver(app), .envSpillOver(Names.env),
                 .schedule(app),
             ]
             let subject = subjects[random.number(0...subjects.count - 1)]
             let short = random.time(Duration.second...max(Duration.second, end / 2))
-            let lasting = subject.evacuatedZone == nil ? TrafficOrder.endless : Duration.day
-            var order = TrafficOrder(length: random.chance(250) && !mayEndLate ? short : lasting)
+            let lasting = subject.evacuatedZone == nil ? OperatorRule.endless : Duration.day
+            var order = OperatorRule(length: random.chance(250) && !mayEndLate ? short : lasting)
             if subject.kind == .schedule || random.chance(300) { order.length = 0 }
             order.reason = Array("\(random.next())".utf8)
             order.percent = Int64(random.number(50...100))
@@ -39,7 +39,7 @@ extension World {
         guard host.own != nil, host.isListening, !host.isPaused, host.release != .earlier else {
             return
         }
-        trace.add(now, host.name, request.order.isEnd ? "ends" : "orders", request.subject.name)
+        trace.add(now, host.name, request.rule.isEnd ? "ends" : "orders", request.subject.name)
         see(.steering(request))
         lastChange = now
         var batch = Batch()
@@ -48,13 +48,13 @@ extension World {
     }
 
     /// Whether a node that drops traffic orders runs, and so may keep them from others.
-    var dropsTrafficOrders: Bool {
+    var dropsTrafficRules: Bool {
         options.faults.contains(.traffic)
             && hosts.contains { $0.own != nil && $0.release == .earlier }
     }
 }
 
-extension TrafficOrder.Subject {
+extension OperatorRule.Subject {
     /// Whether this is an evacuation of a provider's zone or machine.
     func covers(_ key: InstanceKey) -> Bool {
         guard evacuatedZone?.elementsEqual(key.packed[key.zone.range]) == true else { return false }

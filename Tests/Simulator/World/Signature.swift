@@ -86,8 +86,9 @@ enum Signature {
                 case .cancelled: "cancelled"
                 case .evicted: "evicted"
                 case .critical: "critical"
-                case .ordered(let order): order.isEnd ? "ended" : "ordered"
-                case .drained(let drain): drain.isEnded ? "undrained" : "drained"
+                case .rule(let drain) where record.key.isDrain:
+                    drain.isEnd ? "undrained" : "drained"
+                case .rule(let rule): rule.isEnd ? "ended" : "ordered"
                 }
             return " \(verb) \(Names.text(record.key)) \(Trace.version(record.version)) "
                 + "(\(Trace.text(record.silence)))"

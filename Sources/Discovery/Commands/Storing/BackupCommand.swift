@@ -86,14 +86,14 @@ struct BackupCommand: ClientCommand {
 }
 
 extension Transaction {
-    var trafficOrderCount: Int { rows.count { $0.record?.trafficOrder?.isEnd == false } }
+    var trafficRuleCount: Int { rows.count { $0.record?.trafficRule?.isEnd == false } }
 
     /// How many records of each kind there are, for people.
     var summary: String {
         let instances = rows.count { $0.record?.state != nil }
-        let drains = rows.count { $0.record?.drain?.isEnded == false }
+        let drains = rows.count { $0.record?.drain?.isEnd == false }
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
-        let orders = trafficOrderCount
+        let orders = trafficRuleCount
         return "\(instances) instances, \(drains) drains, "
             + (orders > 0 ? "\(orders) traffic orders, " : "") + "\(tombstones) tombstones, "
             + "\(events.count) events"

@@ -73,7 +73,7 @@ struct DowngradeStoreCommand: ClientCommand {
             return try CommandOutput.write(line: "release 1.0 reads this store as it is")
         }
         try outcome.show("rewritten for release 1.0", in: store, hasOrders: false)
-        if let orders = outcome.stored?.trafficOrderCount, orders > 0 {
+        if let orders = outcome.stored?.trafficRuleCount, orders > 0 {
             StandardStream.error.write(
                 line: "warning: release 1.0 has no traffic orders, so these are left out: \(orders)"
             )
@@ -93,7 +93,7 @@ extension Backup.Outcome {
         throws(CommandFailure)
     {
         var written = stored ?? Transaction(time: 0)
-        if !hasOrders { written.rows.removeAll { $0.record?.trafficOrder != nil } }
+        if !hasOrders { written.rows.removeAll { $0.record?.trafficRule != nil } }
         try CommandOutput.write(line: "\(what): \(written.summary)")
         if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }
         if unreadableCount > 0 {

@@ -15,41 +15,16 @@ extension Cluster {
         replicate(keys, waiting: number, at: step.now)
     }
 
-    /// Replicates a drain, and responds once the targets and the store have it. Returns the numbers
-    /// that the store has to acknowledge, if `report.isStored` says that there is one.
-    mutating func replicate(_ report: DrainReport, for id: RequestID, in step: inout Step)
+    /// Replicates an operator's rule, and responds once the peers and the store have it. Returns
+    /// the numbers that the store has to acknowledge, if `report.isStored` says that there is one.
+    mutating func replicate(_ report: some OperatorReport, for id: RequestID, in step: inout Step)
         -> [UInt64]
     {
-        send(report, to: peers.indices.filter { peers[$0].target != nil }, for: id, in: &step)
-    }
-
-    /// The same for an order. It goes to every node, because a relay may be one that drops it.
-    mutating func replicate(_ report: TrafficReport, for id: RequestID, in step: inout Step)
-        -> [UInt64]
-    {
-        let able = others.filter { peers[$0].isMember && !peers[$0].lacksTrafficOrders }
-        return send(report, to: able, for: id, in: &step)
-    }
-
-    private var peersWithoutOrders: [Peer] {
-        others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficOrders }
-    }
-
-    /// Whether a node of an earlier release runs, and takes evacuations away from Go nodes.
-    var undoesEvacuations: Bool {
-        peersWithoutOrders.contains { $0.isReachable && !$0.gaps.contains(.exchange) }
-    }
-
-    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
-    func addresses(unableToFollow subject: TrafficOrder.Subject) -> [String] {
-        let lacking = peersWithoutOrders
-        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
-        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
-    }
-
-    private mutating func send(
-        _ report: some OperatorReport, to targets: [Int], for id: RequestID, in step: inout Step
-    ) -> [UInt64] {
+        // A traffic rule goes to every node, because a relay of an earlier release would drop it.
+        let targets =
+            report.keys[0].isDrain
+            ? peers.indices.filter { peers[$0].target != nil }
+            : others.filter { peers[$0].isMember && !peers[$0].lacksTrafficRules }
         let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
         let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
@@ -60,6 +35,22 @@ extension Cluster {
         }
         if missing == 0 { step.respond(to: id, completed(report)) }
         return waiting
+    }
+
+    private var peersWithoutTrafficRules: [Peer] {
+        others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficRules }
+    }
+
+    /// Whether a node of an earlier release runs, and takes evacuations away from Go nodes.
+    var undoesEvacuations: Bool {
+        peersWithoutTrafficRules.contains { $0.isReachable && !$0.gaps.contains(.exchange) }
+    }
+
+    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
+    func addresses(unableToFollow subject: OperatorRule.Subject) -> [String] {
+        let lacking = peersWithoutTrafficRules
+        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
+        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
     }
 
     /// Counts an acknowledgement for each number: a peer has the write, or is not waited for any
@@ -101,7 +92,7 @@ extension Cluster {
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
         for peer in others.map({ peers[$0] })
-        where peer.isMember && !(report is TrafficReport && peer.lacksTrafficOrders) {
+        where peer.isMember && !(report is TrafficReport && peer.lacksTrafficRules) {
             // The relay of another zone passes a drain on at once.
             if peer.isReachable, !report.keys.contains(where: peer.isPending),
                 !rejecting.contains(peer.address)

@@ -74,7 +74,7 @@ extension Cluster {
         if isCompared {
             peers[peer].statistics.comparisons += 1
             let digest = records.digest(in: peers[peer].version)
-            let orders = records.registry.traffic.orders.digest
+            let orders = records.registry.traffic.rules.trafficDigest
             let call = call(peer, .compare(digest: digest, orders: orders), in: &step)
             peers[peer].beganSync(SyncRequest(call: call, kind: .digests), next: next, at: now)
         } else {
@@ -248,8 +248,7 @@ extension Cluster {
         peers[peer].round = round
         let hasRoom = peers[peer].outbox.writeCount < settings.outboxMax / 2
         if !round.buckets.isEmpty, hasRoom {
-            let entries = records.entries(
-                in: round.buckets, bytesMax: settings.entriesBytesMax, at: now)
+            let entries = records.entries(in: round.buckets, bytesMax: settings.entriesBytesMax)
             let call = call(peer, .entries(entries), in: &step)
             peers[peer].sync = SyncRequest(call: call, kind: .entries)
             return false

@@ -131,7 +131,7 @@ struct Peer {
     var isWitness: Bool { isReachable && capabilities.contains(.witness) }
 
     /// False while it is unknown what the peer is.
-    var lacksTrafficOrders: Bool {
+    var lacksTrafficRules: Bool {
         lastAnswered != nil && !isRefusing && !capabilities.contains(.traffic)
     }
 

@@ -34,11 +34,14 @@ struct LegacyPeers {
     /// Completes a draft that is about to be stored. A critical instance needs no mark of its
     /// drain: that of its health restores the status.
     @inline(__always)
-    func annotate(_ draft: inout Instance.Draft, _ drains: borrowing Drains) {
+    func annotate(_ draft: inout Instance.Draft, _ rules: borrowing RuleTable) {
         draft.projection.annotation = nil
         guard marksDrains, Self.needsMark(draft.spec.status, draft.conditions),
             let terms = draft.conditions.isDrained
-                ? drains.terms(of: draft.key) : DrainMark.evacuationTerms
+                ? rules.drain(of: draft.key).map({
+                    (version: $0.record.version, length: $0.rule.length)
+                })
+                : DrainMark.evacuationTerms
         else { return }
         draft.projection.annotation =
             DrainMark(version: draft.version, begin: terms.version, length: terms.length).entry
@@ -55,9 +58,9 @@ struct LegacyPeers {
     }
 
     /// Whether the instance has the mark that its present drain would give it.
-    func isAnnotated(_ instance: Instance, _ drains: borrowing Drains) -> Bool {
+    func isAnnotated(_ instance: Instance, _ rules: borrowing RuleTable) -> Bool {
         var draft = instance.draft
-        annotate(&draft, drains)
+        annotate(&draft, rules)
         return draft.projection == instance.projection
     }
 
@@ -83,7 +86,7 @@ struct LegacyPeers {
     ) {
         if gap == .exchange {
             draft.version = draft.version.addingSaturated(1)
-            guard registry.drains.holds(draft.key.drain) else { return }
+            guard registry.traffic.rules.drain(of: draft.key) != nil else { return }
             drainsShown[draft.key] = registry.upCount(beside: slot) > 0
         } else {
             draft.version = draft.version.addingSaturated(gaps.contains(.health) ? 1 : 0)
@@ -101,7 +104,7 @@ struct LegacyPeers {
             held.count(in: nil, InstanceStatus.waiting.mask) > 0
         else { return [] }
         var slots: [Slot] = []
-        for key in registry.drains.keys(in: held.key).map(\.instance) {
+        for key in registry.traffic.rules.drainedInstances(of: held.key) {
             guard let slot = registry.find(key), registry[slot].isDrained,
                 drainsShown[key] != (registry.upCount(beside: slot) > 0)
             else { continue }
@@ -135,7 +138,7 @@ struct LegacyPeers {
     /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
     /// So it may undo this node's answer at one that got the answer first.
     mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
-        if repeats.count < Drains.countMax { repeats.append((key, now + Duration.second)) }
+        if repeats.count < RuleTable.drainsMax { repeats.append((key, now + Duration.second)) }
     }
 
     mutating func nextRepeat(at now: Instant) -> InstanceKey? {

@@ -109,13 +109,14 @@ struct DrainDecoding {
     func lostDrain(origin: [UInt8], in step: borrowing Step) -> Record? {
         let age = max(0, step.wall - WallTime(mark.begin))
         guard isDrainsStatus, !record.key.isOfNode, age < mark.length,
-            mark.length <= Drain.lengthMax, !step.isTooFarAhead(mark.begin)
+            mark.length <= OperatorRule.drainLengthMax, !step.isTooFarAhead(mark.begin)
         else { return nil }
-        let drain = Drain(
-            length: mark.length, remembered: min(mark.length + Drain.grace, Drain.lengthMax),
+        let drain = OperatorRule.drain(
+            length: mark.length,
+            lifetime: min(mark.length + OperatorRule.drainGrace, OperatorRule.drainLengthMax),
             reason: Array("restored from a Go node".utf8), author: [])
         return Record(
-            key: record.key.drain, version: mark.begin - 1, kind: .drained(drain), origin: origin,
+            key: record.key.drain, version: mark.begin - 1, kind: .rule(drain), origin: origin,
             silence: age)
     }
 

@@ -8,7 +8,7 @@ package struct Capabilities: OptionSet, Sendable {
     /// The node responds to an `Inquiry`, and makes the checks that release 1.1 cannot: the
     /// implicit ones of permanent instances, and those behind a stand-in.
     package static let witness = Capabilities(rawValue: 1)
-    /// The node keeps `TrafficOrder`s, and its consumers follow them.
+    /// The node keeps traffic rules, and its consumers follow them.
     package static let traffic = Capabilities(rawValue: 2)
 
     /// The capabilities of this release.

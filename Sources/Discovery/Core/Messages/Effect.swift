@@ -52,13 +52,9 @@ package enum Note: Sendable {
     case massTimeout(isOn: Bool, timedOut: Int, of: Int)
     case livenessChanged(InstanceKey, Liveness)
     case failingOpen(AppKey, isOn: Bool)
-    /// An operator has drained the instance, or ended its drain early.
-    case drained(InstanceKey, Drain)
-    /// The time of the drain is over.
-    case drainEnded(InstanceKey)
-    /// An operator has given a traffic order, or ended one.
-    case ordered(TrafficOrder.Subject, TrafficOrder)
-    case orderExpired(TrafficOrder.Subject)
+    /// An operator has given a drain or a traffic rule, or has ended one early.
+    case ruleChanged(OperatorRule.Subject, OperatorRule)
+    case ruleExpired(OperatorRule.Subject)
     case protectionEntered(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case protectionLeft(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case startupProtectionEnded

@@ -87,7 +87,7 @@ package enum Operation: Sendable {
     }
 
     /// Names the address of the client in a write that no node has passed on, for `why`.
-    /// `team`: see `TrafficOrder.author`.
+    /// `team`: see `OperatorRule.author`.
     package mutating func attribute(to author: [UInt8], team: @autoclosure () -> String? = nil) {
         switch self {
         case .register(var registration) where registration.sender.isClient:
@@ -103,7 +103,7 @@ package enum Operation: Sendable {
             drain.author = author
             self = .drain(drain)
         case .steer(var request):
-            request.order.author =
+            request.rule.author =
                 team().map { Array($0.utf8.prefix(PackedKey.fieldBytesMax)) } ?? author
             self = .steer(request)
         default: break

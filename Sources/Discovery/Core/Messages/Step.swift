@@ -86,29 +86,6 @@ struct Step {
         record(.refused, key, version: version, text: Array(message.utf8))
     }
 
-    /// The present time as a version.
-    var version: Int64 { wall.nanoseconds }
-
-    /// The version of a write: the present time, or one more than the newest of `versions` if that
-    /// is later.
-    @inline(__always)
-    func nextVersion(after versions: Int64?...) -> Int64 {
-        let next = versions.reduce(version) { max($0, $1?.addingSaturated(1) ?? .min) }
-        let followsOtherClock = WallTime(next) > wall + StoreClock.tolerance
-        return followsOtherClock ? max(next, storeTime.nanoseconds) : next
-    }
-
-    /// Whether only a wrong clock can have made this version.
-    func isTooFarAhead(_ version: Int64) -> Bool { WallTime(version) > wall + skewMax }
-
     /// An age from a message, with the time that the message may have waited. At most a day.
     func aged(_ age: Int64) -> Int64 { min(max(0, age).addingSaturated(input.age), Duration.day) }
-}
-
-extension Step {
-    /// The beginning of a drain or an order that arrives. Nobody knows for how much of a pause the
-    /// record has waited.
-    func beginning(of record: Record) -> Beginning {
-        Beginning(instant: now - record.silence, isEstimate: record.isAgeEstimated || input.age > 0)
-    }
 }

@@ -9,7 +9,7 @@ package struct Conditions: Equatable, Sendable {
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
     package var machine: MachineRecords?
-    /// The key of the order that has evacuated the instance's zone or machine.
+    /// The key of the rule that has evacuated the instance's zone or machine.
     package var evacuation: InstanceKey?
     /// Follows from the others, from the lease, and from whether the instance's zone is lost.
     package var liveness = Liveness.healthy

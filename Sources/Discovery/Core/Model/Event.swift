@@ -121,7 +121,7 @@ package struct EventReport: Equatable, Sendable {
         package var orders = Orders()
         /// The record of its `MachineRecords` that keeps the instance out.
         package var machineRecord: InstanceKey?
-        package var evacuation: TrafficOrder.Subject?
+        package var evacuation: OperatorRule.Subject?
     }
 
     package static let rowsMax = 100

@@ -1,12 +1,12 @@
 /// Names one registered instance: (env, appid, zone, hostname). Or names a record beside that
-/// instance: its drain or its health. Or names the subject of a `TrafficOrder`.
+/// instance: its drain or its health. Or names the subject of a traffic rule.
 ///
 /// Packed as four fields in that order, each behind one length byte. So a key is one allocation,
 /// and is compared and hashed in one pass. The key of its application is a prefix of it. And no
 /// separator can be forged: env `a`, appid `b-c` differs from env `a-b`, appid `c`.
 ///
 /// The key of a record beside an instance has one byte behind the four fields: 0 for the drain, 1
-/// for the health, 2 for an order. So it has a place of its own wherever records are kept by key.
+/// for the health, 2 for a traffic rule. So it has its own place wherever records are kept by key.
 package struct InstanceKey: Hashable, Sendable {
     package let packed: [UInt8]
 
@@ -22,10 +22,10 @@ package struct InstanceKey: Hashable, Sendable {
     private var isBeside: Bool { PackedKey.end(of: 4, in: packed.span) < packed.count }
     package var isDrain: Bool { isBeside && packed.last == 0 }
     package var isHealth: Bool { isBeside && packed.last == 1 }
-    package var isTrafficOrder: Bool { isBeside && packed.last == 2 }
-    /// Whether an operator has written the record, and waits for the store.
-    var isOfOperator: Bool { isBeside && packed.last != 1 }
-    package var trafficOrder: InstanceKey { InstanceKey(packed: instance.packed + [2]) }
+    package var isTrafficRule: Bool { isBeside && packed.last == 2 }
+    /// Whether the key is that of an `OperatorRule`: a drain or a traffic rule.
+    package var isRule: Bool { isBeside && packed.last != 1 }
+    package var trafficRule: InstanceKey { InstanceKey(packed: instance.packed + [2]) }
     /// The key of the drain of this instance.
     package var drain: InstanceKey { InstanceKey(packed: instance.packed + [0]) }
     package var health: InstanceKey { InstanceKey(packed: instance.packed + [1]) }

@@ -1,5 +1,5 @@
 /// What a node knows of one key: the instance itself, or that it was cancelled, or that it was
-/// evicted; or the drain of an instance, or a verdict on it; or a traffic order.
+/// evicted; or the drain of an instance, or a verdict on it; or a traffic rule.
 ///
 /// Records may arrive late, twice and in any order: `Node+Merge.swift` says why nodes converge.
 package struct Record: Equatable, Sendable {
@@ -8,13 +8,11 @@ package struct Record: Equatable, Sendable {
         case cancelled
         /// The instance did not renew for a whole lease, as far as the sender knows.
         case evicted
-        /// The key is an `InstanceKey.drain`.
-        case drained(Drain)
         /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
         /// node that has the evidence.
         case critical(reason: Reason)
-        /// The key is that of its `TrafficOrder.Subject`.
-        indirect case ordered(TrafficOrder)
+        /// The key is that of its `OperatorRule.Subject`.
+        indirect case rule(OperatorRule)
     }
 
     /// What a client said about its instance, with the times that readers are shown.
@@ -86,7 +84,7 @@ package struct Record: Equatable, Sendable {
     package static let noHeartbeat = Duration.day
     /// Whether this is the cancel of a permanent instance, which is remembered for longer.
     package var isLasting = false
-    /// For a drain or an order: whether `silence` is only an estimate; see `Beginning`.
+    /// For a drain or a traffic rule: whether `silence` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
     /// For an eviction in the store; see `LapsedRecords`.
     package var lapsed: Lapsed?
@@ -127,24 +125,21 @@ package struct Record: Equatable, Sendable {
     /// The version of the register that the record rests on. A cancel since then outweighs a `set`.
     var registerVersion: Int64 { min(version, state?.amendment?.registerVersion ?? version) }
 
-    /// The drain, if the record is one.
-    package var drain: Drain? {
-        guard case .drained(let drain) = kind else { return nil }
-        return drain
+    package var rule: OperatorRule? {
+        guard case .rule(let rule) = kind else { return nil }
+        return rule
     }
 
-    package var trafficOrder: TrafficOrder? {
-        guard case .ordered(let order) = kind else { return nil }
-        return order
-    }
+    package var drain: OperatorRule? { key.isDrain ? rule : nil }
+    package var trafficRule: OperatorRule? { key.isDrain ? nil : rule }
 
     /// Roughly the bytes that the record takes in a message.
     var sizeEstimate: Int {
-        key.packed.count + (state?.content.packed.count ?? 0) + (drain?.reason.count ?? 0) + 48
+        key.packed.count + (state?.content.packed.count ?? 0) + 48
             + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
             + (state?.checkHeaders.byteCount ?? 0) + (state?.openPort?.source.count ?? 0)
             + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
-            + (lapsed?.state.content.packed.count ?? 0) + (trafficOrder?.sizeEstimate ?? 0)
+            + (lapsed?.state.content.packed.count ?? 0) + (rule?.sizeEstimate ?? 0)
     }
 }
 
@@ -154,10 +149,9 @@ extension Record {
         let content: UInt64
         switch kind {
         case .instance(let state): content = Instance.hash(key, state.content, state.status)
-        case .drained(let drain):
-            content = ByteHash.join(ByteHash.common.wide(key.packed.span), drain.digest)
-        case .ordered(let order):
-            content = ByteHash.join(ByteHash.common.wide(key.packed.span), order.digest)
+        case .rule(let rule):
+            content = ByteHash.join(
+                ByteHash.common.wide(key.packed.span), rule.digest(isDrain: key.isDrain))
         case .cancelled, .evicted, .critical: return 0
         }
         return ByteHash.join(content, UInt64(bitPattern: version))

@@ -11,7 +11,7 @@ extension Node {
         case machine(MachineRecords?)
         /// An observation has changed that is no condition.
         case liveness
-        /// The key of the order.
+        /// The key of the rule.
         case evacuation(InstanceKey?)
         /// The same write in another version.
         case version(Int64)
@@ -30,9 +30,9 @@ extension Node {
             (draft.spec, draft.version) = (spec, record.version)
             (draft.registered, draft.upSince) = (state.registered, state.upSince)
             draft.origin = registry.internOrigin(record.origin)
-            draft.conditions.isDrained = registry.drains.isOn(record.key)
+            draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
             draft.conditions.machine = registry.machine(of: record.key, spec.content)
-            if !registry.traffic.orders.evacuations.isEmpty, spec.content != old.content {
+            if !registry.traffic.rules.evacuations.isEmpty, spec.content != old.content {
                 draft.conditions.evacuation = registry.evacuation(
                     of: old.key, spec.content, in: app)
             }
@@ -62,7 +62,7 @@ extension Node {
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
-        legacy.annotate(&draft, registry.drains)
+        legacy.annotate(&draft, registry.traffic.rules)
         let new = Instance(draft)
         var (isStored, isShown) = (true, true)
         if case .liveness = change { (isStored, isShown) = (false, false) }
@@ -89,7 +89,7 @@ extension Node {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }
                 // Reviews pass hidden instances by.
-                if old.isHidden, !registry.traffic.orders.isEmpty || new.evacuation != nil {
+                if old.isHidden, registry.traffic.rules.hasTrafficRules || new.evacuation != nil {
                     reviews.addUrgent(app)
                 }
             }
@@ -123,10 +123,10 @@ extension Node {
         var draft = Instance.Draft(
             key: record.key, spec: spec, origin: registry.internOrigin(record.origin),
             registered: state.registered, upSince: state.upSince, version: record.version)
-        draft.conditions.isDrained = registry.drains.isOn(record.key)
+        draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
         draft.conditions.machine = registry.machine(of: record.key, spec.content)
         draft.conditions.evacuation = registry.evacuation(of: record.key, spec.content, in: app)
-        legacy.annotate(&draft, registry.drains)
+        legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
         registry.setAmendment(state.amendment, of: slot)
@@ -167,7 +167,7 @@ extension Node {
     /// no write did.
     mutating func publish(_ app: AppIndex, version: Int64?, in step: inout Step) {
         watches.publish(app, version: version, &registry, at: step.now)
-        if registry.drains.nextEnd != nil {
+        if registry.traffic.rules.hasDrains {
             for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
                 commit(.reissue(for: .exchange), to: slot, in: &step)
             }
@@ -197,9 +197,7 @@ extension Node {
         let (limit, now) = (redating.limit, step.now)
         watches.clamp(&registry, to: step.version)
         removals.restamp(after: limit, redating.corrected, lapsed: redating.corrected(record:))
-        let drains = registry.drains.restamp(after: limit, redating.corrected, at: now)
-        let orders = registry.traffic.orders.restamp(after: limit, redating.corrected)
-        cluster.replicate(drains + orders, at: now)
+        cluster.replicate(registry.traffic.rules.restamp(after: limit, redating.corrected), at: now)
         reviews.addAll()
         for slot in registry.allSlots where registry[slot].version > limit {
             var amendment = registry.amendments[slot]

@@ -28,7 +28,7 @@ extension Node {
     /// sent.
     mutating func noteConflictingRenewal(of slot: Slot, from sender: Sender, in step: inout Step) {
         let key = registry[slot].key
-        guard registry.drains.holds(key.drain) || registry.traffic.orders.knowsEvacuations else {
+        guard registry.holds(key.drain) || registry.traffic.rules.knowsEvacuations else {
             return
         }
         noteHeartbeat(of: slot, age: 0, from: sender, in: &step)
@@ -47,8 +47,10 @@ extension Node {
 
     mutating func beginMarkingDrains(in step: inout Step) {
         guard legacy.beginMarkingDrains() else { return }
-        for key in registry.drains.keys { applyDrain(of: key.instance, in: &step) }
-        if !registry.traffic.orders.evacuations.isEmpty { reviews.addAll() }
+        for drain in registry.traffic.rules.drains {
+            applyDrain(of: drain.record.key.instance, in: &step)
+        }
+        if !registry.traffic.rules.evacuations.isEmpty { reviews.addAll() }
     }
 
     /// Called once a second while there is health work.
@@ -75,7 +77,7 @@ extension Node {
         guard let slot = registry.find(record.key), registry[slot].version == record.version else {
             return merged
         }
-        if !registry.drains.holds(record.key.drain),
+        if !registry.holds(record.key.drain),
             let lost = decoded.lostDrain(origin: own.origin, in: step)
         {
             _ = merge(lost, in: &step)

@@ -60,7 +60,7 @@ extension Node {
                 continue
             }
             let isOrdered =
-                registry.drains.isOn(key)
+                registry.traffic.rules.isDrained(key)
                 || !orderLog(of: key, nil, at: pauses.lastStep).orders.isEmpty
             keys.insert(key, at: isOrdered ? 0 : keys.count)
         }

@@ -76,8 +76,7 @@ extension Node {
         case .cancelled: return mergeCancel(record, slot, in: &step)
         case .evicted: return slot.map { mergeEviction(record, $0, in: &step) } ?? .same
         case .instance(let state): return mergeInstance(record, state, slot, in: &step)
-        case .drained(let drain): return mergeDrain(record, drain, in: &step)
-        case .ordered(let order): return mergeOrder(record, order, in: &step)
+        case .rule(let rule): return mergeRule(record, rule, in: &step)
         case .critical(let reason): return mergeVerdict(record, reason, in: &step)
         }
     }

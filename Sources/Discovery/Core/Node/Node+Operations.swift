@@ -17,7 +17,7 @@ extension Node {
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
         case .steer(let request): queue(request, for: id, of: batch)
         case .orders(let app):
-            step.respond(to: id, .orders(trafficOrders(of: app, at: step.moment)))
+            step.respond(to: id, .orders(trafficRules(of: app, at: step.moment)))
         case .query(let query):
             guard let outcome = watches.run(query, id, batch, &registry, in: &step) else { return }
             step.respond(to: id, outcome)

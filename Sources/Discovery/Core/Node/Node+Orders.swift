@@ -106,14 +106,7 @@ extension Node {
     private mutating func handOver(
         _ held: OrderLog, of old: InstanceKey, to slot: Slot, version: Int64?, in step: inout Step
     ) {
-        if registry.drains.isOn(old),
-            var drain = registry.drains.record(of: old.drain, at: step.now)
-        {
-            drain.key = registry[slot].key.drain
-            if let terms = drain.drain, case .taken = mergeDrain(drain, terms, in: &step) {
-                cluster.replicate([drain.key], at: step.now)
-            }
-        }
+        handOverDrain(from: old, to: registry[slot].key, in: &step)
         var passed = OrderLog()
         for kind in Orders.Kind.allCases where held.orders[kind] != nil {
             passed.give(kind, held.orders[kind], version: version ?? held.versions[kind])

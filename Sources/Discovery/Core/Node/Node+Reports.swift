@@ -35,7 +35,7 @@ extension Node {
     package var tombstoneCount: Int { removals.cancelCount }
     package var tombstonesDropped: Int { removals.droppedCount }
     package var census: Census { registry.census }
-    package var drainCount: Int { registry.drains.activeCount }
+    package var drainCount: Int { registry.traffic.rules.countsInForce[.drain] ?? 0 }
     package var overdueCount: Int { leases.overall.significant.overdue }
     package var expectedCount: Int { leases.overall.significant.expected }
 
@@ -122,7 +122,7 @@ extension Node {
         return Inspection(
             at: step.moment, report: report(step.journal.statistics, at: step.moment),
             catalogLatest: watches.catalogLatest(of: env), drains: drains,
-            orders: trafficOrders(of: key, at: step.moment), events: step.journal.events,
+            orders: trafficRules(of: key, at: step.moment), events: step.journal.events,
             app: app.map { watches.inspect($0, &registry, at: now) }, health: health)
     }
 
@@ -155,7 +155,7 @@ extension Node {
                 isHidden: instance.isHidden,
                 checker: checks.owner(of: slot), orders: instance.orders,
                 machineRecord: instance.conditions.machine?.obstacle?.key,
-                evacuation: instance.evacuation.flatMap(TrafficOrder.Subject.init))
+                evacuation: instance.evacuation.flatMap(OperatorRule.Subject.init))
         }
     }
 

@@ -28,7 +28,7 @@ package struct Node {
     var eventQueries = EventQueries()
     var backlogs = Backlogs()
     var reviews = TrafficReviews()
-    /// The traffic orders that wait to be carried out.
+    /// The traffic rules that wait to be carried out.
     var previews: [TrafficPreview] = []
     /// Both are lent to the `Step` while there is one.
     private(set) var journal = Journal()
@@ -189,8 +189,8 @@ package struct Node {
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
-        due = earlier(earlier(due, legacy.nextDue), earlier(registry.drains.nextEnd, own.nextDue))
-        due = earlier(due, earlier(registry.traffic.orders.nextEnd, lostZones.nextDue))
+        due = earlier(due, earlier(legacy.nextDue, own.nextDue))
+        due = earlier(due, earlier(registry.traffic.rules.nextEnd, lostZones.nextDue))
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 
@@ -203,8 +203,7 @@ package struct Node {
         crashes.advance(registry, leases, in: &step)
         advanceChecks(in: &step)
         removals.expire(at: step.now)
-        endDrains(in: &step)
-        endOrders(in: &step)
+        expireRules(in: &step)
         repeatOverrulings(in: &step)
         renewSelf(in: &step)
         watches.advance(&registry, in: &step)

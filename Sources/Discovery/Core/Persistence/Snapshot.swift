@@ -6,8 +6,7 @@
 package struct Snapshot: Sendable {
     private let slots: [Registry.Entry]
     private let origins: Origins
-    private let drains: Drains
-    private let orders: TrafficOrders
+    private let rules: RuleTable
     private let amendments: [Slot: Amendment]
     private let orderVersions: [Slot: OrderVersions]
     private let heartbeats: Heartbeats
@@ -23,9 +22,9 @@ package struct Snapshot: Sendable {
 
     init(_ records: RecordSource, events: EventRing, holdsAll: Bool, at moment: Moment) {
         let registry = records.registry
-        (slots, origins, drains) = (registry.slots, registry.origins, registry.drains)
+        (slots, origins) = (registry.slots, registry.origins)
         (amendments, checks, removals) = (registry.amendments, records.checks, records.removals)
-        (orderVersions, orders) = (registry.orderVersions, registry.traffic.orders)
+        (orderVersions, rules) = (registry.orderVersions, registry.traffic.rules)
         (heartbeats, overdueAfter) = (
             records.leases.heartbeats, records.leases.settings.overdueAfter
         )
@@ -47,8 +46,7 @@ package struct Snapshot: Sendable {
         }
         for key in removals.evictedKeys { try add(removals.storedEviction(of: key, at: now)) }
         for key in removals.cancelledKeys { try add(removals.cancel(of: key, at: now)) }
-        for key in drains.keys { try add(drains.record(of: key, at: now)) }
-        for held in orders.all { try add(held.record(at: now)) }
+        for entry in rules.all { try add(entry.record(at: now)) }
         for (index, entry) in slots.enumerated() {
             guard let instance = entry.instance else { continue }
             let slot = Slot(UInt32(index))

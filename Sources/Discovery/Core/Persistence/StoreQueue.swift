@@ -19,8 +19,8 @@ struct StoreQueue {
     private let tombstonesMax: Int
     private let removesMarks: Bool
     private var outbox = Outbox()
-    /// Drains and orders go before all other keys, because an operator waits for them.
-    private var drains = Outbox()
+    /// Drains and traffic rules go before all other keys, because an operator waits for them.
+    private var rules = Outbox()
     /// Until when the store would like to rest.
     private var pausedUntil = Instant.min
     /// The last transaction, while the store is still writing it.
@@ -41,14 +41,14 @@ struct StoreQueue {
         (tombstonesMax, removesMarks) = (settings.tombstonesMax, settings.isHealthAware)
     }
 
-    private var keyCount: Int { outbox.writeCount + drains.writeCount }
+    private var keyCount: Int { outbox.writeCount + rules.writeCount }
     private var isDone: Bool { underWay == nil && !startsOver && keyCount == 0 && nextSlot == nil }
 
     // MARK: Queueing
 
     mutating func append(_ key: InstanceKey, waiting: [UInt64] = [], since: Instant) {
-        if key.isOfOperator {
-            drains.append(key, waiting: waiting, since: since)
+        if key.isRule {
+            rules.append(key, waiting: waiting, since: since)
         } else {
             outbox.append(key, waiting: waiting, since: since)
         }
@@ -89,7 +89,7 @@ struct StoreQueue {
     func nextDue(eventCount: Int, isStopping: Bool) -> Instant? {
         if underWay != nil { return nil }
         if isDone, self.eventCount == eventCount { return nextTime }
-        if isStopping || startsOver || nextSlot != nil || !drains.isEmpty { return .min }
+        if isStopping || startsOver || nextSlot != nil || !rules.isEmpty { return .min }
         return min(pausedUntil, outbox.nextSince?.addingSaturated(Self.delayMax) ?? .max)
     }
 
@@ -103,7 +103,7 @@ struct StoreQueue {
         if exchange(&startsOver, with: false) {
             nextSlot = 0
             let removed = records.removals.cancelledKeys + records.removals.evictedKeys
-            append(contentsOf: records.registry.operatorKeys + removed, since: now)
+            append(contentsOf: records.registry.ruleKeys + removed, since: now)
         }
         var (size, writes) = (0, [Write]())
         while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,
@@ -126,7 +126,7 @@ struct StoreQueue {
         step.effects.append(.save(transaction))
     }
 
-    private mutating func popWrite() -> Write? { drains.popWrite() ?? outbox.popWrite() }
+    private mutating func popWrite() -> Write? { rules.popWrite() ?? outbox.popWrite() }
 
     private mutating func nextInstance(of slots: [Registry.Entry], at now: Instant) -> Write? {
         guard let next = nextSlot else { return nil }
@@ -161,7 +161,7 @@ struct StoreQueue {
         var (rest, keys) = (self, Set(underWay?.map(\.key) ?? []))
         while let write = rest.popWrite() { keys.insert(write.key) }
         if startsOver {
-            keys.formUnion(records.registry.operatorKeys + records.removals.cancelledKeys)
+            keys.formUnion(records.registry.ruleKeys + records.removals.cancelledKeys)
         }
         if let next = startsOver ? 0 : nextSlot {
             keys.formUnion(records.registry.slots[next...].compactMap { $0.instance?.key })

@@ -9,7 +9,7 @@ extension Transaction {
     var mergeOrder: [Int] {
         var (drains, instances, removed): ([Int], [Int], [Int]) = ([], [], [])
         for index in rows.indices {
-            if rows[index].key.isOfOperator {
+            if rows[index].key.isRule {
                 drains.append(index)
             } else if case .instance = rows[index].record?.kind {
                 instances.append(index)
@@ -26,7 +26,7 @@ extension Transaction {
     func record(at index: Int, overdueAfter: Int64, wall: WallTime) -> Record? {
         let (row, away) = (rows[index], wall - WallTime(time))
         guard var record = row.record else { return nil }
-        record.isAgeEstimated = row.key.isOfOperator
+        record.isAgeEstimated = row.key.isRule
         // The row was written at some time before the node went away.
         if var state = record.state,
             state.health != nil || state.silenceReport != nil || !state.heartbeatAges.isEmpty
@@ -38,7 +38,7 @@ extension Transaction {
             }
             record.kind = .instance(state)
         }
-        if away < 0, row.key.isTrafficOrder || row.key.isOfMachine {
+        if away < 0, row.key.isTrafficRule || row.key.isOfMachine {
             // No order may begin again, and no machine seem silent for longer than it was.
             record.silence = max(0, time.subtractingSaturated(row.heard ?? time))
         } else if away < 0 {

@@ -9,26 +9,26 @@ extension RecordSource {
     func compare(with other: UInt64, orders: UInt64?, in version: ExchangeVersion, isComplete: Bool)
         -> ExchangeReply
     {
-        let (own, orders) = (registry.traffic.orders, version == .v1 ? nil : orders)
-        if other == digest(in: version), orders ?? own.digest == own.digest {
+        let (own, orders) = (registry.traffic.rules.trafficDigest, version == .v1 ? nil : orders)
+        if other == digest(in: version), orders ?? own == own {
             return .same(isComplete: isComplete)
         }
         let health = version == .v1 ? [] : [checks.digest]
-        let further = orders == nil ? [] : own.digests
+        let further = orders == nil ? [] : registry.traffic.rules.trafficDigests
         return .digests(registry.bucketDigests + health + further, isComplete: isComplete)
     }
 
     /// The keys and versions in the last of these buckets, as many as fit into `bytesMax`.
-    func entries(in buckets: [UInt16], bytesMax: Int, at now: Instant) -> Entries {
+    func entries(in buckets: [UInt16], bytesMax: Int) -> Entries {
         var entries = Entries()
         var size = 0
         for bucket in buckets.reversed() where size < bytesMax {
             entries.buckets.append(bucket)
             size += 2 + registry.keyBytes(in: bucket)
-            for held in registry.operatorRecords(in: bucket, at: now) {
+            for rule in registry.rules(in: bucket) {
                 entries.instances.append(
                     Entries.Entry(
-                        key: held.key, version: held.version, digest: registry.digest(of: held)))
+                        key: rule.record.key, version: rule.record.version, digest: rule.digest))
             }
             for slot in registry.digests.slots(in: bucket) {
                 let instance = registry[slot]
@@ -63,9 +63,10 @@ extension RecordSource {
                 differences.records += unwellRecords(bytesMax: bytesMax - size, at: now)
                 size = bytesMax
             }
-            for held in registry.operatorRecords(in: bucket, at: now) {
-                if size >= bytesMax, held.key.isTrafficOrder { break buckets }
-                compare(held.key, version: held.version, digest: registry.digest(of: held)) { held }
+            for rule in registry.rules(in: bucket) {
+                let held = rule.record(at: now)
+                if size >= bytesMax, held.key.isTrafficRule { break buckets }
+                compare(held.key, version: held.version, digest: rule.digest) { held }
             }
             for slot in registry.digests.slots(in: bucket) {
                 if size >= bytesMax { break buckets }

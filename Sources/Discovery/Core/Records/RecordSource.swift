@@ -12,8 +12,7 @@ struct RecordSource {
 
     /// Nil if the node knows nothing of the key, or only of an eviction.
     func record(of key: InstanceKey, at now: Instant) -> Record? {
-        if key.isDrain { return registry.drains.record(of: key, at: now) }
-        if key.isTrafficOrder { return registry.traffic.orders[key]?.record(at: now) }
+        if key.isRule { return registry.traffic.rules[key]?.record(at: now) }
         if key.isHealth {
             return registry.find(key.instance).flatMap {
                 verdicts.record(on: registry[$0], at: $0, now: now)
@@ -31,15 +30,13 @@ struct RecordSource {
             hasOtherUp: instance.isWithdrawn && registry.upCount(beside: slot) > 0, at: now)
         state.openPort = openPorts[slot]
         state.heartbeatAges = leases.heartbeats.checkAges(of: slot, at: now)
-        if instance.evacuation != nil
-            || registry.drains.nextEnd != nil && registry.drains.holds(instance.key.drain)
-        {
+        if instance.evacuation != nil || registry.traffic.rules.drain(of: instance.key) != nil {
             state.listeningFor = now - leases.heartbeats.listeningSince
         }
         if state.drainedContent != nil {
-            let orders = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
-            state.withdrawnFor =
-                orders.compactMap { $0.flatMap(registry.beginning) }.map { now - $0.instant }.min()
+            let keys = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
+            let rules = keys.compactMap { $0.flatMap { registry.traffic.rules[$0] } }
+            state.withdrawnFor = rules.map { now - $0.begin.instant }.min()
         }
         return Record(
             key: instance.key, version: instance.version, kind: .instance(state),

@@ -20,8 +20,8 @@ struct App {
     /// What consumers see beside the instances. `Traffic` sets this, and the next two.
     var schedule: ZoneSchedule?
     var steered: SteeredApp?
-    /// The keys of the evacuations that the app is spared from.
-    var spared: [InstanceKey] = []
+    /// The keys of the evacuations that the app is exempt from.
+    var exemptions: [InstanceKey] = []
     /// Whether the zones add up their weights, which only a spill-over needs.
     var weighsZones = false {
         didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }

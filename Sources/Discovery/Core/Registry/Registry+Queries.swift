@@ -32,8 +32,8 @@ extension Registry {
         return zone.map { apps[Int(app)].zones[$0].count > 0 } ?? false
     }
 
-    /// The keys of all drains and traffic orders.
-    var operatorKeys: [InstanceKey] { drains.keys + traffic.orders.keys }
+    /// The keys of all drains and traffic rules.
+    var ruleKeys: [InstanceKey] { traffic.rules.all.map(\.record.key) }
 
     /// The occupied slots, in ascending order.
     var allSlots: [Slot] {

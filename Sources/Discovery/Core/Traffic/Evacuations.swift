@@ -1,11 +1,11 @@
 /// The evacuations in force, and which instances they take out of traffic.
 ///
 /// Each node works that out from its own instances, so an evacuation is one record however many it
-/// concerns. An app is *spared* from an evacuation that would leave it no instance that takes
+/// concerns. An app is *exempt* from an evacuation that would leave it no instance that takes
 /// traffic. Where two would do so together, the earlier one holds.
 struct Evacuations {
     struct Evacuation: Hashable, Comparable {
-        /// The key of its order.
+        /// The key of its rule.
         let key: InstanceKey
         let since: Int64
 
@@ -31,7 +31,7 @@ struct Evacuations {
         }
     }
 
-    /// Sparing an app may compare each with every other.
+    /// To find the exemptions of an app, each evacuation may be compared with every other.
     static let countMax = 1_000
 
     private var zones: [[UInt8]: Zone] = [:]
@@ -40,7 +40,7 @@ struct Evacuations {
     var isEmpty: Bool { zones.isEmpty }
 
     /// Does nothing for a subject that is no evacuation.
-    mutating func set(_ evacuation: Evacuation?, of subject: TrafficOrder.Subject) {
+    mutating func set(_ evacuation: Evacuation?, of subject: OperatorRule.Subject) {
         guard let name = subject.evacuatedZone else { return }
         var zone = zones.removeValue(forKey: name) ?? Zone()
         if case .machine(let host, _) = subject {
@@ -82,43 +82,45 @@ struct Evacuations {
         for host in ExternalIDs(content)?.hosts ?? [] { visit(ByteHash.common.wide(host.span)) }
     }
 
-    /// Clients find the nodes by their instances, and a machine record takes no traffic.
-    static func isExempt(_ key: Span<UInt8>) -> Bool {
+    /// Whether a packed key names one of the registry's own apps, which no rule concerns: clients
+    /// find the nodes by their instances, and a machine record takes no traffic.
+    static func isInternal(_ key: Span<UInt8>) -> Bool {
         AppKey.namesNodes(key) || MachineRecords.isRecord(key)
     }
 
-    /// The order that keeps an instance out. `spared`: that of its app.
-    func order(for key: InstanceKey, _ content: InstanceContent, spared: [InstanceKey])
+    /// The key of the evacuation that keeps an instance out. `exemptions`: those of its app.
+    func inForce(for key: InstanceKey, _ content: InstanceContent, exemptions: [InstanceKey])
         -> InstanceKey?
     {
-        guard !isEmpty, let zone = zones[key.packed.copy(key.zone)], !Self.isExempt(key.packed.span)
+        guard !isEmpty, let zone = zones[key.packed.copy(key.zone)],
+            !Self.isInternal(key.packed.span)
         else { return nil }
-        return zone.covering(key, content).first { !spared.contains($0.key) }?.key
+        return zone.covering(key, content).first { !exemptions.contains($0.key) }?.key
     }
 
-    /// Visits each instance of the app with the order that keeps it out.
+    /// Visits each instance of the app with the evacuation that keeps it out.
     func forEachMember(
-        of app: AppKey, in groups: [ZoneGroup], spared: [InstanceKey],
+        of app: AppKey, in groups: [ZoneGroup], exemptions: [InstanceKey],
         _ visit: (ZoneGroup.Member, InstanceKey?) -> Void
     ) {
-        let isExempt = Self.isExempt(app.packed.span)
+        let isInternal = Self.isInternal(app.packed.span)
         for group in groups {
-            let zone = isExempt ? nil : zones[group.name]
-            let whole = zone?.whole.flatMap { spared.contains($0.key) ? nil : $0.key }
+            let zone = isInternal ? nil : zones[group.name]
+            let whole = zone?.whole.flatMap { exemptions.contains($0.key) ? nil : $0.key }
             for member in group.members {
                 guard let zone, !zone.machines.isEmpty else {
                     visit(member, whole)
                     continue
                 }
                 let covering = zone.covering(member.instance.key, member.instance.content)
-                visit(member, covering.first { !spared.contains($0.key) }?.key)
+                visit(member, covering.first { !exemptions.contains($0.key) }?.key)
             }
         }
     }
 
     /// The evacuations that the app is exempt from.
-    func spared(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
-        if isEmpty || Self.isExempt(app.packed.span) { return [] }
+    func exemptions(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
+        if isEmpty || Self.isInternal(app.packed.span) { return [] }
         let counts = groups.countsForTraffic
         // For the instances that could take traffic: which evacuations cover them.
         var left: Set<[Evacuation]> = []
@@ -131,12 +133,12 @@ struct Evacuations {
                 if zone.machines.isEmpty { break }
             }
         }
-        var spared: [InstanceKey] = []
+        var exemptions: [InstanceKey] = []
         for evacuation in Set(left.joined()).sorted() {
             let rest = left.filter { !$0.contains(evacuation) }
-            if rest.isEmpty { spared.append(evacuation.key) } else { left = rest }
+            if rest.isEmpty { exemptions.append(evacuation.key) } else { left = rest }
         }
-        return spared
+        return exemptions
     }
 }
 

@@ -33,7 +33,7 @@ struct ZoneWeight: Equatable {
 /// instances, and both it and kratos send requests to a zone whose weight is 0.
 struct Steering: Equatable {
     var file: ZoneSchedule?
-    /// The rules of orders. Each replaces that of the file for the same caller.
+    /// The shares that operators have given. Each replaces the file's rule for the same caller.
     var rules: [ZoneSchedule.Rule] = []
     /// Percent; 0: off.
     var spillOver: Int64 = 0
@@ -83,7 +83,7 @@ struct Steering: Equatable {
     /// The zones that spill, with the part of their requests that they keep, in `whole`. The part
     /// grows to all of them at the mark, so crossing it moves no traffic at once.
     func keptParts(of zones: [ZoneWeight]) -> [[UInt8]: Int64] {
-        guard spillOver > 0, (2...TrafficOrder.zonesMax).contains(zones.count) else { return [:] }
+        guard spillOver > 0, (2...OperatorRule.zonesMax).contains(zones.count) else { return [:] }
         let mark = zones.reduce(Int128(0)) { $0 + Int128($1.weight) } * Int128(spillOver)
         let count = zones.count { $0.weight > 0 }
         var parts: [[UInt8]: Int64] = [:]

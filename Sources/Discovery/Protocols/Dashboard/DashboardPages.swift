@@ -201,7 +201,7 @@ struct DashboardPages {
                     "node": text(health.observer), "since": .milliseconds(health.since),
                 ])
             } ?? .null,
-            "evacuation": row.instance.evacuation.flatMap(TrafficOrder.Subject.init).map {
+            "evacuation": row.instance.evacuation.flatMap(OperatorRule.Subject.init).map {
                 .text($0.name)
             } ?? .null,
             "drain": drain.map { entry in

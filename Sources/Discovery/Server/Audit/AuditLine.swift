@@ -61,8 +61,8 @@ struct AuditLine {
     }
 
     private static func line(_ request: TrafficRequest, _ caller: Caller) -> AuditLine {
-        let fields = request.order.fields(about: request.subject)
-        return AuditLine(request.order.isEnd ? "end of an order" : "order", fields, .orders, caller)
+        let fields = request.rule.fields(about: request.subject)
+        return AuditLine(request.rule.isEnd ? "end of an order" : "order", fields, .orders, caller)
     }
 
     private static func text(_ bytes: some Collection<UInt8>) -> String {
@@ -70,7 +70,7 @@ struct AuditLine {
     }
 }
 
-extension TrafficOrder {
+extension OperatorRule {
     /// For a line of either log.
     func fields(about subject: Subject) -> [String: String] {
         var fields = ["order": subject.name, "reason": String(decoding: reason, as: UTF8.self)]

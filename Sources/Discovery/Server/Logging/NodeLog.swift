@@ -84,27 +84,27 @@ struct NodeLog: Sendable {
             logger.notice(
                 "evictions start again: enough instances are renewing",
                 metadata: fields(scope, overdue, expected, allowed))
-        case .drained(let key, let drain):
+        case .ruleChanged(.drain(let key), let drain):
             var fields = fields(of: key)
             fields["reason"] = "\(String(decoding: drain.reason, as: UTF8.self))"
             fields["by"] = "\(String(decoding: drain.author, as: UTF8.self))"
-            if !drain.isEnded { fields["seconds"] = "\(drain.length / Duration.second)" }
+            if !drain.isEnd { fields["seconds"] = "\(drain.length / Duration.second)" }
             logger.notice(
-                drain.isEnded
+                drain.isEnd
                     ? "an operator has put an instance back into traffic"
                     : "an operator has taken an instance out of traffic", metadata: fields)
-        case .drainEnded(let key):
+        case .ruleExpired(.drain(let key)):
             logger.notice(
                 "a drain has expired: the instance takes traffic again",
                 metadata: fields(of: key))
-        case .ordered(let subject, let order):
+        case .ruleChanged(let subject, let order):
             var fields = order.fields(about: subject).mapValues(Logger.MetadataValue.string)
             fields["by"] = "\(String(decoding: order.author, as: UTF8.self))"
             logger.notice(
                 order.isEnd
                     ? "an operator has ended a traffic order"
                     : "an operator has given a traffic order", metadata: fields)
-        case .orderExpired(let subject):
+        case .ruleExpired(let subject):
             logger.notice("a traffic order has expired", metadata: ["order": "\(subject.name)"])
         case .restored(let instances, let away):
             logger.notice(

@@ -6,10 +6,10 @@ extension MetricsPage {
 
     /// `zone`: that of the node, which is listed even if nothing spills.
     func writeTraffic(_ figures: TrafficFigures, zone: String, _ text: inout PrometheusText) {
-        for kind in TrafficOrder.Subject.Kind.allCases where kind != .schedule {
+        for kind in OperatorRule.Subject.Kind.allCases where ![.drain, .schedule].contains(kind) {
             text.gauge(
                 "discovery_traffic_orders", help: "Traffic orders in force, by kind.",
-                labels: ["kind": kind.rawValue], figures.orders[kind] ?? 0)
+                labels: ["kind": kind.rawValue], figures.rules[kind] ?? 0)
         }
         text.gauge(
             "discovery_instances_evacuated", help: "Instances that an evacuation keeps out.",
@@ -17,7 +17,7 @@ extension MetricsPage {
         text.gauge(
             "discovery_apps_spared",
             help: "Apps that an evacuation spares, because no other instance takes traffic.",
-            figures.spared)
+            figures.exempt)
         let counts = figures.spilling.merging([Array(zone.utf8): 0], uniquingKeysWith: +)
         let zones = counts.map { (String(decoding: $0, as: UTF8.self), $1) }
         for (zone, count) in zones.sorted(by: <).prefix(Self.spillingZonesMax) {

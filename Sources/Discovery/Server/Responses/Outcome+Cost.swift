@@ -25,7 +25,7 @@ extension Outcome {
         case .drains(let drains): drains.count * Self.drainBytes
         case .orders(let listing): listing.count * Self.drainBytes
         case .steered(let report):
-            (report.effect.spared.count + report.effect.apps.reduce(0) { $0 + $1.callers.count })
+            (report.effect.exempt.count + report.effect.apps.reduce(0) { $0 + $1.callers.count })
                 * Self.drainBytes
         case .renewed(let instance, _), .senderIsOlder(let instance, _),
             .senderIsNewer(let instance, _):

@@ -1,21 +1,21 @@
 package import DiscoveryCore
 
-/// What a key names: an instance, a record beside it, or an order. The numbers are on the wire and
+/// What a key names: an instance, a record beside it, or a rule. The numbers are on the wire and
 /// on disk.
 package enum KeyKind: UInt64, CaseIterable, Sendable {
     case instance = 0
     case drain = 1
-    case trafficOrder = 2
+    case trafficRule = 2
 
     package init(of key: InstanceKey) {
-        self = key.isDrain ? .drain : key.isTrafficOrder ? .trafficOrder : .instance
+        self = key.isDrain ? .drain : key.isTrafficRule ? .trafficRule : .instance
     }
 
     func key(beside instance: InstanceKey) -> InstanceKey {
         switch self {
         case .instance: instance
         case .drain: instance.drain
-        case .trafficOrder: instance.trafficOrder
+        case .trafficRule: instance.trafficRule
         }
     }
 }

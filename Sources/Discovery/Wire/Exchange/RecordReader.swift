@@ -18,7 +18,7 @@ enum RecordReader {
         var (version, silence): (Int64, Int64) = (0, 0)
         var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
         var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
-        var sharedSilence: Int64?
+        var (sharedSilence, isDrain): (Int64?, Bool) = (nil, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
             case .key: packed = try value.range()
@@ -32,8 +32,9 @@ enum RecordReader {
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted:
                 (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
-            case .drain: kind = .drained(try drain(value.reader(), bytes))
-            case .order: kind = .ordered(try TrafficOrderCoding.order(value.reader(), bytes))
+            case .drain: (kind, isDrain) = (.rule(try drain(value.reader(), bytes)), true)
+            case .order:
+                (kind, isDrain) = (.rule(try TrafficRuleCoding.rule(value.reader(), bytes)), false)
             case .critical: kind = try critical(value.reader(), bytes)
             }
         }
@@ -46,11 +47,10 @@ enum RecordReader {
         record.isAgeEstimated = isAgeEstimated
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.lapsed = lapsed }
-        if record.drain != nil { record.key = record.key.drain }
         if case .critical = kind { record.key = record.key.health }
-        if case .ordered = kind {
-            record.key = record.key.trafficOrder
-            if TrafficOrder.Subject(record.key) == nil { return .unknownKind }
+        if case .rule = kind {
+            record.key = isDrain ? record.key.drain : record.key.trafficRule
+            if OperatorRule.Subject(record.key) == nil { return .unknownKind }
         }
         return .record(record)
     }
@@ -291,7 +291,7 @@ enum RecordReader {
 
     private static func drain(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> Drain {
+    ) throws(Rejection) -> OperatorRule {
         var message = message
         var (length, remembered): (Int64, Int64) = (0, 0)
         var (reason, author) = (0..<0, 0..<0)
@@ -303,8 +303,9 @@ enum RecordReader {
             case .author: author = try value.range()
             }
         }
-        return Drain(
-            length: min(length, Drain.lengthMax), remembered: min(remembered, Drain.lengthMax),
+        return OperatorRule.drain(
+            length: min(length, OperatorRule.drainLengthMax),
+            lifetime: min(remembered, OperatorRule.drainLengthMax),
             reason: try text(reason, bytes), author: try text(author, bytes))
     }
 

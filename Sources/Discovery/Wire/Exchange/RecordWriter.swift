@@ -24,9 +24,9 @@ enum RecordWriter {
                 guard let state = record.lapsed?.state else { return }
                 out.append(Schema.Evicted.instance) { append(state, to: &$0) }
             }
-        case .drained(let drain): out.append(Field.drain) { append(drain, to: &$0) }
-        case .ordered(let order):
-            out.append(Field.order) { TrafficOrderCoding.append(order, to: &$0) }
+        case .rule(let drain) where record.key.isDrain:
+            out.append(Field.drain) { append(drain, to: &$0) }
+        case .rule(let rule): out.append(Field.order) { TrafficRuleCoding.append(rule, to: &$0) }
         case .critical(let reason):
             out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason.text) }
         }
@@ -117,10 +117,10 @@ enum RecordWriter {
         }
     }
 
-    private static func append(_ drain: Drain, to out: inout [UInt8]) {
+    private static func append(_ drain: OperatorRule, to out: inout [UInt8]) {
         typealias Field = Schema.Drain
         out.append(Field.length, duration: drain.length)
-        out.append(Field.remembered, duration: drain.remembered)
+        out.append(Field.remembered, duration: drain.lifetime)
         out.append(Field.reason, text: drain.reason)
         out.append(Field.author, text: drain.author)
     }

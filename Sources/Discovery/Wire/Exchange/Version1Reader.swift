@@ -219,10 +219,10 @@ struct Version1Reader {
         case RecordKind.cancelled: return record
         case RecordKind.evicted: record.kind = .evicted
         case RecordKind.drained:
-            record.kind = .drained(
-                Drain(
-                    length: min(try place.duration(bytes), Drain.lengthMax),
-                    remembered: min(try place.duration(bytes), Drain.lengthMax),
+            record.kind = .rule(
+                OperatorRule.drain(
+                    length: min(try place.duration(bytes), OperatorRule.drainLengthMax),
+                    lifetime: min(try place.duration(bytes), OperatorRule.drainLengthMax),
                     reason: try text(bytes), author: try text(bytes)))
         default:
             guard let status = InstanceStatus(rawValue: kind) else {

@@ -108,7 +108,7 @@ enum Version1Writer {
 
     private static func append(_ entries: Entries, _ out: inout [UInt8]) {
         append(entries.buckets, &out)
-        let known = entries.instances.filter { !$0.key.isTrafficOrder }
+        let known = entries.instances.filter { !$0.key.isTrafficRule }
         out.append(count: known.count)
         for entry in known {
             append(entry.key, &out)
@@ -118,7 +118,7 @@ enum Version1Writer {
     }
 
     private static func append(_ keys: [InstanceKey], _ out: inout [UInt8]) {
-        let keys = keys.filter { !$0.isTrafficOrder }
+        let keys = keys.filter { !$0.isTrafficRule }
         out.append(count: keys.count)
         for key in keys { append(key, &out) }
     }
@@ -129,7 +129,7 @@ enum Version1Writer {
     }
 
     private static func append(_ records: [Record], _ out: inout [UInt8]) {
-        let records = records.filter { !$0.key.isHealth && !$0.key.isTrafficOrder }
+        let records = records.filter { !$0.key.isHealth && !$0.key.isTrafficRule }
         out.append(count: records.count)
         for record in records { append(record, &out) }
     }
@@ -142,13 +142,13 @@ enum Version1Writer {
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)
         case .evicted: out.append(RecordKind.evicted)
-        case .critical, .ordered: preconditionFailure("version 1 and format 1 leave these out")
-        case .drained(let drain):
+        case .rule(let drain) where record.key.isDrain:
             out.append(RecordKind.drained)
             out.append(bigEndian: drain.length)
-            out.append(bigEndian: drain.remembered)
+            out.append(bigEndian: drain.lifetime)
             append(text: drain.reason, &out)
             append(text: drain.author, &out)
+        case .critical, .rule: preconditionFailure("version 1 and format 1 leave these out")
         case .instance(let state):
             out.append(state.status.rawValue)
             out.append(bigEndian: state.registered.nanoseconds)

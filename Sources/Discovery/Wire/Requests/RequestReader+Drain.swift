@@ -10,7 +10,7 @@ extension RequestReader {
         request.length = try length()
         let reason = fields.first(.reason)
         if reason.isEmpty { throw Rejection("reason is required: say why you drain it") }
-        try fields.check(.reason, reason, bytesMax: Drain.reasonBytesMax)
+        try fields.check(.reason, reason, bytesMax: OperatorRule.reasonBytesMax)
         request.reason = array(reason)
         request.isForced = fields.flag(.force)
         return request
@@ -19,7 +19,7 @@ extension RequestReader {
     /// `seconds`, in nanoseconds.
     func length() throws(Rejection) -> Int64 {
         let seconds = try fields.number(.seconds)
-        let secondsMax = Drain.lengthMax / Duration.second
+        let secondsMax = OperatorRule.drainLengthMax / Duration.second
         guard (1...secondsMax).contains(seconds) else {
             throw Rejection("seconds must be from 1 to \(secondsMax) (7 days), got \(seconds)")
         }

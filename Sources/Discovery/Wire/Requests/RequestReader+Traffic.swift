@@ -21,11 +21,11 @@ extension RequestReader {
         let app = try app(in: env)
         if hasSpillOver { return try request(.spillOver(app), order) }
         if order.isEnd {
-            return try request(caller.isEmpty ? .schedule(app) : .rule(app, from: caller), order)
+            return try request(caller.isEmpty ? .schedule(app) : .shares(app, from: caller), order)
         }
         if caller.isEmpty { throw Rejection("callers and shares, or spill_over, are required") }
         order.shares = try shares()
-        return try request(.rule(app, from: caller), order)
+        return try request(.shares(app, from: caller), order)
     }
 
     func evacuateRequest() throws(Rejection) -> TrafficRequest {
@@ -55,25 +55,25 @@ extension RequestReader {
         return app
     }
 
-    private func request(_ subject: TrafficOrder.Subject, _ order: TrafficOrder) throws(Rejection)
+    private func request(_ subject: OperatorRule.Subject, _ order: OperatorRule) throws(Rejection)
         -> TrafficRequest
     {
         TrafficRequest(
             subject, order, isDryRun: try strictFlag(.dryRun), isForced: try strictFlag(.force))
     }
 
-    private func order(needsEnd: Bool) throws(Rejection) -> TrafficOrder {
+    private func order(needsEnd: Bool) throws(Rejection) -> OperatorRule {
         if hasSkippedParameter { throw Rejection("the request has an unknown parameter") }
         let reason = fields.first(.reason)
-        try fields.check(.reason, reason, bytesMax: Drain.reasonBytesMax)
-        if try strictFlag(.revoke) { return TrafficOrder(length: 0, reason: array(reason)) }
+        try fields.check(.reason, reason, bytesMax: OperatorRule.reasonBytesMax)
+        if try strictFlag(.revoke) { return OperatorRule(length: 0, reason: array(reason)) }
         if fields.first(.seconds).isEmpty {
             if needsEnd {
                 throw Rejection("seconds is required: say how long the evacuation lasts")
             }
-            return TrafficOrder(length: TrafficOrder.endless, reason: array(reason))
+            return OperatorRule(length: OperatorRule.endless, reason: array(reason))
         }
-        return TrafficOrder(length: try length(), reason: array(reason))
+        return OperatorRule(length: try length(), reason: array(reason))
     }
 
     private func percent() throws(Rejection) -> Int64 {
@@ -86,7 +86,7 @@ extension RequestReader {
 
     /// `ZONE=WEIGHT`, joined by commas or repeated.
     private mutating func shares() throws(Rejection) -> [ZoneSchedule.Share] {
-        try fields.list(.shares, into: &items, countMax: TrafficOrder.zonesMax)
+        try fields.list(.shares, into: &items, countMax: OperatorRule.zonesMax)
         var shares: [ZoneSchedule.Share] = []
         for item in items {
             let text = array(item)
@@ -95,11 +95,11 @@ extension RequestReader {
             let number = Self.trimmed(text[mark...].dropFirst())
             guard zone.count <= limits.keyBytesMax, KeyField.isSound(zone.span), !number.isEmpty,
                 case .value(let weight) = WholeNumber.read(number.span),
-                (0...TrafficOrder.weightMax).contains(weight)
+                (0...OperatorRule.weightMax).contains(weight)
             else {
                 throw Rejection(
                     "a share must be like sh001=3, with a whole number from 0 to "
-                        + "\(TrafficOrder.weightMax), got \(Message.quote(text.span))")
+                        + "\(OperatorRule.weightMax), got \(Message.quote(text.span))")
             }
             if shares.contains(where: { $0.zone == zone }) {
                 throw Rejection("the shares name \(Message.quote(zone.span)) twice")

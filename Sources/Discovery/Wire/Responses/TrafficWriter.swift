@@ -21,14 +21,14 @@ package enum TrafficWriter {
             }
             return object(["callers": .list(callers)], of: app.key)
         }
-        let spared = effect.spared.map {
+        let spared = effect.exempt.map {
             object(["partly_evacuated": .boolean($0.isPartlyEvacuated)], of: $0.app)
         }
         return object([
             "order": tree(of: report.entry), "dry_run": .boolean(report.isDryRun),
             "apps": .list(apps), "changed_apps": .integer(Int64(effect.changedCount)),
             "evacuated_difference": .integer(Int64(effect.evacuatedDifference)),
-            "spared": .list(spared), "spared_apps": .integer(Int64(effect.sparedCount)),
+            "spared": .list(spared), "spared_apps": .integer(Int64(effect.exemptCount)),
             "told": .list(report.told.map { .text($0) }),
             "untold": .list(report.untold.map { .text($0) }),
             "unable": .list(report.unable.map { .text($0) }),
@@ -37,13 +37,13 @@ package enum TrafficWriter {
     }
 
     private static func tree(of entry: TrafficEntry) -> JSONTree {
-        let (subject, order) = (entry.subject, entry.order)
+        let (subject, order) = (entry.subject, entry.rule)
         var (env, callers, machine): ([UInt8]?, [UInt8]?, [UInt8]?)
         switch subject {
-        case .rule(_, let zone): callers = zone
+        case .shares(_, let zone): callers = zone
         case .envSpillOver(let name): env = name
         case .machine(let host, _): machine = host
-        case .spillOver, .schedule, .zone: break
+        case .drain, .spillOver, .schedule, .zone: break
         }
         let isSpillOver = [.spillOver, .envSpillOver].contains(subject.kind)
         let isEvacuation = subject.evacuatedZone != nil
@@ -55,7 +55,7 @@ package enum TrafficWriter {
                 "spill_over": isSpillOver ? .integer(order.percent) : nil,
                 "zone": subject.evacuatedZone.map(text), "machine": machine.map(text),
                 "evacuated": isEvacuation ? .integer(Int64(entry.evacuatedCount)) : nil,
-                "spared_apps": isEvacuation ? .integer(Int64(entry.sparedCount)) : nil,
+                "spared_apps": isEvacuation ? .integer(Int64(entry.exemptCount)) : nil,
                 "reason": text(order.reason), "author": text(order.author),
                 "begin_timestamp": .integer(entry.begin),
                 "end_timestamp": entry.end.map { .integer($0) },

@@ -2,27 +2,27 @@
 extension Registry {
     /// `nodeZones`: the zones that have nodes. The zone of a machine must be settled.
     func rejection(of request: TrafficRequest, nodeZones: [String]) -> Outcome? {
-        let (subject, orders) = (request.subject, traffic.orders)
-        if let app = subject.app, Evacuations.isExempt(app.packed.span) {
+        let (subject, rules) = (request.subject, traffic.rules)
+        if let app = subject.app, Evacuations.isInternal(app.packed.span) {
             return .refused(.invalid, "this app belongs to the registry, and has no schedule")
         }
-        guard orders.hasRoom(for: subject, by: request.order.author) else {
+        guard rules.hasRoom(for: subject, by: request.rule.author) else {
             return .refused(
                 .overloaded,
-                "there may be \(TrafficOrders.countMax) such orders, "
-                    + "\(TrafficOrders.perAppMax) for one app, and from one author as many as "
+                "there may be \(RuleTable.countMax) such orders, "
+                    + "\(RuleTable.perAppMax) for one app, and from one author as many as "
                     + "stay free. An order counts until a week after its end")
         }
-        if request.order.isEnd { return nil }
-        if case .rule(let app, _) = subject, orders[subject.key]?.isOn != true,
-            orders.held(of: app).count(where: { $0.isOn && $0.subject.kind == .rule })
-                >= TrafficOrder.zonesMax
+        if request.rule.isEnd { return nil }
+        if case .shares(let app, _) = subject, rules[subject.key]?.isOn != true,
+            rules.entries(of: app).count(where: { $0.isOn && $0.subject.kind == .shares })
+                >= OperatorRule.zonesMax
         {
-            return .refused(.invalid, "an app may have rules for \(TrafficOrder.zonesMax) zones")
+            return .refused(.invalid, "an app may have rules for \(OperatorRule.zonesMax) zones")
         }
-        let evacuations = [.zone, .machine].reduce(0) { $0 + orders.countsInForce[$1, default: 0] }
+        let evacuations = [.zone, .machine].reduce(0) { $0 + rules.countsInForce[$1, default: 0] }
         if subject.evacuatedZone != nil, evacuations >= Evacuations.countMax,
-            orders[subject.key]?.isOn != true
+            rules[subject.key]?.isOn != true
         {
             return .refused(
                 .overloaded, "at most \(Evacuations.countMax) evacuations may be in force")
@@ -31,9 +31,9 @@ extension Registry {
     }
 
     private func unknownName(in request: TrafficRequest, _ nodeZones: [String]) -> Outcome? {
-        var named = request.order.shares.map(\.zone)
+        var named = request.rule.shares.map(\.zone)
         switch request.subject {
-        case .rule(_, let zone), .zone(let zone): named.append(zone)
+        case .shares(_, let zone), .zone(let zone): named.append(zone)
         case .envSpillOver(let env) where !census.counts.keys.contains(where: { $0.env == env }):
             return .unknown("no instance is in env \(Self.text(env))")
         default: break
@@ -50,11 +50,11 @@ extension Registry {
     }
 
     /// Whether the end of the subject would end anything.
-    func hasOrder(about subject: TrafficOrder.Subject) -> Bool {
+    func hasRule(about subject: OperatorRule.Subject) -> Bool {
         guard case .schedule(let app) = subject else {
-            return traffic.orders[subject.key]?.isOn == true
+            return traffic.rules[subject.key]?.isOn == true
         }
-        return traffic.orders.held(of: app).contains(where: \.isOn)
+        return traffic.rules.entries(of: app).contains(where: \.isOn)
     }
 
     /// The zone that a request about a machine means. `found`: where the machine has instances, or

@@ -1,4 +1,4 @@
-/// When a drain or a traffic order began, on this node's monotonic clock.
+/// When a drain or a traffic rule began, on this node's monotonic clock.
 ///
 /// Peers send ages, but the age of a stored record comes from the wall clock, which may be wrong at
 /// a start. Such an estimate has another digest. So anti-entropy fetches the record from a peer

@@ -1,26 +1,17 @@
-/// What operators ask of drains.
+/// Judges an operator's request to drain an instance, or to end its drain.
 extension Registry {
-    enum DrainPlan {
-        /// `Drain.remembered` is not set yet.
-        case made(InstanceKey, Drain)
-        case rejected(Outcome)
-    }
-
-    func plan(_ request: DrainRequest, at now: Instant) -> DrainPlan {
-        let keys = instances(namedBy: request)
+    func instance(meantBy request: DrainRequest) throws(TrafficRejection) -> InstanceKey {
+        let (keys, isEnd) = (instances(namedBy: request), request.length == nil)
+        if isEnd, keys.count <= 1, !keys.contains(where: traffic.rules.isDrained) {
+            throw TrafficRejection(outcome: .notFound())
+        }
         guard let key = keys.first, keys.count == 1 else {
-            let isNotDrained = request.length == nil && keys.isEmpty
-            return .rejected(
-                isNotDrained ? .notFound() : .refused(.invalid, ambiguity(request, keys)))
+            throw TrafficRejection(outcome: .refused(.invalid, ambiguity(request, keys)))
         }
-        guard let length = request.length else {
-            guard let old = drains.record(of: key.drain, at: now)?.drain, drains.isOn(key) else {
-                return .rejected(.notFound())
-            }
-            return .made(key, Drain(length: 0, reason: old.reason, author: request.author))
+        if !isEnd, let outcome = rejection(of: request, key) {
+            throw TrafficRejection(outcome: outcome)
         }
-        if let rejection = rejection(of: request, key) { return .rejected(rejection) }
-        return .made(key, Drain(length: length, reason: request.reason, author: request.author))
+        return key
     }
 
     /// The instances that the request may mean: registered ones and drained ones.
@@ -30,8 +21,9 @@ extension Registry {
             return InstanceKey(appKey, zone: request.zone, hostname: request.hostname).map { [$0] }
                 ?? []
         }
-        var keys = drains.keys(in: appKey, hostname: request.hostname).map(\.instance)
-            .filter { drains.isOn($0) }
+        var keys = traffic.rules.drainedInstances(of: appKey).filter {
+            $0.packed[$0.hostname.range].elementsEqual(request.hostname)
+        }
         guard let app = findApp(appKey.packed.span) else { return keys }
         for zone in apps[Int(app)].zones {
             guard let key = InstanceKey(appKey, zone: zone.name, hostname: request.hostname),
@@ -56,10 +48,10 @@ extension Registry {
 
     private func rejection(of request: DrainRequest, _ key: InstanceKey) -> Outcome? {
         if key.isOfNode { return .refused(.invalid, "the nodes of the registry cannot be drained") }
-        if !drains.holds(key.drain), drains.isFull {
+        if !traffic.rules.hasRoom(for: .drain(key), by: request.author) {
             return .refused(
                 .overloaded,
-                "there are \(Drains.countMax) drains already, which is the limit. A drain that was "
+                "there are \(RuleTable.drainsMax) drains already, which is the limit. A drain that was "
                     + "ended early counts until it would have ended by itself")
         }
         guard !request.isForced, let slot = find(key), self[slot].status == .up,
@@ -71,16 +63,14 @@ extension Registry {
                 + "anyway, give force=true")
     }
 
-    /// The drains in effect, in the order of their keys.
+    /// The drains in force, in the order of their keys.
     func drainEntries(at now: Moment) -> [DrainEntry] {
-        drains.keys.compactMap { key in
-            guard let record = drains.record(of: key, at: now.instant), let drain = record.drain,
-                drains.isOn(key.instance)
-            else { return nil }
-            let begin = now.wall.subtractingSaturated(record.silence)
+        traffic.rules.drains.filter(\.isOn).map { entry in
+            let key = entry.record.key.instance
+            let begin = now.wall.subtractingSaturated(entry.record(at: now.instant).silence)
             return DrainEntry(
-                key: key.instance, drain: drain, begin: begin,
-                end: begin.addingSaturated(drain.length), status: instance(key.instance)?.ownStatus)
+                key: key, drain: entry.rule, begin: begin,
+                end: begin.addingSaturated(entry.rule.length), status: instance(key)?.ownStatus)
         }
     }
 }

@@ -11,40 +11,42 @@ final class SteeredApp: Sendable {
     }
 }
 
-/// Operators' files and orders, and what they do to the apps of a registry.
+/// Operators' files and rules, and what they do to the apps of a registry.
 struct Traffic {
     var format = ScheduleFormat()
     /// Also of apps that do not exist.
     var files: [AppKey: ZoneSchedule] = [:]
-    var orders = TrafficOrders()
+    var rules = RuleTable()
     /// By zone: how many apps spill over there.
     private(set) var spillingCounts: [[UInt8]: Int] = [:]
-    /// By evacuation: how many instances it keeps out, and how many apps it spares.
+    /// By evacuation: how many instances it keeps out, and how many apps are exempt.
     private(set) var evacuatedCounts: [InstanceKey: Int] = [:]
-    private(set) var sparedCounts: [InstanceKey: Int] = [:]
+    private(set) var exemptCounts: [InstanceKey: Int] = [:]
     /// The instances that count for no traffic decision.
     private(set) var unhealthyCounts: [Liveness: Int] = [:]
 
     /// Whether an evacuation is in force, or still keeps instances out after its end.
     @inline(__always)
-    var isEvacuating: Bool { !orders.evacuations.isEmpty || !evacuatedCounts.isEmpty }
+    var isEvacuating: Bool { !rules.evacuations.isEmpty || !evacuatedCounts.isEmpty }
 
     /// Nil if the app has no schedule, or shows its file as it is.
     func steering(of app: AppKey, hasWeightlessZone: Bool) -> Steering? {
         var steering = Steering(file: files.isEmpty ? nil : files[app])
-        for held in orders.held(of: app) where held.isOn {
-            guard case .rule(_, let caller) = held.subject else { continue }
-            steering.rules.append(ZoneSchedule.Rule(caller: caller, shares: held.order.shares))
+        for entry in rules.entries(of: app) where entry.isOn {
+            guard case .shares(_, let caller) = entry.subject else { continue }
+            steering.rules.append(ZoneSchedule.Rule(caller: caller, shares: entry.rule.shares))
         }
-        steering.spillOver = orders.spillOver(of: app)?.order.percent ?? 0
+        steering.spillOver = rules.spillOver(of: app)?.rule.percent ?? 0
         if !steering.rules.isEmpty || steering.spillOver > 0 { return steering }
-        let isWhole = format.showsFilesWhole && orders.evacuations.isEmpty && !hasWeightlessZone
+        let isWhole = format.showsFilesWhole && rules.evacuations.isEmpty && !hasWeightlessZone
         return steering.file == nil || isWhole ? nil : steering
     }
 
-    /// Called when a file or an order has changed. Returns whether the app shows another schedule.
+    /// Called when a file or a rule has changed. Returns whether the app shows another schedule.
     mutating func steer(_ app: inout App) -> Bool {
-        if orders.isEmpty, files.isEmpty, app.schedule == nil, app.steered == nil { return false }
+        if !rules.hasTrafficRules, files.isEmpty, app.schedule == nil, app.steered == nil {
+            return false
+        }
         let steering = steering(of: app.key, hasWeightlessZone: app.hasWeightlessZone)
         app.weighsZones = steering?.spillOver ?? 0 > 0
         if let steering { return show(steering, in: &app) }
@@ -73,9 +75,9 @@ struct Traffic {
         steered = new
     }
 
-    mutating func spare(_ app: inout App, from orders: [InstanceKey]) {
-        for key in exchange(&app.spared, with: orders) { sparedCounts.add(-1, to: key) }
-        for key in orders { sparedCounts.add(1, to: key) }
+    mutating func exempt(_ app: inout App, from evacuations: [InstanceKey]) {
+        for key in exchange(&app.exemptions, with: evacuations) { exemptCounts.add(-1, to: key) }
+        for key in evacuations { exemptCounts.add(1, to: key) }
     }
 
     @inline(__always)
@@ -86,24 +88,24 @@ struct Traffic {
 }
 
 extension Registry {
-    /// `key`: nil for all orders.
+    /// `key`: nil for all traffic rules.
     func trafficListing(of key: AppKey?, at moment: Moment) -> TrafficListing {
         let app = key.flatMap { findApp($0.packed.span) }.map { apps[Int($0)] }
         let scope: TrafficListing.Scope =
-            key.map { .app($0, app?.zones ?? [], spared: app?.spared ?? []) }
-            ?? .all(evacuated: traffic.evacuatedCounts, spared: traffic.sparedCounts)
+            key.map { .app($0, app?.zones ?? [], exemptions: app?.exemptions ?? []) }
+            ?? .all(evacuated: traffic.evacuatedCounts, exempt: traffic.exemptCounts)
         let spilling =
             key == nil
             ? traffic.spillingCounts.keys.sorted { $0.precedes($1) } : app?.steered?.spilling ?? []
         return TrafficListing(
-            orders: traffic.orders, scope: scope, moment: moment, spilling: spilling)
+            rules: traffic.rules, scope: scope, moment: moment, spilling: spilling)
     }
 
     var trafficFigures: TrafficFigures {
         TrafficFigures(
-            orders: traffic.orders.countsInForce,
+            rules: traffic.rules.countsInForce,
             evacuated: traffic.evacuatedCounts.values.reduce(0, +),
-            spared: traffic.sparedCounts.values.reduce(0, +), spilling: traffic.spillingCounts)
+            exempt: traffic.exemptCounts.values.reduce(0, +), spilling: traffic.spillingCounts)
     }
 
     /// The evacuation that keeps an instance of this app out.
@@ -111,8 +113,9 @@ extension Registry {
     func evacuation(of key: InstanceKey, _ content: InstanceContent, in app: AppIndex)
         -> InstanceKey?
     {
-        traffic.orders.evacuations.isEmpty
+        traffic.rules.evacuations.isEmpty
             ? nil
-            : traffic.orders.evacuations.order(for: key, content, spared: apps[Int(app)].spared)
+            : traffic.rules.evacuations.inForce(
+                for: key, content, exemptions: apps[Int(app)].exemptions)
     }
 }

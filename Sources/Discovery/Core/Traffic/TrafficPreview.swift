@@ -1,22 +1,23 @@
-/// Works out what an order would change, some apps in each step.
+/// Works out what a traffic rule would change, some apps in each step.
 struct TrafficPreview {
     /// What a caller in each zone would do.
     private struct Outlook {
-        let spared: [InstanceKey]
+        let exemptions: [InstanceKey]
         var evacuatedCount = 0
         var zones: [ZoneWeight] = []
         let schedule: ZoneSchedule?
 
         init(_ app: App, under traffic: Traffic) {
-            let evacuations = traffic.orders.evacuations
-            spared = evacuations.spared(app.key, in: app.zones)
+            let evacuations = traffic.rules.evacuations
+            exemptions = evacuations.exemptions(app.key, in: app.zones)
             let counts = app.zones.countsForTraffic
             var (weights, count) = ([Int64](repeating: 0, count: app.zones.count), 0)
             var (zone, seen, living) = (0, 0, weights)
-            evacuations.forEachMember(of: app.key, in: app.zones, spared: spared) { member, order in
+            evacuations.forEachMember(of: app.key, in: app.zones, exemptions: exemptions) {
+                member, evacuation in
                 while seen == app.zones[zone].count { (zone, seen) = (zone + 1, 0) }
                 seen += 1
-                if order != nil { return count += 1 }
+                if evacuation != nil { return count += 1 }
                 if member.instance.isUpUnlessEvacuated {
                     weights[zone] += member.instance.boundedWeight
                     if counts(member.instance) { living[zone] += member.instance.boundedWeight }
@@ -57,12 +58,12 @@ struct TrafficPreview {
     private(set) var machineZones: Set<[UInt8]>?
     private var nextApp = 0
 
-    /// Looking at the addresses, or at the weight twice, against looking at a condition.
+    /// The work for one instance, in the unit of `TrafficReviews`. It reads addresses and weights.
     private static let instanceWork = 8
 
     init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?) {
         (self.request, self.id, self.permit) = (request, id, permit)
-        if request.subject.kind == .machine, !request.order.isEnd { machineZones = [] }
+        if request.subject.kind == .machine, !request.rule.isEnd { machineZones = [] }
     }
 
     /// Returns whether all apps are searched.
@@ -83,7 +84,7 @@ struct TrafficPreview {
         }
     }
 
-    mutating func settle(_ subject: TrafficOrder.Subject) {
+    mutating func settle(_ subject: OperatorRule.Subject) {
         (request.subject, machineZones, nextApp) = (subject, nil, 0)
     }
 
@@ -91,8 +92,8 @@ struct TrafficPreview {
     mutating func compare(with record: Record, _ registry: Registry, at now: Instant) -> Bool {
         var after = registry.traffic
         let subject = request.subject
-        after.orders.put(
-            record, subject, record.trafficOrder ?? request.order, from: Beginning(instant: now),
+        after.rules.put(
+            record, subject, record.rule ?? request.rule, from: Beginning(instant: now),
             at: now)
         if let key = subject.app {
             if let app = registry.findApp(key.packed.span) {
@@ -114,7 +115,7 @@ struct TrafficPreview {
             let app = registry.apps[nextApp]
             nextApp += 1
             work += 1
-            if app.instanceCount == 0 || Evacuations.isExempt(app.key.packed.span) { continue }
+            if app.instanceCount == 0 || Evacuations.isInternal(app.key.packed.span) { continue }
             work += app.instanceCount * Self.instanceWork
             work += app.zones.count * app.zones.count * TrafficReviews.appWork
             visit(&self, app)
@@ -126,10 +127,10 @@ struct TrafficPreview {
         let before = Outlook(app, under: present)
         let after = Outlook(app, under: planned)
         effect.evacuatedDifference += after.evacuatedCount - before.evacuatedCount
-        if after.spared.contains(request.subject.key) {
-            effect.sparedCount += 1
-            if effect.spared.count < TrafficEffect.sparedMax {
-                effect.spared.append(
+        if after.exemptions.contains(request.subject.key) {
+            effect.exemptCount += 1
+            if effect.exempt.count < TrafficEffect.exemptMax {
+                effect.exempt.append(
                     .init(app: app.key, isPartlyEvacuated: after.zones.count < app.usableZoneCount))
             }
         }

@@ -1,23 +1,23 @@
-/// An operator's request to give a traffic order, or to end one.
+/// An operator's request to give a traffic rule, or to end one.
 package struct TrafficRequest: Sendable {
     /// The zone of a machine may be empty: the one zone that has the machine is meant then.
-    package var subject: TrafficOrder.Subject
-    package var order: TrafficOrder
+    package var subject: OperatorRule.Subject
+    package var rule: OperatorRule
     /// Only the effect is wanted.
     package var isDryRun: Bool
     /// Whether zones and machines may be named that the node does not know.
     package var isForced: Bool
 
     package init(
-        _ subject: TrafficOrder.Subject, _ order: TrafficOrder, isDryRun: Bool = false,
+        _ subject: OperatorRule.Subject, _ rule: OperatorRule, isDryRun: Bool = false,
         isForced: Bool = false
     ) {
-        (self.subject, self.order) = (subject, order)
+        (self.subject, self.rule) = (subject, rule)
         (self.isDryRun, self.isForced) = (isDryRun, isForced)
     }
 }
 
-/// What an order changes, by the instances of one node at about one moment.
+/// What a rule changes, by the instances of one node at about one moment.
 package struct TrafficEffect: Sendable {
     package struct Caller: Equatable, Sendable {
         package let zone: [UInt8]
@@ -31,22 +31,22 @@ package struct TrafficEffect: Sendable {
         package let callers: [Caller]
     }
 
-    package struct Spared: Equatable, Sendable {
+    package struct ExemptApp: Equatable, Sendable {
         package let app: AppKey
         /// Whether an earlier evacuation has taken another zone of the app.
         package let isPartlyEvacuated: Bool
     }
 
-    static let (appsMax, sparedMax) = (20, 1_000)
+    static let (appsMax, exemptMax) = (20, 1_000)
 
-    /// The app of the order, or else the first apps whose shares change.
+    /// The app of the rule, or else the first apps whose shares change.
     package var apps: [App] = []
     package var changedCount = 0
     /// How many more instances are evacuated than before.
     package var evacuatedDifference = 0
-    /// The first apps that the order spares.
-    package var spared: [Spared] = []
-    package var sparedCount = 0
+    /// The first apps that are exempt from the evacuation.
+    package var exempt: [ExemptApp] = []
+    package var exemptCount = 0
 }
 
 /// The response to a `TrafficRequest`.
@@ -58,38 +58,38 @@ package struct TrafficReport: Sendable {
     package var told: [String] = []
     package var untold: [String] = []
     package var isStored: Bool?
-    /// The nodes whose consumers do not follow the order, because they are of another release.
+    /// The nodes whose consumers do not follow the rule, because they are of another release.
     package var unable: [String] = []
-    /// The name of the `ScheduleFormat`, if the order may give apps a schedule.
+    /// The name of the `ScheduleFormat`, if the rule may give apps a schedule.
     package var shape: String?
 }
 
-/// An order as operators see it.
+/// A traffic rule as operators see it.
 package struct TrafficEntry: Equatable, Sendable {
-    package let subject: TrafficOrder.Subject
-    package let order: TrafficOrder
+    package let subject: OperatorRule.Subject
+    package let rule: OperatorRule
     /// Wall nanoseconds.
     package let begin: Int64
-    /// The instances that an evacuation keeps out, and the apps that it spares.
+    /// The instances that an evacuation keeps out, and the apps that are exempt from it.
     package var evacuatedCount = 0
-    package var sparedCount = 0
+    package var exemptCount = 0
 
     package var end: Int64? {
-        order.length == TrafficOrder.endless ? nil : begin.addingSaturated(order.length)
+        rule.length == OperatorRule.endless ? nil : begin.addingSaturated(rule.length)
     }
 }
 
-/// The orders in force at one moment. Taking it copies nothing, and any thread may read it.
+/// The traffic rules in force at one moment. It shares the table, and any thread may read it.
 package struct TrafficListing: Sendable {
     /// By the key of an evacuation.
     typealias Counts = [InstanceKey: Int]
 
     enum Scope {
-        case all(evacuated: Counts, spared: Counts)
-        case app(AppKey, [ZoneGroup], spared: [InstanceKey])
+        case all(evacuated: Counts, exempt: Counts)
+        case app(AppKey, [ZoneGroup], exemptions: [InstanceKey])
     }
 
-    let orders: TrafficOrders
+    let rules: RuleTable
     let scope: Scope
     let moment: Moment
     /// The zones in which the app spills over, or any app.
@@ -97,28 +97,28 @@ package struct TrafficListing: Sendable {
 
     /// Roughly how many things `entries` looks at.
     package var count: Int {
-        guard case .app(_, let zones, _) = scope else { return orders.count }
+        guard case .app(_, let zones, _) = scope else { return rules.trafficRuleCount }
         return zones.reduce(1) { $0 + $1.count / 100 }
     }
 
     /// Evacuations first.
     package var entries: [TrafficEntry] {
         switch scope {
-        case .all(let evacuated, let spared): return entries(orders.all, evacuated, spared)
-        case .app(let app, let zones, let spared):
+        case .all(let evacuated, let exempt): return entries(rules.trafficRules, evacuated, exempt)
+        case .app(let app, let zones, let exemptions):
             var evacuated = Counts()
             for member in zones.lazy.flatMap(\.members) {
                 if let key = member.instance.evacuation { evacuated[key, default: 0] += 1 }
             }
-            var held = Set(spared).union(evacuated.keys).compactMap { orders[$0] }
-            held += orders.held(of: app).filter { $0.subject.kind == .rule }
-            held += orders.spillOver(of: app).map { [$0] } ?? []
-            return entries(held, evacuated, Dictionary(spared.map { ($0, 1) }) { $1 })
+            var held = Set(exemptions).union(evacuated.keys).compactMap { rules[$0] }
+            held += rules.entries(of: app).filter { $0.subject.kind == .shares }
+            held += rules.spillOver(of: app).map { [$0] } ?? []
+            return entries(held, evacuated, Dictionary(exemptions.map { ($0, 1) }) { $1 })
         }
     }
 
     private func entries(
-        _ all: [TrafficOrders.Held], _ evacuated: Counts, _ spared: Counts
+        _ all: [RuleTable.Entry], _ evacuated: Counts, _ exempt: Counts
     ) -> [TrafficEntry] {
         let sorted = all.filter(\.isOn).sorted { one, other in
             let (isFirst, isOtherFirst) = (
@@ -129,20 +129,20 @@ package struct TrafficListing: Sendable {
         }
         return sorted.map { held in
             TrafficEntry(
-                subject: held.subject, order: held.order,
+                subject: held.subject, rule: held.rule,
                 begin: moment.wall.subtractingSaturated(moment.instant - held.begin.instant),
                 evacuatedCount: evacuated[held.record.key] ?? 0,
-                sparedCount: spared[held.record.key] ?? 0)
+                exemptCount: exempt[held.record.key] ?? 0)
         }
     }
 }
 
-/// The effect of traffic orders in numbers.
+/// The effect of traffic rules in numbers.
 package struct TrafficFigures: Sendable {
-    package let orders: [TrafficOrder.Subject.Kind: Int]
+    package let rules: [OperatorRule.Subject.Kind: Int]
     package let evacuated: Int
-    /// An app counts once for each evacuation that spares it.
-    package let spared: Int
+    /// An app counts once for each evacuation that it is exempt from.
+    package let exempt: Int
     /// By zone: how many apps spill over there.
     package let spilling: [[UInt8]: Int]
 }

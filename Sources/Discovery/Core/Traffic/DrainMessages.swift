@@ -1,40 +1,3 @@
-/// An operator keeps an instance out of traffic for a while, whatever its program does meanwhile.
-package struct Drain: Equatable, Sendable {
-    /// How long the drain lasts from its beginning, nanoseconds; 0 if an operator has ended it.
-    /// `Record.silence` says how long ago the beginning was.
-    package var length: Int64
-    /// How long nodes remember the drain from its beginning, nanoseconds. A node that was away may
-    /// still hold an earlier drain of the instance. By then that one has ended too, so it cannot
-    /// come back.
-    package var remembered: Int64
-    package var reason: [UInt8]
-    /// The address of the client that asked for the drain.
-    package var author: [UInt8]
-    /// Whether an operator has ended the drain early.
-    package var isEnded: Bool { length == 0 }
-
-    /// The longest drain. A forgotten one ends by itself.
-    package static let lengthMax = 7 * Duration.day
-    /// How long a drain is remembered after its end. A message that was delayed for less than this
-    /// cannot start it again.
-    static let grace = Duration.minute
-    package static let reasonBytesMax = 200
-
-    package init(length: Int64, remembered: Int64 = 0, reason: [UInt8], author: [UInt8]) {
-        self.length = length
-        self.remembered = max(length, remembered)
-        self.reason = reason
-        self.author = author
-    }
-
-    var digest: UInt64 {
-        let bytes = author + [0] + reason
-        return [length, remembered].reduce(ByteHash.common.wide(bytes.span)) { digest, number in
-            ByteHash.join(digest, UInt64(bitPattern: number))
-        }
-    }
-}
-
 /// An operator's request to drain an instance, or to end its drain.
 package struct DrainRequest: Sendable {
     package var env: [UInt8]
@@ -81,7 +44,7 @@ package struct DrainReport: Equatable, Sendable {
 package struct DrainEntry: Equatable, Sendable {
     /// The instance.
     package var key: InstanceKey
-    package var drain: Drain
+    package var drain: OperatorRule
     /// Wall nanoseconds.
     package var begin: Int64
     package var end: Int64

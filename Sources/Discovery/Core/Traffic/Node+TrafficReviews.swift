@@ -1,21 +1,16 @@
-/// Keeps the schedules of apps, and the evacuations of their instances, in step with the orders.
+/// Keeps the schedules of apps, and the evacuations of their instances, in step with the rules.
 extension Node {
-    mutating func applyOrder(about subject: TrafficOrder.Subject, in step: inout Step) {
-        guard let key = subject.app else { return reviews.addAll() }
-        if let app = registry.findApp(key.packed.span) { steer(app, in: &step) }
-    }
-
-    private mutating func steer(_ app: AppIndex, in step: inout Step) {
+    mutating func steer(_ app: AppIndex, in step: inout Step) {
         if registry.steer(app) { publish(app, version: step.version, in: &step) }
     }
 
-    /// Called when an app has changed while an evacuation is in force. As long as it is not spared
-    /// and has a healthy instance that is up, each new instance has come with the right condition.
+    /// Called when an app has changed while an evacuation is in force. An app that is not exempt
+    /// and has a healthy instance needs no review: each new instance comes with its condition.
     mutating func noteEvacuatedChange(of app: AppIndex) {
         let index = Int(app)
         if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0 {
             reviews.addUrgent(app)
-        } else if !registry.apps[index].spared.isEmpty
+        } else if !registry.apps[index].exemptions.isEmpty
             || !registry.apps[index].zones.contains(where: { $0.healthy.count > 0 })
         {
             reviews.add(app)
@@ -23,7 +18,7 @@ extension Node {
     }
 
     /// Called before readers are served, so that an evacuation never shows them an empty app.
-    /// `work`: what is left of the step's.
+    /// `work`: how much of `TrafficReviews.workPerStep` is left.
     mutating func reviewTraffic(work: Int, in step: inout Step) {
         var work = work
         for app in reviews.takeUrgent() {
@@ -43,36 +38,38 @@ extension Node {
         if registry.isVacant(app) { return }
         let count = max(commitsMin, work / TrafficReviews.commitWork)
         steer(app, in: &step)
-        let spared = registry.traffic.orders.evacuations.spared(
+        let exemptions = registry.traffic.rules.evacuations.exemptions(
             registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones)
-        registry.spare(app, from: spared)
+        registry.exempt(app, from: exemptions)
         let changes = outdated(in: app)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
-        for (slot, order) in changes.prefix(count) {
-            commit(.evacuation(order), to: slot, in: &step)
+        for (slot, evacuation) in changes.prefix(count) {
+            commit(.evacuation(evacuation), to: slot, in: &step)
             work -= TrafficReviews.commitWork
         }
         if changes.count > count { reviews.add(app) }
     }
 
     /// Instances that will take traffic are first, so the app is not empty in between.
-    private mutating func outdated(in app: AppIndex) -> [(slot: Slot, order: InstanceKey?)] {
+    private mutating func outdated(in app: AppIndex) -> [(slot: Slot, evacuation: InstanceKey?)] {
         guard registry.traffic.isEvacuating else { return [] }
-        let evacuations = registry.traffic.orders.evacuations
+        let evacuations = registry.traffic.rules.evacuations
         let (held, marksDrains) = (registry.apps[Int(app)], legacy.marksDrains)
         var (returning, others): ([(Slot, InstanceKey?)], [(Slot, InstanceKey?)]) = ([], [])
-        evacuations.forEachMember(of: held.key, in: held.zones, spared: held.spared) {
-            member, order in
+        evacuations.forEachMember(of: held.key, in: held.zones, exemptions: held.exemptions) {
+            member, evacuation in
             let instance = member.instance
-            if instance.evacuation == order {
-                guard order != nil, marksDrains, LegacyPeers.lacksMark(instance) else { return }
+            if instance.evacuation == evacuation {
+                guard evacuation != nil, marksDrains, LegacyPeers.lacksMark(instance) else {
+                    return
+                }
             }
-            if order == nil, returning.count < TrafficReviews.urgentCommitsMin,
+            if evacuation == nil, returning.count < TrafficReviews.urgentCommitsMin,
                 instance.isUpUnlessEvacuated
             {
                 returning.append((member.slot, nil))
             } else {
-                others.append((member.slot, order))
+                others.append((member.slot, evacuation))
             }
         }
         return returning + others
@@ -83,7 +80,7 @@ extension Node {
         reviews.isEmpty && previews.isEmpty && leases.regraded.isEmpty && livenessSweep == nil
     }
 
-    package func trafficOrders(of app: AppKey? = nil, at now: Moment) -> TrafficListing {
+    package func trafficRules(of app: AppKey? = nil, at now: Moment) -> TrafficListing {
         registry.trafficListing(of: app, at: now)
     }
 }

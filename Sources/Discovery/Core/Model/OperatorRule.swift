@@ -1,0 +1,186 @@
+/// A drain or a traffic rule: an operator's decision about where requests go. Of two rules about
+/// one subject, the one with the later version holds.
+///
+/// A new kind of rule is a case of `Subject` and the fields of its payload. `RuleTable` and
+/// `Node.mergeRule` then replicate, repair, store and expire it.
+package struct OperatorRule: Equatable, Sendable {
+    /// What a rule is about.
+    package enum Subject: Hashable, Sendable {
+        /// One instance takes no traffic, whatever its client does meanwhile.
+        case drain(InstanceKey)
+        /// Where the callers in one zone send their requests for an app.
+        case shares(AppKey, from: [UInt8])
+        case spillOver(AppKey)
+        /// The shares and the spill-over of an app together. Such a rule only ends earlier rules.
+        case schedule(AppKey)
+        /// The spill-over for the apps of an env that have none of their own.
+        case envSpillOver([UInt8])
+        /// The evacuation of a zone, in all envs.
+        case zone([UInt8])
+        /// The evacuation of a machine. Two zones may have the same address.
+        case machine([UInt8], zone: [UInt8])
+    }
+
+    /// How long the rule lasts from its beginning; 0 if it ends an earlier rule. `Record.silence`
+    /// says how long ago the beginning was.
+    package var length: Int64
+    /// The payload of `Subject.shares`.
+    package var shares: [ZoneSchedule.Share]
+    /// The payload of a spill-over; 0 turns the spill-over off.
+    package var percent: Int64
+    /// The version with which the subject last came into force. An evacuation that is extended
+    /// keeps this version, and so its rank among the other evacuations.
+    package var since: Int64 = 0
+    package var reason: [UInt8]
+    /// The operator's address. For a traffic rule under ACLs it is the team's name, because more
+    /// addresses must not give a team more room for rules.
+    package var author: [UInt8] = []
+    /// The record of a drain states its `lifetime`; the record of a traffic rule does not.
+    private var statedLifetime: Int64?
+
+    package static let endless = Int64.max
+    package static let drainLengthMax = 7 * Duration.day
+    /// How long a drain is remembered after its end, so that a delayed message cannot restart it.
+    static let drainGrace = Duration.minute
+    /// How long a traffic rule is remembered after its end.
+    private static let grace = 7 * Duration.day
+    package static let reasonBytesMax = 200
+    /// Clients multiply these by the weights of instances.
+    package static let weightMax: Int64 = 1_000_000
+    /// The limit for the zones in a rule's shares, for an app's rules with shares, and for the
+    /// zones of an app that spills over. Each change of an app costs this number's square.
+    package static let zonesMax = 20
+
+    package init(
+        length: Int64, shares: [ZoneSchedule.Share] = [], percent: Int64 = 0, reason: [UInt8] = []
+    ) {
+        (self.length, self.shares, self.percent, self.reason) = (length, shares, percent, reason)
+    }
+
+    package static func drain(length: Int64, lifetime: Int64 = 0, reason: [UInt8], author: [UInt8])
+        -> OperatorRule
+    {
+        var drain = OperatorRule(length: length, reason: reason)
+        (drain.author, drain.lifetime) = (author, lifetime)
+        return drain
+    }
+
+    package var isEnd: Bool { length == 0 }
+
+    /// How long nodes remember the rule from its beginning. Until then it beats any earlier rule
+    /// that a node brings back from a partition or from its store. Only a drain can set it.
+    package var lifetime: Int64 {
+        get { statedLifetime ?? length.addingSaturated(Self.grace) }
+        set { statedLifetime = max(length, newValue) }
+    }
+
+    var sizeEstimate: Int { shares.reduce(reason.count + author.count) { $0 + $1.zone.count + 8 } }
+
+    /// Released nodes compare these digests, so both formulas must stay.
+    func digest(isDrain: Bool) -> UInt64 {
+        func hash(_ text: [UInt8]) -> UInt64 { ByteHash.common.wide(text.span) }
+        let numbers =
+            isDrain ? [length, lifetime] : [length, percent, since] + shares.map(\.weight)
+        let start =
+            isDrain
+            ? hash(author + [0] + reason)
+            : ([reason, author] + shares.map(\.zone)).map(hash).reduce(0, ByteHash.join)
+        return numbers.map(UInt64.init(bitPattern:)).reduce(start, ByteHash.join)
+    }
+}
+
+extension OperatorRule.Subject {
+    /// The raw value is the third field in the key of a traffic rule.
+    package enum Kind: String, CaseIterable, Sendable {
+        case shares = "rule"
+        case drain, schedule, zone, machine
+        case spillOver = "spill_over"
+        case envSpillOver = "env_spill_over"
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .drain: .drain
+        case .shares: .shares
+        case .spillOver: .spillOver
+        case .schedule: .schedule
+        case .envSpillOver: .envSpillOver
+        case .zone: .zone
+        case .machine: .machine
+        }
+    }
+
+    /// The app whose schedule the subject belongs to.
+    package var app: AppKey? {
+        switch self {
+        case .shares(let app, _), .spillOver(let app), .schedule(let app): app
+        case .drain, .envSpillOver, .zone, .machine: nil
+        }
+    }
+
+    /// Nil unless this is an evacuation.
+    package var evacuatedZone: [UInt8]? {
+        switch self {
+        case .zone(let zone), .machine(_, let zone): zone
+        case .drain, .shares, .spillOver, .schedule, .envSpillOver: nil
+        }
+    }
+
+    /// Stands in the fields of a key that a subject has no name for.
+    private static let blank = Array("*".utf8)
+
+    /// Names must fit the fields of a key.
+    package var key: InstanceKey {
+        var (packed, last) = (app?.packed ?? [], Self.blank)
+        var fields: [[UInt8]] = []
+        switch self {
+        case .drain(let instance): return instance.drain
+        case .shares(_, let caller): last = caller
+        case .spillOver, .schedule: break
+        case .envSpillOver(let name), .zone(let name): fields = [name, Self.blank]
+        case .machine(let host, let zone): (fields, last) = ([host, Self.blank], zone)
+        }
+        for field in fields + [Array(kind.rawValue.utf8), last] {
+            let fits = PackedKey.append(field.span, to: &packed)
+            precondition(fits, "a name in a rule is too long")
+        }
+        return InstanceKey(packed: packed).trafficRule
+    }
+
+    /// Nil for a kind that a later release has added.
+    package init?(_ key: InstanceKey) {
+        if key.isDrain {
+            self = .drain(key.instance)
+            return
+        }
+        let (first, last) = (key.packed.copy(key.env), key.packed.copy(key.hostname))
+        switch Kind(rawValue: String(decoding: key.packed[key.zone.range], as: UTF8.self)) {
+        case .shares: self = .shares(key.app, from: last)
+        case .spillOver: self = .spillOver(key.app)
+        case .schedule: self = .schedule(key.app)
+        case .envSpillOver: self = .envSpillOver(first)
+        case .zone: self = .zone(first)
+        case .machine: self = .machine(first, zone: last)
+        case .drain, nil: return nil
+        }
+        if self.key != key { return nil }
+    }
+
+    /// For people.
+    package var name: String {
+        func text(_ bytes: some Collection<UInt8>) -> String {
+            String(decoding: bytes, as: UTF8.self)
+        }
+        let app = app.map { "\(text($0.packed[$0.env.range]))/\(text($0.packed[$0.appid.range]))" }
+        return switch self {
+        case .drain(let key): "drain of \(text(key.packed[key.hostname.range]))"
+        case .shares(_, let caller): "schedule of \(app ?? "") from \(text(caller))"
+        case .spillOver: "spill-over of \(app ?? "")"
+        case .schedule: "schedule of \(app ?? "")"
+        case .envSpillOver(let env): "spill-over of all apps in \(text(env))"
+        case .zone(let zone): "evacuation of zone \(text(zone))"
+        case .machine(let host, let zone):
+            "evacuation of machine \(text(host))" + (zone.isEmpty ? "" : " in \(text(zone))")
+        }
+    }
+}

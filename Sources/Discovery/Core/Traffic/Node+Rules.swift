@@ -1,0 +1,89 @@
+/// The one way into the `RuleTable`, for operators, peers and the store, and the way out of it.
+extension Node {
+    mutating func mergeRule(_ record: Record, _ rule: OperatorRule, in step: inout Step) -> Merged {
+        var record = record
+        record.silence = age(of: record, in: step)
+        guard let subject = OperatorRule.Subject(record.key), record.silence < rule.lifetime else {
+            return .same
+        }
+        // After a pause, nobody knows for how long the record has waited.
+        let begin = Beginning(
+            instant: step.now - record.silence,
+            isEstimate: record.isAgeEstimated || step.input.age > 0)
+        for rival in registry.traffic.rules.rivals(of: subject) {
+            let known = rival.record(at: step.now)
+            if known.digest == record.digest {
+                guard let begin = rival.begin.settled(by: begin) else { return .same }
+                registry.traffic.rules.put(known, subject, rule, from: begin, at: step.now)
+                applyRule(about: subject, in: &step)
+                return .same
+            }
+            let wins =
+                rival.subject == subject
+                ? (known.version, known.digest) > (record.version, record.digest)
+                : known.version >= record.version
+            if wins { return .stale(known) }
+        }
+        guard registry.traffic.rules.hasRoom(for: subject, by: nil) else {
+            return .refused(.refused(.overloaded, "too many drains or traffic rules"))
+        }
+        registry.traffic.rules.put(record, subject, rule, from: begin, at: step.now)
+        announce(rule, about: subject, record, in: &step)
+        applyRule(about: subject, in: &step)
+        return .taken
+    }
+
+    /// A record may have waited for any part of a pause of this node. The version of a traffic rule
+    /// says for how much. A drain ends late rather than early, so its wait is left out.
+    private mutating func age(of record: Record, in step: borrowing Step) -> Int64 {
+        let stated = min(max(0, record.silence), 36_500 * Duration.day)
+        if record.key.isDrain { return stated }
+        return max(
+            stated, min(step.version.subtractingSaturated(record.version), step.aged(stated)))
+    }
+
+    /// A node that catches up logs only the drains that are in force.
+    private mutating func announce(
+        _ rule: OperatorRule, about subject: OperatorRule.Subject, _ record: Record,
+        in step: inout Step
+    ) {
+        if !step.input.isCatchUp || (subject.kind == .drain && !rule.isEnd) {
+            step.log(.ruleChanged(subject, rule))
+        }
+        guard case .drain(let key) = subject else { return }
+        step.record(
+            rule.isEnd ? .undrained : .drained, key, version: record.version, origin: record.origin,
+            text: rule.reason, at: step.wall - record.silence)
+    }
+
+    /// Puts a change of the table into effect.
+    private mutating func applyRule(about subject: OperatorRule.Subject, in step: inout Step) {
+        if case .drain(let key) = subject { return applyDrain(of: key, in: &step) }
+        guard let key = subject.app else { return reviews.addAll() }
+        if let app = registry.findApp(key.packed.span) { steer(app, in: &step) }
+    }
+
+    mutating func expireRules(in step: inout Step) {
+        for entry in registry.traffic.rules.expire(at: step.now) {
+            if case .drain(let key) = entry.subject {
+                noteExpiredDrain(of: key, in: &step)
+            } else if entry.isOn {
+                step.log(.ruleExpired(entry.subject))
+                applyRule(about: entry.subject, in: &step)
+            }
+        }
+    }
+
+    /// Carries out an operator's rule, and responds once the peers and the store have it.
+    mutating func give(
+        _ record: Record, _ rule: OperatorRule, _ report: some OperatorReport, for id: RequestID,
+        in step: inout Step
+    ) {
+        // Not by `merge`: the version may follow one that a wrong clock has left in the store.
+        _ = mergeRule(record, rule, in: &step)
+        var report = report
+        report.isStored = store.isOn ? false : nil
+        let waiting = cluster.replicate(report, for: id, in: &step)
+        if store.isOn { store.append(record.key, waiting: waiting, since: step.now) }
+    }
+}

@@ -1,0 +1,94 @@
+/// Takes traffic rules from operators. A rule waits until its `TrafficPreview` is complete.
+extension Node {
+    /// A step works on one rule. Rules about many apps go first, so no team can hold them up.
+    mutating func queue(_ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch) {
+        let place =
+            request.subject.app == nil ? previews.firstIndex { $0.request.subject.app != nil } : nil
+        previews.insert(
+            TrafficPreview(request, for: id, permit: batch.places[id]), at: place ?? previews.count)
+    }
+
+    /// Called after a pause: the waiting rules would beat rules that were given during the pause.
+    mutating func refusePreviews(in step: inout Step) {
+        for preview in exchange(&previews, with: []) {
+            step.respond(to: preview.id, .refused(.notReady, "this node was paused: try again"))
+        }
+    }
+
+    mutating func advancePreviews(in step: inout Step) {
+        var preview = previews.removeFirst()
+        if !advance(&preview, in: &step) { previews.insert(preview, at: 0) }
+    }
+
+    /// Returns whether the request is dealt with.
+    private mutating func advance(_ preview: inout TrafficPreview, in step: inout Step) -> Bool {
+        do throws(TrafficRejection) {
+            guard try settleMachine(of: &preview) else { return false }
+            try judge(preview.request)
+        } catch {
+            step.respond(to: preview.id, error.outcome)
+            return true
+        }
+        let record = record(of: preview.request, in: step)
+        guard preview.compare(with: record, registry, at: step.now) else { return false }
+        let request = preview.request
+        var report = TrafficReport(
+            entry: TrafficEntry(
+                subject: request.subject, rule: request.rule, begin: step.version),
+            effect: preview.effect, isDryRun: request.isDryRun)
+        report.unable = cluster.addresses(unableToFollow: request.subject)
+        if !request.rule.shares.isEmpty || request.rule.percent > 0 {
+            report.shape = registry.traffic.format.name
+        }
+        if request.isDryRun {
+            step.respond(to: preview.id, .steered(report))
+            return true
+        }
+        give(record, record.rule ?? request.rule, report, for: preview.id, in: &step)
+        return true
+    }
+
+    /// Returns false while the search for the machine goes on.
+    private mutating func settleMachine(of preview: inout TrafficPreview) throws(TrafficRejection)
+        -> Bool
+    {
+        guard case .machine(let host, let given) = preview.request.subject,
+            given.isEmpty || preview.machineZones != nil
+        else { return true }
+        var found = registry.traffic.rules.evacuations.zones(ofMachine: host)
+        if preview.request.rule.isEnd {
+            if found.isEmpty {
+                throw TrafficRejection(outcome: cluster.missesPeer ? .mayBeElsewhere : .notFound())
+            }
+        } else {
+            guard preview.locate(host, in: registry) else { return false }
+            found.formUnion(preview.machineZones ?? [])
+        }
+        let isForced = preview.request.isForced
+        let zone = try Registry.zone(of: host, given: given, found: found, isForced: isForced).get()
+        preview.settle(.machine(host, zone: zone))
+        return true
+    }
+
+    /// The end of an unknown rule is accepted while an unreachable peer may have that rule.
+    private mutating func judge(_ request: TrafficRequest) throws(TrafficRejection) {
+        if request.rule.isEnd, !registry.hasRule(about: request.subject), !cluster.missesPeer {
+            throw TrafficRejection(outcome: .notFound())
+        }
+        guard let outcome = registry.rejection(of: request, nodeZones: cluster.zones) else {
+            return
+        }
+        throw TrafficRejection(outcome: outcome)
+    }
+
+    private mutating func record(of request: TrafficRequest, in step: borrowing Step) -> Record {
+        let (subject, rules) = (request.subject, registry.traffic.rules)
+        let known = subject.app.map(rules.entries(of:)) ?? rules.rivals(of: subject)
+        let version = step.nextVersion(after: known.map(\.record.version).max())
+        var rule = request.rule
+        rule.since =
+            rules[subject.key].flatMap { $0.isOn ? $0.rule.since : nil }
+            ?? (subject.evacuatedZone == nil ? version : rules.evacuations.nextSince(at: version))
+        return Record(key: subject.key, version: version, kind: .rule(rule), origin: own.origin)
+    }
+}

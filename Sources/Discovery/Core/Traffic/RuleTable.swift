@@ -1,0 +1,277 @@
+/// The drains and traffic rules that this node knows: those in force, and those that have ended and
+/// are still remembered.
+struct RuleTable {
+    struct Entry {
+        var record: Record
+        let subject: OperatorRule.Subject
+        let rule: OperatorRule
+        let begin: Beginning
+        var isOn: Bool
+
+        /// When the rule ends. After its end: when it is forgotten.
+        var nextEnd: Instant? {
+            rule.length == OperatorRule.endless
+                ? nil : begin.instant.addingSaturated(isOn ? rule.length : rule.lifetime)
+        }
+
+        /// The digest by which anti-entropy compares the entry.
+        var digest: UInt64 { begin.digest(of: record) }
+
+        func record(at now: Instant) -> Record { begin.dating(record, at: now) }
+    }
+
+    /// Each scope has its own buckets and its own limit, so no team can use up the room for drains
+    /// or for evacuations.
+    private enum Scope {
+        case drains, oneApp, manyApps
+    }
+
+    /// The entries that a look-up goes through: one drain, or the traffic rules whose keys have the
+    /// same first two fields.
+    private enum Group: Hashable {
+        case drain(InstanceKey)
+        case app(AppKey)
+    }
+
+    /// What two nodes compare as one digest.
+    struct Bucket {
+        fileprivate(set) var digest: UInt64 = 0
+        /// The bytes that the bucket's keys take in a message.
+        fileprivate(set) var keyBytes = 0
+        /// The same for the rules about single apps, by author.
+        fileprivate var keyBytesByAuthor: [[UInt8]: Int] = [:]
+        /// No rule of the bucket ends, or is forgotten, before this time.
+        fileprivate var nextEnd: Instant?
+    }
+
+    /// The buckets of traffic rules come first. The lower half is for rules about many apps.
+    static let trafficBuckets = 0..<256
+    static let drainBucket = trafficBuckets.upperBound
+    /// The limits count the rules that have ended too.
+    static let drainsMax = 1_000
+    static let countMax = 20_000
+    static let perAppMax = 100
+    /// Half of what anti-entropy can compare.
+    private static let bucketBytesMax = 64 * 1024
+
+    private(set) var buckets = [Bucket](repeating: Bucket(), count: drainBucket + 1)
+    /// By bucket. Sorted where their order would matter.
+    private var groups = [[Group: [Entry]]](repeating: [:], count: drainBucket + 1)
+    private var counts = (drains: 0, oneApp: 0, manyApps: 0, evacuations: 0)
+    /// How many rules about single apps each author has given.
+    private var countsByAuthor: [[UInt8]: Int] = [:]
+    private(set) var countsInForce: [OperatorRule.Subject.Kind: Int] = [:]
+    private(set) var evacuations = Evacuations()
+    /// No rule ends, or is forgotten, before this time.
+    private(set) var nextEnd: Instant?
+    /// The keys that have changed, for the store.
+    var changes = ChangedKeys()
+
+    @inline(__always)
+    var hasDrains: Bool { counts.drains > 0 }
+    @inline(__always)
+    var hasTrafficRules: Bool { trafficRuleCount > 0 }
+    @inline(__always)
+    var trafficRuleCount: Int { counts.oneApp + counts.manyApps }
+    /// Whether an evacuation is in force, or may have been lately.
+    var knowsEvacuations: Bool { counts.evacuations > 0 }
+    var trafficDigests: [UInt64] { buckets[Self.trafficBuckets].map(\.digest) }
+    var trafficDigest: UInt64 { buckets[Self.trafficBuckets].reduce(0) { $0 ^ $1.digest } }
+
+    static func bucket(of key: InstanceKey) -> Int {
+        key.isDrain ? drainBucket : bucket(of: key.app, isOneApp: scope(of: key) == .oneApp)
+    }
+
+    private static func bucket(of group: AppKey, isOneApp: Bool) -> Int {
+        let half = trafficBuckets.count / 2
+        return Int(ByteHash.common.wide(group.packed.span) >> 1) % half + (isOneApp ? half : 0)
+    }
+
+    private static func scope(of key: InstanceKey) -> Scope {
+        key.isDrain ? .drains : OperatorRule.Subject(key)?.app == nil ? .manyApps : .oneApp
+    }
+
+    private static func group(of key: InstanceKey) -> Group {
+        key.isDrain ? .drain(key) : .app(key.app)
+    }
+
+    // MARK: Reading
+
+    subscript(key: InstanceKey) -> Entry? {
+        guard key.isDrain ? hasDrains : hasTrafficRules else { return nil }
+        return groups[Self.bucket(of: key)][Self.group(of: key)]?.first { $0.record.key == key }
+    }
+
+    /// The instance's drain, in force or remembered.
+    @inline(__always)
+    func drain(of instance: InstanceKey) -> Entry? { hasDrains ? self[instance.drain] : nil }
+
+    @inline(__always)
+    func isDrained(_ instance: InstanceKey) -> Bool {
+        hasDrains && drain(of: instance)?.isOn == true
+    }
+
+    /// The shares, the spill-over and the end of the app's schedule.
+    func entries(of app: AppKey) -> [Entry] {
+        counts.oneApp == 0 ? [] : groups[Self.bucket(of: app, isOneApp: true)][.app(app)] ?? []
+    }
+
+    /// The spill-over that holds for the app: its own, or else that of its env.
+    func spillOver(of app: AppKey) -> Entry? {
+        if let own = entries(of: app).first(where: { $0.isOn && $0.subject.kind == .spillOver }) {
+            return own
+        }
+        guard countsInForce[.envSpillOver] != nil, !Evacuations.isInternal(app.packed.span) else {
+            return nil
+        }
+        let entry = self[OperatorRule.Subject.envSpillOver(app.packed.copy(app.env)).key]
+        return entry?.isOn == true ? entry : nil
+    }
+
+    /// In the order of their keys.
+    func entries(inBucket bucket: Int) -> [Entry] { groups[bucket].values.joined().sortedByKey() }
+
+    var drains: [Entry] { entries(inBucket: Self.drainBucket) }
+    var trafficRules: [Entry] {
+        hasTrafficRules ? Self.trafficBuckets.flatMap(entries(inBucket:)) : []
+    }
+    var all: [Entry] { drains + trafficRules }
+
+    /// The keys of the app's instances that are drained, registered or not, in ascending order.
+    func drainedInstances(of app: AppKey) -> [InstanceKey] {
+        groups[Self.drainBucket].values.joined()
+            .filter { $0.isOn && $0.record.key.packed.starts(with: app.packed) }
+            .sortedByKey().map(\.record.key.instance)
+    }
+
+    /// The entries that a rule about the subject has to be newer than.
+    func rivals(of subject: OperatorRule.Subject) -> [Entry] {
+        guard let app = subject.app else { return self[subject.key].map { [$0] } ?? [] }
+        return entries(of: app).filter { $0.subject == subject || $0.subject.kind == .schedule }
+    }
+
+    /// `author`: nil for a rule that some node has accepted already. Such rules get twice the room,
+    /// because both sides of a partition may have filled the table, and must agree afterwards.
+    func hasRoom(for subject: OperatorRule.Subject, by author: [UInt8]?) -> Bool {
+        let factor = author == nil ? 2 : 1
+        let (bucket, isKnown) = (buckets[Self.bucket(of: subject.key)], self[subject.key] != nil)
+        if subject.kind == .drain { return isKnown || counts.drains < factor * Self.drainsMax }
+        let freeBytes = factor * Self.bucketBytesMax - bucket.keyBytes
+        guard let app = subject.app else {
+            return isKnown || freeBytes > 0 && counts.manyApps < factor * Self.countMax
+        }
+        // An author gets no more than stays free (a dynamic threshold), so others find room.
+        let ownCount = author.flatMap { countsByAuthor[$0] } ?? 0
+        let ownBytes = author.flatMap { bucket.keyBytesByAuthor[$0] } ?? 0
+        let hasShare = ownBytes < freeBytes && ownCount < factor * Self.countMax - counts.oneApp
+        // The end of a schedule takes the place of the schedule's rules.
+        let all = entries(of: app)
+        let replaced = all.filter { subject.kind == .schedule || $0.subject == subject }
+        if replaced.isEmpty { return hasShare && all.count < factor * Self.perAppMax }
+        // Replacing another author's rule takes no room, but frees that author's share.
+        return hasShare || ownCount < Self.perAppMax
+            || replaced.contains { $0.rule.author == author }
+    }
+
+    // MARK: Changing
+
+    /// The record must be newer than its `rivals`.
+    mutating func put(
+        _ record: Record, _ subject: OperatorRule.Subject, _ rule: OperatorRule,
+        from begin: Beginning, at now: Instant
+    ) {
+        remove(record.key)
+        if case .schedule(let app) = subject {
+            for old in entries(of: app) where old.record.version <= record.version {
+                remove(old.record.key)
+            }
+        }
+        let isOn = now - begin.instant < rule.length
+        add(Entry(record: record, subject: subject, rule: rule, begin: begin, isOn: isOn))
+    }
+
+    /// Corrects the versions above `limit`, which a wrong clock has made. Returns their keys.
+    mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64) -> [InstanceKey] {
+        all.filter { $0.record.version > limit }.compactMap { old in
+            var entry = old
+            entry.record.version = corrected(old.record.version)
+            remove(old.record.key)
+            // The end of the app's schedule may now be the later rule.
+            let ends = rivals(of: old.subject).map(\.record.version).filter { $0 <= limit }
+            if ends.contains(where: { $0 >= entry.record.version }) { return nil }
+            add(entry)
+            return old.record.key
+        }
+    }
+
+    /// Ends the rules whose length is over, and forgets those whose lifetime is. Returns both as
+    /// they were before.
+    mutating func expire(at now: Instant) -> [Entry] {
+        guard nextEnd ?? .max <= now else { return [] }
+        var due: [Entry] = []
+        for bucket in buckets.indices where buckets[bucket].nextEnd ?? .max <= now {
+            let entries = groups[bucket].values.joined()
+            due += entries.filter { $0.nextEnd ?? .max <= now }
+            buckets[bucket].nextEnd = entries.compactMap(\.nextEnd).filter { $0 > now }.min()
+        }
+        nextEnd = buckets.compactMap(\.nextEnd).min()
+        due = due.sortedByKey()
+        for var entry in due {
+            remove(entry.record.key)
+            entry.isOn = false
+            if entry.nextEnd ?? .max > now { add(entry) }
+        }
+        return due
+    }
+
+    private mutating func add(_ entry: Entry) {
+        let bucket = Self.bucket(of: entry.record.key)
+        groups[bucket][Self.group(of: entry.record.key), default: []].append(entry)
+        buckets[bucket].nextEnd = earlier(buckets[bucket].nextEnd, entry.nextEnd)
+        nextEnd = earlier(nextEnd, entry.nextEnd)
+        count(entry, in: bucket, by: 1)
+    }
+
+    private mutating func remove(_ key: InstanceKey) {
+        guard let old = self[key] else { return }
+        let (bucket, group) = (Self.bucket(of: key), Self.group(of: key))
+        groups[bucket][group]?.removeAll { $0.record.key == key }
+        if groups[bucket][group]?.isEmpty == true { groups[bucket][group] = nil }
+        count(old, in: bucket, by: -1)
+    }
+
+    private mutating func count(_ entry: Entry, in bucket: Int, by difference: Int) {
+        let key = entry.record.key
+        let bytes = difference * (key.packed.count + 16)
+        buckets[bucket].digest ^= entry.digest
+        buckets[bucket].keyBytes += bytes
+        changes.append(key)
+        switch Self.scope(of: key) {
+        case .drains: counts.drains += difference
+        case .manyApps: counts.manyApps += difference
+        case .oneApp:
+            counts.oneApp += difference
+            countsByAuthor.add(difference, to: entry.rule.author)
+            buckets[bucket].keyBytesByAuthor.add(bytes, to: entry.rule.author)
+        }
+        if entry.subject.evacuatedZone != nil { counts.evacuations += difference }
+        guard entry.isOn else { return }
+        countsInForce.add(difference, to: entry.subject.kind)
+        let evacuation = Evacuations.Evacuation(key: key, since: entry.rule.since)
+        evacuations.set(difference > 0 ? evacuation : nil, of: entry.subject)
+    }
+}
+
+extension Sequence<RuleTable.Entry> {
+    fileprivate func sortedByKey() -> [Element] {
+        sorted { $0.record.key.packed.precedes($1.record.key.packed) }
+    }
+}
+
+extension Dictionary where Value == Int {
+    /// Counts, and keeps no key whose count is 0.
+    mutating func add(_ difference: Int, to key: Key) {
+        let sum = self[key, default: 0] + difference
+        self[key] = sum == 0 ? nil : sum
+    }
+}
