@@ -126,4 +126,26 @@ import Testing
         #expect(rig.states("old") == (after < 30 ? [nil, nil] : [.critical, .critical]))
         #expect(states("new") == [.passing])
     }
+
+    @Test func `a delayed pass from before a deregistration lets nothing in`() throws {
+        rig.register("a", one)
+        rig.run(seconds: 2)
+        let node = rig["d1"]
+        var delayed = try #require(node.node.records.record(of: key("a"), at: node.now.instant))
+        var state = try #require(delayed.state)
+        // The clock of the node that has seen the pass is ahead.
+        state.health = Health(
+            .passing, reason: .none, observer: Array("d2".utf8),
+            since: node.now.wall + Duration.hour)
+        state.healthAge = 0
+        delayed.kind = .instance(state)
+        _ = node.cancel("a")
+        rig.results["one"] = .status(503)
+        rig.register("a", one)
+        rig.run(seconds: 3)
+        #expect(states() == [.critical])
+        node.hear([delayed])
+        rig.cluster.settle()
+        #expect(states() == [.critical])
+    }
 }

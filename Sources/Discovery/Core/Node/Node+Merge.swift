@@ -36,7 +36,12 @@ extension Node {
         else { return .same }
         var merged = mergeByVersion(decoded.record, known, in: &step)
         guard let slot = known ?? registry.find(record.key) else { return merged }
-        switch (merged, mergeEvidence(decoded.state, into: slot, in: &step)) {
+        // A delayed record from before a deregistration has the results of an earlier process.
+        let isOfEarlierProcess =
+            record.version < registry[slot].version && state.upSince != registry[slot].upSince
+        let report =
+            isOfEarlierProcess ? .same : mergeEvidence(decoded.state, into: slot, in: &step)
+        switch (merged, report) {
         case (.same, .newer): merged = .taken
         case (.same, .older): merged = .stale(records.record(at: slot, step.now))
         case (.stale, .newer), (.taken, .older): cluster.replicate([record.key], at: step.now)
