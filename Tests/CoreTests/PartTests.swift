@@ -117,6 +117,13 @@ private func leases(slots: UInt32) -> Leases {
         #expect(begin(at: instant(2)) == [4] && monitor.nextDue() == nil)
     }
 
+    @Test func `a backlog in one slow lane does not stop the other`() {
+        var monitor = ProbeScheduler<Int>(.checks(socketsMax: 8))
+        for item in 1...9 { monitor.append(item, to: .normal) }
+        for item in 11...19 { monitor.append(item, to: .low) }
+        #expect((0..<4).compactMap { _ in monitor.pop(at: instant(0))?.item } == [1, 11, 2, 12])
+    }
+
     @Test func `a crash takes a port that was open, and two refusals in a row`() {
         let (registry, leases) = (registry("a"), leases(slots: 1))
         var detector = CrashDetector(now: instant(0))

@@ -1,5 +1,5 @@
-/// In the order in which waiting probes are served. A lower lane gets fewer sockets, so that probes
-/// which may well time out delay no others.
+/// The high lane is served first and gets the most sockets, so that probes which may well time out
+/// delay no others. The other two lanes take turns, so that neither outage hides the other.
 enum ProbeLane: Int, CaseIterable {
     case high, normal, low
 }
@@ -43,6 +43,8 @@ struct ProbeScheduler<Item> {
 
     private let limits: ProbeLimits
     private var waiting = ProbeLane.allCases.map { _ in Queue<Item>() }
+    /// The lanes in the order in which they are served next.
+    private var order = ProbeLane.allCases
     private var spent: [Int]
     private var windowEnd = Instant.min
     /// No result depends on the order of these tables.
@@ -79,8 +81,9 @@ struct ProbeScheduler<Item> {
             for index in spent.indices { spent[index] = 0 }
         }
         if count == 0 { return nil }
-        for lane in ProbeLane.allCases where hasSockets(lane, needs) && hasBudget(lane) {
+        for lane in order where hasSockets(lane, needs) && hasBudget(lane) {
             guard let item = waiting[lane.rawValue].popFirst() else { continue }
+            if lane == order[1] { order.swapAt(1, 2) }
             count -= 1
             return (item, lane)
         }
