@@ -241,6 +241,29 @@ import Testing
         #expect(allList(hosts[..<9]))
     }
 
+    @Test func `failing instances whose machines go off make no app fail open`() {
+        for host in hosts { rig.register(host) }
+        run(seconds: 5)
+        for host in hosts[..<8] { rig.results[host] = .failed("refuses connections") }
+        run(seconds: 35)
+        switchOff(hosts[..<8])
+        run(seconds: 100)
+        switchOff(["h8"])
+        run(seconds: 45)
+        #expect(allList(["h9"]))
+    }
+
+    @Test func `permanent instances that fail open are healthy soon after the partition`() {
+        for host in hosts { rig.register(host) }
+        run(seconds: 5)
+        switchOff(hosts)
+        run(seconds: 70)
+        #expect(allList(hosts) && liveness("h0") == [.unreachable])
+        rig.results = [:]
+        run(seconds: 7)
+        #expect(hosts.allSatisfy { liveness($0) == [.healthy] })
+    }
+
     // MARK: Zones
 
     private func evacuateBesideOtherZone() {

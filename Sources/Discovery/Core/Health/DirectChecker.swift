@@ -264,7 +264,7 @@ struct DirectChecker {
             if last.streak > 0 { return 250 * Duration.millisecond }
             if last.outcome != .passed, isNew(entry, now) { return 3 * Duration.second }
             // The end of a partition brings a permanent instance back without any heartbeat.
-            let isMissed = entry.outSince.map { now.instant - $0 < ceiling } == true
+            let isMissed = entry.timeout.map { now.instant - $0.began < ceiling } == true
             return entry.role == .permanent && entry.isOwned && isMissed
                 ? 5 * Duration.second : usual
         }

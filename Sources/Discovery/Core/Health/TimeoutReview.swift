@@ -208,6 +208,8 @@ struct TimeoutReview {
 
     private func mayFailOpen(_ one: Case, _ leases: Leases, at now: Instant) -> Bool {
         switch one.entry.role {
+        // A failing instance is out anyway, and must not count in its app's weight.
+        case _ where one.entry.probing == .fails: false
         case .declared:
             one.isWaiting
                 || (one.isOfMass && mass.covers(one.entry) && !one.entry.isHidden
