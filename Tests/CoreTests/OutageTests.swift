@@ -289,6 +289,14 @@ import Testing
         #expect(allList(["far"]))
     }
 
+    @Test func `a peer that returns does not vouch for a zone that was lost meanwhile`() {
+        evacuateBesideOtherZone()
+        for node in ["d2", "e1"] { rig.cluster.kill(node) }
+        run(seconds: 45)
+        rig.start("d2")
+        run(seconds: 40) { #expect(rig["d1"].hostsInTraffic() == ["near", "far"]) }
+    }
+
     @Test func `a zone that a peer reaches is not lost`() {
         evacuateBesideOtherZone()
         rig.cluster.cut("d1", "e1")

@@ -109,7 +109,7 @@ extension Cluster {
         where peers[peer].isReachable && !peers[peer].gaps.contains(.health) {
             guard peers[peer].sync == nil, peers[peer].round == nil,
                 now - (peers[peer].lastAnswered ?? now) >= interval
-                    || now - (peers[peer].lastChangesReply ?? now) >= 3 * interval
+                    || now - (peers[peer].lastChangesReply ?? .longAgo) >= 3 * interval
             else { continue }
             peers[peer].sync = ping(peer, in: &step)
         }

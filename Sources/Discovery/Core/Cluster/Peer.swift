@@ -65,7 +65,8 @@ struct Peer {
     var missesThisNode = false
     /// The zones of which the peer has said that it reaches no node.
     var missedZones: [String] = []
-    /// When the peer last had the occasion to say so.
+    /// The time of the last response to `changes`, the only one that updates these two. Nil after
+    /// a failed call, because what the peer has said before is outdated when it returns.
     var lastChangesReply: Instant?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
@@ -194,7 +195,7 @@ struct Peer {
 
     /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
     mutating func failed(nextTry: Instant) -> Transition? {
-        syncDue = nextTry
+        (syncDue, lastChangesReply) = (nextTry, nil)
         failures += 1
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable
