@@ -74,7 +74,8 @@ import Testing
         try check(
             "A node",
             [
-                "drains": [RuleTable.drainsMax], "events": [Event.countMax],
+                "drains": [RuleTable.drainsMax / 2, RuleTable.drainsMax],
+                "events": [Event.countMax],
                 "traffic orders": [
                     RuleTable.countMax, RuleTable.countMax / 2, RuleTable.perAppMax,
                     RuleTable.countMax, Evacuations.countMax,

@@ -138,7 +138,7 @@ struct LegacyPeers {
     /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
     /// So it may undo this node's answer at one that got the answer first.
     mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
-        if repeats.count < RuleTable.drainsMax { repeats.append((key, now + Duration.second)) }
+        if repeats.count < RuleTable.drainsMax / 2 { repeats.append((key, now + Duration.second)) }
     }
 
     mutating func nextRepeat(at now: Instant) -> InstanceKey? {

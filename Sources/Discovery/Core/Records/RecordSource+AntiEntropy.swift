@@ -25,7 +25,7 @@ extension RecordSource {
         for bucket in buckets.reversed() where size < bytesMax {
             entries.buckets.append(bucket)
             size += 2 + registry.keyBytes(in: bucket)
-            for rule in registry.rules(in: bucket) {
+            for rule in registry.namedRules(in: bucket) {
                 entries.instances.append(
                     Entries.Entry(
                         key: rule.record.key, version: rule.record.version, digest: rule.digest))

@@ -53,7 +53,14 @@ extension Registry {
     /// The bytes that the keys of a bucket take in a message.
     func keyBytes(in bucket: UInt16) -> Int {
         if Int(bucket) < drainBucket { return digests.keyBytes(in: bucket) }
-        return ruleBucket(bucket).map { traffic.rules.buckets[$0].keyBytes } ?? 0
+        let bytes = ruleBucket(bucket).map { traffic.rules.buckets[$0].keyBytes } ?? 0
+        return bytes > 2 * RuleTable.bucketBytesMax ? 0 : bytes
+    }
+
+    /// The rules that a request names. If their keys do not fit, the request names none, and the
+    /// peer responds with all of its own. So a bucket of rules is never too large to be compared.
+    func namedRules(in bucket: UInt16) -> [RuleTable.Entry] {
+        keyBytes(in: bucket) == 0 ? [] : rules(in: bucket)
     }
 
     func rules(in bucket: UInt16) -> [RuleTable.Entry] {

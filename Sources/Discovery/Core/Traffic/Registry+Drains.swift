@@ -48,11 +48,13 @@ extension Registry {
 
     private func rejection(of request: DrainRequest, _ key: InstanceKey) -> Outcome? {
         if key.isOfNode { return .refused(.invalid, "the nodes of the registry cannot be drained") }
-        if !traffic.rules.hasRoom(for: .drain(key), by: request.author) {
+        let (rules, countMax) = (traffic.rules, RuleTable.drainsMax)
+        let isFull = rules.countsInForce[.drain] ?? 0 >= countMax / 2 && !rules.isDrained(key)
+        if isFull || !rules.hasRoom(for: .drain(key), by: request.author) {
             return .refused(
                 .overloaded,
-                "there are \(RuleTable.drainsMax) drains already, which is the limit. A drain that was "
-                    + "ended early counts until it would have ended by itself")
+                "there may be \(countMax / 2) drains in force, and \(countMax) with those that "
+                    + "have ended. A drain that was ended early counts until it would have expired")
         }
         guard !request.isForced, let slot = find(key), self[slot].status == .up,
             upCount(beside: slot) == 0

@@ -47,12 +47,12 @@ struct RuleTable {
     /// The buckets of traffic rules come first. The lower half is for rules about many apps.
     static let trafficBuckets = 0..<256
     static let drainBucket = trafficBuckets.upperBound
-    /// The limits count the rules that have ended too.
-    static let drainsMax = 1_000
+    /// The limits count the rules that have ended too. Half of the drains may be in force.
+    static let drainsMax = 2_000
     static let countMax = 20_000
     static let perAppMax = 100
     /// Half of what anti-entropy can compare.
-    private static let bucketBytesMax = 64 * 1024
+    static let bucketBytesMax = 64 * 1024
 
     private(set) var buckets = [Bucket](repeating: Bucket(), count: drainBucket + 1)
     /// By bucket. Sorted where their order would matter.
@@ -69,6 +69,7 @@ struct RuleTable {
 
     @inline(__always)
     var hasDrains: Bool { counts.drains > 0 }
+    var drainCount: Int { counts.drains }
     @inline(__always)
     var hasTrafficRules: Bool { trafficRuleCount > 0 }
     @inline(__always)
