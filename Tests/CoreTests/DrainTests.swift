@@ -190,33 +190,6 @@ struct DrainTests {
         #expect(agree([first, second]))
     }
 
-    private func startPair() -> (cluster: TestCluster, first: TestNode, second: TestNode) {
-        let cluster = TestCluster()
-        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
-        cluster.wait(Duration.second)
-        return (cluster, nodes[0], nodes[1])
-    }
-
-    @Test func `both sides of a partition may drain up to the limit`() {
-        let (cluster, first, second) = startPair()
-        cluster.cut("d1", "d2")
-        cluster.wait(15 * Duration.second)
-        // Names so long that the keys fit into no request.
-        let name = String(repeating: "h", count: 150)
-        for (node, zone) in [(first, "x"), (second, "y")] {
-            for number in 0..<1_000 { _ = node.draining("\(name)\(number)", zone: zone) }
-            #expect(node.take(node.draining("more", zone: zone))?.code == -503)
-        }
-        cluster.cuts = []
-        cluster.wait(20 * Duration.second)
-        cluster.kill("d2")
-        let restarted = cluster.start("d2", seeds: ["d1", "d2"])
-        let request = first.undraining("\(name)0")
-        cluster.wait(20 * Duration.second)
-        #expect(first.report(request)?.told == ["d1", "d2"])
-        #expect([first, restarted].map { $0.node.drainCount } == [1_999, 1_999])
-    }
-
     @Test func `the version of a drained instance does not climb from node to node`() {
         let node = TestNode()
         for host in ["h1", "h2"] { _ = node.register(host) }

@@ -1,7 +1,8 @@
 import DiscoveryCore
 
 /// Checks that in the end all nodes know the same drains and show instances accordingly, and that
-/// no drain is lost while a process runs that knew of it, or a host has it in its store.
+/// no drain is lost while a process runs that knew of it, or a host has it in its store. Where the
+/// guarantees hold, the last drain or undrain of each instance must be in force.
 final class DrainChecker: Checker {
     let name = "drains"
 
@@ -16,19 +17,41 @@ final class DrainChecker: Checker {
         var isStored = false
     }
 
+    /// A drain or an undrain that a node has accepted.
+    private struct Action {
+        let isLasting: Bool
+        /// Whether the operator has been told that no crash can lose the action.
+        var isSafe = false
+        /// How many accepted actions on the instance have no response yet.
+        var unanswered: Int
+    }
+
     private var orders: [InstanceKey: Order] = [:]
+    private var last: [InstanceKey: Action] = [:]
+    /// The action that a node is about to accept or to refuse.
+    private var asked: (key: InstanceKey, time: Int64, length: Int64)?
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .ordered(let key, let length):
             orders[key, default: Order()].count += 1
             orders[key]?.isLasting = length == Duration.hour
+            asked = (key, world.now, length ?? 0)
+        case .noted(_, .ruleChanged(.drain(let key), let drain)):
+            guard let asked, asked == (key, world.now, drain.length) else { break }
+            last[key] = Action(
+                isLasting: drain.length == Duration.hour,
+                unanswered: (last[key]?.unanswered ?? 0) + 1)
+            self.asked = nil
         case .drained(_, let report):
+            last[report.key]?.unanswered -= 1
+            let isLast = last[report.key]?.unanswered == 0
+            last[report.key]?.isSafe = isLast && report.isStored != false
             orders[report.key]?.witnesses = world.hosts
                 .filter { drains(of: $0, world)[report.key] != nil }
                 .map { ($0.index, $0.incarnation) }
             orders[report.key]?.isStored = report.isStored == true
-        case .mustHaveConverged: return judge(world)
+        case .mustHaveConverged: return judge(world) ?? lostAction(world)
         default: break
         }
         return nil
@@ -42,6 +65,17 @@ final class DrainChecker: Checker {
         let entries = own.node.drains(at: host.clock.moment(at: world.now))
             .filter { !mayEndLate || $0.drain.length == Duration.hour }
         return Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.drain.length) })
+    }
+
+    private func lostAction(_ world: World) -> String? {
+        let options = world.options
+        guard options.isGuaranteed, options.faults.isDisjoint(with: NewestWriteChecker.reordering)
+        else { return nil }
+        let known = drains(of: world.hosts[0], world)
+        let lost = last.filter { $1.isSafe && $1.isLasting != (known[$0] == Duration.hour) }
+        return lost.keys.map(Names.text).min().map {
+            "the last action on the drain of \($0) is lost"
+        }
     }
 
     private func judge(_ world: World) -> String? {

@@ -45,6 +45,7 @@ extension Cluster {
             if member == nil, refusedCount > 0, peer.lastAnswered != nil { continue }
             if member == nil, peer.announced != nil, !peer.isConfigured, peer.isMissed {
                 departures.unreachableZones.append(peer.zone)
+                knowsPeersSince = step.now
             }
             peers[index].announced = member?.version
             if let member { peers[index].zone = member.zone }

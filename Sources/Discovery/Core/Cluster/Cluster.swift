@@ -27,11 +27,15 @@ struct Cluster {
     var areMembersStale = false
     /// How many announced nodes are not in `peers` because there are too many.
     var refusedCount = 0
+    /// Before this time there may have been a partition that `peers` does not show: the node was
+    /// down, or has forgotten an unreachable peer.
+    var knowsPeersSince: Instant
 
     init(id: NodeID, settings: NodeSettings, now: Instant) {
         (self.id, zone, overdueAfter) = (id, settings.zone, settings.overdueAfter)
         self.settings = settings.cluster
         clock = ClusterClock(errorMax: settings.skewMax)
+        knowsPeersSince = settings.cluster.configured.isEmpty ? .min : now
         for node in settings.cluster.configured {
             add(node.address, zone: node.zone, isConfigured: true, at: now)
         }
@@ -113,6 +117,11 @@ struct Cluster {
     /// Whether a peer may lack the last write of the key.
     func mayHaveMissed(_ key: InstanceKey) -> Bool {
         peers.contains { $0.isMissed || $0.isPending(key) }
+    }
+
+    /// The same for a write at `time`, with the nodes that are no peers any more.
+    func mayHaveMissed(_ key: InstanceKey, writtenAt time: Instant) -> Bool {
+        time < knowsPeersSince || mayHaveMissed(key)
     }
 
     /// The addresses of the peers that this node calls in vain; no more than fit into a response.

@@ -77,11 +77,7 @@ extension Node {
         guard let slot = registry.find(record.key), registry[slot].version == record.version else {
             return merged
         }
-        if !registry.holds(record.key.drain),
-            let lost = decoded.lostDrain(origin: own.origin, in: step)
-        {
-            _ = merge(lost, in: &step)
-        }
+        if let lost = decoded.lostDrain(origin: own.origin, in: step) { _ = merge(lost, in: &step) }
         if decoded.needsReissue(of: registry[slot]) {
             commit(.reissue(for: .exchange), to: slot, in: &step)
         }

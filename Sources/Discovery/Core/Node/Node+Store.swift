@@ -37,6 +37,7 @@ extension Node {
                 at: index, overdueAfter: settings.overdueAfter, wall: step.wall)
             guard let record else { continue }
             cluster.noteStored(version: record.version, at: now)
+            prolongIfNeeded(record, in: &step)
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {

@@ -26,14 +26,47 @@ extension Node {
         give(record, drain, report, for: id, in: &step)
     }
 
-    /// Called when the instance's drain has ended by itself, or has been forgotten.
-    mutating func noteExpiredDrain(of key: InstanceKey, in step: inout Step) {
+    /// Called when a drain has ended by itself, or has been forgotten.
+    mutating func noteExpired(drain: Record, in step: inout Step) {
+        let key = drain.key.instance
+        if let slot = registry.find(key), registry[slot].isDrained {
+            step.log(.ruleExpired(.drain(key)))
+            applyDrain(of: key, in: &step)
+            // All nodes give the instance the same version, so this is one event.
+            step.record(.drainEnded, key, version: registry[slot].version)
+        }
+        prolongIfNeeded(drain, in: &step)
         if registry.traffic.rules.drain(of: key) == nil { legacy.forgetDrain(of: key) }
-        guard let slot = registry.find(key), registry[slot].isDrained else { return }
-        step.log(.ruleExpired(.drain(key)))
-        applyDrain(of: key, in: &step)
-        // All nodes give the instance the same version, so this is one event.
-        step.record(.drainEnded, key, version: registry[slot].version)
+    }
+
+    /// Remembers a drain beyond its lifetime if a peer may have missed it. That peer may hold an
+    /// earlier and longer drain, which would otherwise come back. All nodes make the same record.
+    mutating func prolongIfNeeded(_ record: Record, in step: inout Step) {
+        guard var drain = record.drain, record.silence >= drain.lifetime,
+            registry.traffic.rules.drainCount < RuleTable.prolongedMax,
+            cluster.mayHaveMissed(record.key, writtenAt: step.now - record.silence)
+        else { return }
+        drain.length = 0
+        drain.lifetime = OperatorRule.drainLengthMax
+        // The lower version loses to the drain itself, which a wrong clock may have ended here.
+        reissue(record, as: drain, versionChange: -1, in: &step)
+    }
+
+    /// Takes another version of a drain's record, and replicates it. Returns false without room.
+    @discardableResult
+    private mutating func reissue(
+        _ record: Record, as drain: OperatorRule, versionChange: Int64 = 1, in step: inout Step
+    )
+        -> Bool
+    {
+        var record = record
+        (record.version, record.kind) = (
+            record.version.addingSaturated(versionChange), .rule(drain)
+        )
+        let merged = mergeRule(record, drain, in: &step)
+        if case .taken = merged { cluster.replicate([record.key], at: step.now) }
+        if case .refused = merged { return false }
+        return true
     }
 
     /// Gives the instance the condition that its drain says.

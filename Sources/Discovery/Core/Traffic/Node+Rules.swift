@@ -27,8 +27,12 @@ extension Node {
         guard registry.traffic.rules.hasRoom(for: subject, by: nil) else {
             return .refused(.refused(.overloaded, "too many drains or traffic rules"))
         }
+        // A drain that is long over, such as a prolonged one, is no news where it ends nothing.
+        let isNews =
+            subject.kind != .drain || record.silence < max(rule.length, OperatorRule.drainGrace / 2)
+            || registry.traffic.rules[record.key]?.isOn == true
         registry.traffic.rules.put(record, subject, rule, from: begin, at: step.now)
-        announce(rule, about: subject, record, in: &step)
+        if isNews { announce(rule, about: subject, record, in: &step) }
         applyRule(about: subject, in: &step)
         return .taken
     }
@@ -65,8 +69,8 @@ extension Node {
 
     mutating func expireRules(in step: inout Step) {
         for entry in registry.traffic.rules.expire(at: step.now) {
-            if case .drain(let key) = entry.subject {
-                noteExpiredDrain(of: key, in: &step)
+            if entry.subject.kind == .drain {
+                noteExpired(drain: entry.record(at: step.now), in: &step)
             } else if entry.isOn {
                 step.log(.ruleExpired(entry.subject))
                 applyRule(about: entry.subject, in: &step)

@@ -54,7 +54,7 @@ extension Registry {
             return .refused(
                 .overloaded,
                 "there may be \(countMax / 2) drains in force, and \(countMax) with those that "
-                    + "have ended. A drain that was ended early counts until it would have expired")
+                    + "have ended and are remembered, which can take up to a week")
         }
         guard !request.isForced, let slot = find(key), self[slot].status == .up,
             upCount(beside: slot) == 0

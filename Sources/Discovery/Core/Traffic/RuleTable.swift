@@ -51,6 +51,8 @@ struct RuleTable {
     static let drainsMax = 2_000
     static let countMax = 20_000
     static let perAppMax = 100
+    /// With more drains none is prolonged: releases before 1.3 refuse all drains beyond 1,000.
+    static let prolongedMax = 500
     /// Half of what anti-entropy can compare.
     static let bucketBytesMax = 64 * 1024
 
