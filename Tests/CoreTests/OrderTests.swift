@@ -194,6 +194,25 @@ import Testing
             rig.nodes.allSatisfy { $0.held("b")?.availability.causes == [.maintenance, .drain] })
     }
 
+    @Test(arguments: [false, true])
+    func `a service that moves back has the drain of its last address`(isUndrained: Bool) {
+        func move(from old: String, to new: String) {
+            let metadata = ids + [(Declarations.leaseKey, "permanent")]
+            var moved = Registration(
+                key: key(new), content: content(metadata: metadata), status: .up)
+            moved.replaces = [key(old)]
+            send(.register(moved), at: "d1")
+        }
+        register(at: "d1")
+        _ = rig["d1"].draining("a", isForced: true)
+        move(from: "a", to: "b")
+        #expect(rig.nodes.allSatisfy { $0.node.drains(at: $0.now).map(\.key) == [key("b")] })
+        if isUndrained { _ = rig["d2"].undraining("b") }
+        rig.run(seconds: 1)
+        move(from: "b", to: "a")
+        #expect(causes == (isUndrained ? [[], []] : [[.drain], [.drain]]))
+    }
+
     @Test(arguments: [0, Duration.millisecond])
     func `a cancel may arrive before the register that made it`(pause: Int64) {
         let node = TestNode()

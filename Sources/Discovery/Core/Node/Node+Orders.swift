@@ -81,7 +81,10 @@ extension Node {
         var held = registry.orderLog(of: old)
         if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: 0) }
         let version = registration.map { _ in registry[new].version }
-        handOver(held, of: registry[old].key, to: new, version: version, in: &step)
+        let (from, to) = (registry[old].key, registry[new].key)
+        let isMove = registration?.replaces.contains(from) ?? true
+        handOverDrain(from: from, to: to, isMove: isMove, in: &step)
+        handOver(held, to: new, version: version, in: &step)
     }
 
     /// Called before a peer's cancel removes an instance; see `CancelledOrders`.
@@ -99,14 +102,14 @@ extension Node {
     /// Called when a peer's record has added an instance.
     mutating func takeCancelledOrders(for slot: Slot, in step: inout Step) {
         guard let old = removals.orders.predecessor(of: registry[slot]) else { return }
-        handOver(old.orders, of: old.key, to: slot, version: nil, in: &step)
+        handOverDrain(from: old.key, to: registry[slot].key, isMove: true, in: &step)
+        handOver(old.orders, to: slot, version: nil, in: &step)
     }
 
     /// `version`: nil keeps that of each order.
     private mutating func handOver(
-        _ held: OrderLog, of old: InstanceKey, to slot: Slot, version: Int64?, in step: inout Step
+        _ held: OrderLog, to slot: Slot, version: Int64?, in step: inout Step
     ) {
-        handOverDrain(from: old, to: registry[slot].key, in: &step)
         var passed = OrderLog()
         for kind in Orders.Kind.allCases where held.orders[kind] != nil {
             passed.give(kind, held.orders[kind], version: version ?? held.versions[kind])

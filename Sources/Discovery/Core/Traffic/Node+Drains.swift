@@ -78,14 +78,18 @@ extension Node {
         commit(.drain(isOn: isOn), to: slot, in: &step)
     }
 
-    /// Gives the drain of a service to the service's new key.
-    mutating func handOverDrain(from old: InstanceKey, to new: InstanceKey, in step: inout Step) {
+    /// Gives the drain of a service to the service's new key. `isMove`: the old key has no instance
+    /// any more, so its drain ends. Otherwise it would outlast an undrain at the new key. It stays
+    /// during a partition, because the service may have the old key on the other side.
+    mutating func handOverDrain(
+        from old: InstanceKey, to new: InstanceKey, isMove: Bool, in step: inout Step
+    ) {
         guard let entry = registry.traffic.rules.drain(of: old), entry.isOn else { return }
-        var record = entry.record(at: step.now)
-        record.key = new.drain
-        if case .taken = mergeRule(record, entry.rule, in: &step) {
-            cluster.replicate([record.key], at: step.now)
-        }
+        var (copy, end) = (entry.record(at: step.now), entry.rule)
+        copy.key = new.drain
+        guard reissue(copy, as: entry.rule, in: &step), isMove, !cluster.missesPeer else { return }
+        (end.length, end.reason) = (0, Array("the drain has moved with its service".utf8))
+        reissue(entry.record(at: step.now), as: end, in: &step)
     }
 
     /// The drains are listed once in a step, because hundreds of clients may ask at once.
