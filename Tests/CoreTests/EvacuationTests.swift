@@ -250,4 +250,21 @@ struct EvacuationTests {
         let ended = try give(.end)
         #expect(ended.state?.statusForGoNodes == .up && ended.version > sent.version)
     }
+
+    @Test func `a bilibili node at the address of an earlier peer follows no schedule`() {
+        let cluster = TestCluster()
+        cluster.current = ["d1", "d2"]
+        let node = cluster.start("d1", seeds: ["d2"])
+        cluster.start("d2", seeds: ["d1"])
+        node.fill(["x": 1, "y": 1])
+        cluster.wait(3 * Duration.second)
+        func unable() -> [String]? {
+            node.steer(.shares(from: "x"), .shares(["y": 1]), isDryRun: true)?.trafficReport?.unable
+        }
+        #expect(unable() == [])
+        cluster.kill("d2")
+        _ = cluster.record("d2", isGo: true)
+        cluster.wait(15 * Duration.second)
+        #expect(unable() == ["d2"])
+    }
 }

@@ -118,8 +118,11 @@ extension Cluster {
     private mutating func takeVersion(
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
-        guard case .answered = reply.outcome, reply.node != nil else { return }
+        guard case .answered = reply.outcome else { return }
         let before = (peers[peer].version, peers[peer].capabilities)
+        // A bilibili node may have taken the place of another node. The transition that follows
+        // chooses the targets anew.
+        guard reply.node != nil else { return peers[peer].forgetRelease() }
         peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
         if case .answered(.changes(let changes)) = reply.outcome {
             peers[peer].missesThisNode = changes.missed.contains(address)

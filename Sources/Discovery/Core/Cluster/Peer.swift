@@ -214,6 +214,12 @@ struct Peer {
         return isNews ? .refusing(objection) : nil
     }
 
+    /// Forgets all that only a node of this project says of itself.
+    mutating func forgetRelease() {
+        (version, capabilities, missesThisNode) = (.v1, [], false)
+        (missedZones, lastChangesReply) = ([], nil)
+    }
+
     /// The peer closed a connection: it may be gone, so it is asked at once.
     mutating func hungUp(at now: Instant) {
         if state == .reachable { syncSoon(at: now) }
