@@ -92,6 +92,18 @@ import Testing
         return next
     }
 
+    @Test(arguments: [false, true])
+    func `a repeated deregistration is remembered as long as the first`(isOvertaken: Bool) {
+        let node = TestNode()
+        var first = Record(key: key("db"), version: node.now.wall, kind: .cancelled)
+        first.isLasting = true
+        let second = Record(key: key("db"), version: node.now.wall + 1, kind: .cancelled)
+        node.hear(isOvertaken ? [second, first] : [first, second])
+        node.wait(3 * Duration.hour)
+        #expect(
+            node.node.removals.cancelVersion(of: key("db"), at: node.now.instant) == second.version)
+    }
+
     @Test func `permanent instances and their health outlast any downtime`() {
         let rig = CheckRig()
         rig.results["sick"] = .status(500)

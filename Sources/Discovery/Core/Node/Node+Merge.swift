@@ -101,14 +101,13 @@ extension Node {
     {
         let age = max(0, record.silence)
         guard let slot else {
-            if let known = removals.cancel(of: record.key, at: step.now),
-                known.version >= record.version
-            {
-                return known.version == record.version ? .same : .stale(known)
-            }
+            let known = removals.cancel(of: record.key, at: step.now)
             removals.addCancel(
                 record.key, version: record.version, age: age, isLasting: record.isLasting,
                 at: step.now)
+            if let known, known.version >= record.version {
+                return known.version == record.version ? .same : .stale(known)
+            }
             applyCancelByID(record.key, in: &step)
             return .taken
         }

@@ -74,14 +74,22 @@ struct Tombstones {
     }
 
     /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
-    /// is passed on does not live longer.
+    /// is passed on does not live longer. Of two tombstones of a key the higher version is kept.
+    /// It is lasting if either is, because a node that was away may hold the permanent instance.
     mutating func bury(
         _ key: InstanceKey, version: Int64, age: Int64 = 0, isLasting: Bool = false, at now: Instant
     ) {
+        var (version, age, isLasting) = (version, age, isLasting)
+        if let slot = find(key), case let known = self[slot], known.deadline > now {
+            if known.version >= version {
+                if known.isLasting || !isLasting { return }
+                (version, age) = (known.version, self.age(of: key, at: now))
+            }
+            isLasting = isLasting || known.isLasting
+        }
         let lifetime = isLasting ? Self.lastingLifetime : lifetime
         if age >= lifetime { return }
         let deadline = now.addingSaturated(lifetime - age)
-        if let known = self.version(of: key, at: now), known >= version { return }
         forget(key)
         append(key, version: version, deadline: deadline, isLasting: isLasting)
         changes.append(key)
