@@ -87,4 +87,13 @@ import Testing
         }
         #expect(accepted > 100)
     }
+
+    @Test func `the ID of a check means its key, whatever other keys there are`() {
+        let ids = (ExternalIDs.idsKey, "web\none\ntwo\nthree")
+        let keys = ["": "", ".1": "ttl=9s", ".10": "ttl=9s", ".2": "ttl=9s", ".3": "ttl=9s"]
+        let node = TestNode()
+        _ = node.register("a", metadata: [ids] + keys.map { (Declarations.checkKey + $0, $1) })
+        let indices = ["one", "two", "three"].map { node.held("a")?.index(ofCheck: Array($0.utf8)) }
+        #expect(indices == [nil, 2, 3])
+    }
 }

@@ -57,6 +57,22 @@ extension SideBySideTests {
             #expect(try passing("WEB") == ["127.0.0.3"])
         }
 
+        @Test func `a check keeps its ID when an update empties another`() throws {
+            let declared = ["one", "two", "three"].map {
+                #"{"CheckID":"\#($0)","TTL":"1h","Status":"passing"}"#
+            }
+            try register(
+                #"{"Name":"web","Port":80,"Checks":[\#(declared.joined(separator: ","))]}"#)
+            let host = try #require(node.hostnames("web").first)
+            let form =
+                "zone=sh001&env=dev&appid=web&hostname=\(host)"
+                + "&metadata=%7B%22discovery.check%22:%22%22%7D"
+            #expect(try node.post("/discovery/set", form).code == 0)
+            #expect(try node.agent("check/pass/one").status == 500)
+            #expect(try node.agent("check/fail/three").status == 200)
+            #expect(try checks() == ["127.0.0.1 two passing", "127.0.0.1 three critical"])
+        }
+
         @Test func `a service comes back as it was sent, and others see its endpoints`() throws {
             let kratos = #"""
                 {"id":"a/b c","name":"web","tags":["version=v2","x","x","\"<\n"],

@@ -23,7 +23,12 @@ package struct Declarations: Equatable, Sendable {
         index == 0 ? checkKey : "\(checkKey).\(index + 1)"
     }
 
+    private static let positions = Dictionary(
+        uniqueKeysWithValues: (0..<checksMax).map { (checkKey(at: $0), $0) })
+
     package private(set) var lifetime = Lifetime.nodeLease
+    /// Four bits for each position of `checkKey(at:)`: the index of its check plus 1, or 0.
+    private var indices: UInt32 = 0
     package private(set) var checks: [Check] = []
     /// `checks`, or the implicit one of a permanent instance that has none.
     private(set) var checksToRun: [Check] = []
@@ -83,8 +88,18 @@ package struct Declarations: Equatable, Sendable {
                 throw Malformed("an instance may have at most \(Self.checksMax) checks")
             }
             checks.append(try Check(entry.value, addresses: addresses))
+            if let position = Self.positions[key] {
+                indices |= UInt32(checks.count) << (4 * position)
+            }
         default: break
         }
+    }
+
+    /// The index in `checks` of the check under `checkKey(at: position)`; nil if there is none. The
+    /// two differ once an update has emptied or added a key.
+    package func index(ofCheckAt position: Int) -> Int? {
+        let number = Int(indices >> (4 * position) & 0xF)
+        return number == 0 ? nil : number - 1
     }
 
     /// The longest time between two renewals that leaves room for two lost ones, nanoseconds; nil

@@ -33,9 +33,12 @@ package struct ExternalIDs {
     var machine: ArraySlice<UInt8>? { hosts.last }
     /// Whether the instance has registered from its own address, and so needs no proxy.
     var isDirect: Bool { hosts.count < 2 }
+}
 
-    /// The position of the check with this ID.
-    package func check(_ id: [UInt8]) -> Int? {
-        ids.dropFirst().firstIndex { $0.elementsEqual(id) }.map { $0 - 1 }
+extension Instance {
+    /// The index in `declared.checks` of the check with this external ID.
+    package func index(ofCheck id: [UInt8]) -> Int? {
+        ExternalIDs(content)?.ids.dropFirst().firstIndex { $0.elementsEqual(id) }
+            .flatMap { declared.index(ofCheckAt: $0 - 1) }
     }
 }

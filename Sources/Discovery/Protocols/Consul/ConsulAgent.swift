@@ -141,7 +141,7 @@ struct ConsulAgent {
         let asked = try idQuery(.ttl(id), .heartbeat)
         // A heartbeat does not wait until the node is ready: the refusal is what fills it.
         return .lookup(.id(asked)) { found, batch in
-            guard let instance = found.instance else {
+            guard let instance = found.instance, instance.index(ofCheck: asked.id) != nil else {
                 return .text(
                     500,
                     "CheckID \"\(Message.quote(id))\" does not have associated TTL, for this caller"
@@ -150,7 +150,9 @@ struct ConsulAgent {
             let own = Self.take(report, for: asked, of: instance, found, &batch)
             guard state == .passing, !found.namesakes.isEmpty else { return own }
             var renewals: [Renewal] = []
-            for other in found.namesakes { renewals.append(Self.renewal(asked, other, &batch)) }
+            for other in found.namesakes where other.index(ofCheck: asked.id) != nil {
+                renewals.append(Self.renewal(asked, other, &batch))
+            }
             return .renewing(renewals, own)
         }
     }
@@ -159,7 +161,7 @@ struct ConsulAgent {
         -> Renewal
     {
         var renewal = Renewal(key: batch.store(instance.key.packed))
-        renewal.check = ExternalIDs(instance.content)?.check(asked.id).map { UInt8($0) }
+        renewal.check = instance.index(ofCheck: asked.id).map { UInt8($0) }
         return renewal
     }
 

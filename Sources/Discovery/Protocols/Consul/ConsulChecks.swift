@@ -31,7 +31,7 @@ struct ConsulChecks {
                 continue
             }
             (check.declaration, check.report) = (declaration, reports?[check.id])
-            (check.headers, check.position) = (nil, index)
+            (check.headers, check.position) = (nil, instance.declared.index(ofCheckAt: index))
             all.append(check)
         }
     }
