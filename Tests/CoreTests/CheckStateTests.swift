@@ -148,4 +148,16 @@ import Testing
         rig.cluster.settle()
         #expect(states() == [.critical])
     }
+
+    @Test func `a backup has the same record of an instance as the store`() {
+        rig.register("a", "ttl=30s", "ttl=40s")
+        rig.run(seconds: 1)
+        beat(1, at: "d1")
+        let node = rig["d1"]
+        var rows: [Transaction.Row] = []
+        node.node.snapshot(at: node.now).forEachRow { rows.append($0) }
+        let stored = node.node.records.storedRecord(of: key("a"), at: node.now.instant)
+        #expect(stored?.state?.heartbeatAges.count == 2)
+        #expect(rows.map(\.record?.kind) == [stored?.kind])
+    }
 }

@@ -187,10 +187,12 @@ private func leases(slots: UInt32) -> Leases {
 
 @Suite struct OutputPartTests {
     private func records(_ registry: Registry) -> RecordSource {
-        RecordSource(
-            registry: registry, leases: leases(slots: 2), verdicts: Verdicts(),
-            checks: CheckTable(hashSeed: 1), openPorts: OpenPorts(),
-            removals: Removals(settings: NodeSettings(), hashSeed: 1))
+        let leases = leases(slots: 2)
+        let stored = StoredRecords(
+            registry, leases.heartbeats, CheckTable(hashSeed: 1), OpenPorts(),
+            Removals(settings: NodeSettings(), hashSeed: 1))
+        return RecordSource(
+            registry: registry, leases: leases, verdicts: Verdicts(), stored: stored)
     }
 
     @Test func `a parked poll is woken by a change, and its app goes with it`() {

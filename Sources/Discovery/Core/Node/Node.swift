@@ -222,7 +222,7 @@ package struct Node {
     @inline(__always)
     var records: RecordSource {
         RecordSource(
-            registry: registry, leases: leases, verdicts: crashes.verdicts, checks: checks.entries,
-            openPorts: openPorts, removals: removals)
+            registry: registry, leases: leases, verdicts: crashes.verdicts,
+            stored: StoredRecords(registry, leases.heartbeats, checks.entries, openPorts, removals))
     }
 }

@@ -102,8 +102,7 @@ struct StoreQueue {
         var transaction = Transaction(time: time, startsOver: startsOver)
         if exchange(&startsOver, with: false) {
             nextSlot = 0
-            let removed = records.removals.cancelledKeys + records.removals.evictedKeys
-            append(contentsOf: records.registry.ruleKeys + removed, since: now)
+            append(contentsOf: records.stored.keysWithoutInstance, since: now)
         }
         var (size, writes) = (0, [Write]())
         while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,

@@ -1,4 +1,4 @@
-/// Makes records of what a node holds, for peers, the store and backups.
+/// Makes records of what a node holds: those of `StoredRecords`, and what only peers get.
 ///
 /// It shares the arrays of the node's parts. So it must be gone before one of them changes, or that
 /// part is copied.
@@ -6,9 +6,10 @@ struct RecordSource {
     let registry: Registry
     let leases: Leases
     let verdicts: Verdicts
-    let checks: CheckTable
-    let openPorts: OpenPorts
-    let removals: Removals
+    let stored: StoredRecords
+
+    var checks: CheckTable { stored.checks }
+    var removals: Removals { stored.removals }
 
     /// Nil if the node knows nothing of the key, or only of an eviction.
     func record(of key: InstanceKey, at now: Instant) -> Record? {
@@ -23,30 +24,25 @@ struct RecordSource {
 
     func record(at slot: Slot, _ now: Instant) -> Record {
         let instance = registry[slot]
-        var state = Record.State(
-            instance, checks.entry(of: slot),
-            registry.amendments.isEmpty ? nil : registry.amendments[slot],
-            registry.orderVersions.isEmpty ? nil : registry.orderVersions[slot],
-            hasOtherUp: instance.isWithdrawn && registry.upCount(beside: slot) > 0, at: now)
-        state.openPort = openPorts[slot]
-        state.heartbeatAges = leases.heartbeats.checkAges(of: slot, at: now)
-        if instance.evacuation != nil || registry.traffic.rules.drain(of: instance.key) != nil {
-            state.listeningFor = now - leases.heartbeats.listeningSince
-        }
+        let hasOtherUp = instance.isWithdrawn && registry.upCount(beside: slot) > 0
+        var record = stored.record(of: instance, at: slot, hasOtherUp: hasOtherUp, now)
+        guard instance.evacuation != nil || registry.traffic.rules.drain(of: instance.key) != nil,
+            var state = record.state
+        else { return record }
+        state.listeningFor = now - leases.heartbeats.listeningSince
         if state.drainedContent != nil {
             let keys = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
             let rules = keys.compactMap { $0.flatMap { registry.traffic.rules[$0] } }
             state.withdrawnFor = rules.map { now - $0.begin.instant }.min()
         }
-        return Record(
-            key: instance.key, version: instance.version, kind: .instance(state),
-            origin: registry.origins[instance.origin],
-            silence: leases.heartbeats.age(of: slot, at: now))
+        record.kind = .instance(state)
+        return record
     }
 
     /// What the store holds of the key when it has caught up.
     func storedRecord(of key: InstanceKey, at now: Instant) -> Record? {
-        record(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
+        registry.find(key).map { stored.record(of: registry[$0], at: $0, now) }
+            ?? stored.recordWithoutInstance(of: key, at: now)
     }
 
     /// The keys of the instances with evidence against them.
@@ -57,7 +53,7 @@ struct RecordSource {
     /// The instances with an open port that this node is to tell a new peer of: those whose
     /// heartbeats come here, or nowhere.
     var openPortKeys: [InstanceKey] {
-        openPorts.slots.filter { leases.heartbeats[$0].isHere || leases.isOverdue($0) }
+        stored.openPorts.slots.filter { leases.heartbeats[$0].isHere || leases.isOverdue($0) }
             .map { registry[$0].key }
     }
 
@@ -68,18 +64,5 @@ struct RecordSource {
         checks.entries.compactMap {
             $0?.isWithinTTL(leases.heartbeats, at: now) == true ? $0?.slot : nil
         }
-    }
-}
-
-extension Record.State {
-    /// `hasOtherUp`: whether another instance of the app takes traffic; matters only if withdrawn.
-    init(
-        _ instance: Instance, _ checked: CheckedInstance?, _ amendment: Amendment?,
-        _ versions: OrderVersions?, hasOtherUp: Bool = false, at now: Instant
-    ) {
-        self.init(projecting: instance, hasOtherUp: hasOtherUp)
-        checked?.complete(&self, at: now)
-        (self.amendment, orderVersions) = (amendment, versions ?? OrderVersions())
-        if versions != nil { orderVersions?.isClientWaiting = instance.orders.isClientWaiting }
     }
 }

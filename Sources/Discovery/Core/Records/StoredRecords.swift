@@ -1,0 +1,56 @@
+/// Makes the records that a store holds. The store, backups and peers all get theirs from here, so
+/// no field can be missing in one of them.
+///
+/// It shares the arrays of the node's parts, and has none of the registry's indices and views.
+struct StoredRecords: Sendable {
+    let slots: [Registry.Entry]
+    let origins: Origins
+    let amendments: [Slot: Amendment]
+    let orderVersions: [Slot: OrderVersions]
+    let rules: RuleTable
+    let heartbeats: Heartbeats
+    let checks: CheckTable
+    let openPorts: OpenPorts
+    let removals: Removals
+
+    @inline(__always)
+    init(
+        _ registry: borrowing Registry, _ heartbeats: Heartbeats, _ checks: CheckTable,
+        _ openPorts: OpenPorts, _ removals: Removals
+    ) {
+        (slots, origins, rules) = (registry.slots, registry.origins, registry.traffic.rules)
+        (amendments, orderVersions) = (registry.amendments, registry.orderVersions)
+        (self.heartbeats, self.checks) = (heartbeats, checks)
+        (self.openPorts, self.removals) = (openPorts, removals)
+    }
+
+    /// `hasOtherUp`: whether another instance of the app takes traffic; only peers need to know.
+    func record(of instance: Instance, at slot: Slot, hasOtherUp: Bool = false, _ now: Instant)
+        -> Record
+    {
+        var state = Record.State(projecting: instance, hasOtherUp: hasOtherUp)
+        checks.entry(of: slot)?.complete(&state, at: now)
+        state.amendment = amendments.isEmpty ? nil : amendments[slot]
+        state.orderVersions = OrderVersions()
+        if !orderVersions.isEmpty, let versions = orderVersions[slot] {
+            state.orderVersions = versions
+            state.orderVersions?.isClientWaiting = instance.orders.isClientWaiting
+        }
+        state.openPort = openPorts[slot]
+        state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
+        return Record(
+            key: instance.key, version: instance.version, kind: .instance(state),
+            origin: origins[instance.origin], silence: heartbeats.age(of: slot, at: now))
+    }
+
+    /// The record of a key that has no instance: a rule, or the tombstone of a removal.
+    func recordWithoutInstance(of key: InstanceKey, at now: Instant) -> Record? {
+        if key.isRule { return rules[key]?.record(at: now) }
+        return removals.cancel(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
+    }
+
+    /// The keys for `recordWithoutInstance`. A key that was evicted and cancelled comes twice.
+    var keysWithoutInstance: [InstanceKey] {
+        rules.all.map(\.record.key) + removals.cancelledKeys + removals.evictedKeys
+    }
+}
