@@ -160,4 +160,22 @@ import Testing
         #expect(stored?.state?.heartbeatAges.count == 2)
         #expect(rows.map(\.record?.kind) == [stored?.kind])
     }
+
+    @Test func `the heartbeats of several TTLs travel together, like other renewals`() {
+        rig.register("a", "ttl=30s", "ttl=40s")
+        rig.run(seconds: 5)
+        let before = rig.cluster.traffic.count
+        for check: UInt8 in [0, 1, 0, 1] {
+            beat(check, at: "d1")
+            rig.cluster.wait(10 * Duration.millisecond)
+        }
+        rig.run(seconds: 0.3)
+        let sent = rig.cluster.traffic[before...].count {
+            if case .changes(let changes) = $0.exchange { !changes.records.isEmpty } else { false }
+        }
+        let peer = rig["d2"]
+        let ages = peer.node.records.record(of: key("a"), at: peer.now.instant)?.state?
+            .heartbeatAges
+        #expect(sent == 1 && ages?.map { $0 < Duration.second } == [true, true])
+    }
 }

@@ -205,6 +205,11 @@ extension Cluster {
         while batch.size < bytesMax, batch.changes.renewals.count < countMax,
             let slot = peers[peer].outbox.popRenewal()
         {
+            // Only the record has the heartbeats of TTL checks that are renewed one by one.
+            if !records.leases.heartbeats.checkAges(of: slot, at: now).isEmpty {
+                batch.changes.records.append(records.record(at: slot, now))
+                batch.size += batch.changes.records.last?.sizeEstimate ?? 0
+            }
             let instance = records.registry[slot]
             let packed = instance.key.packed
             batch.changes.renewals.append(

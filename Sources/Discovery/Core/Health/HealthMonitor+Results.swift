@@ -147,12 +147,10 @@ extension HealthMonitor {
         if inquiry.isSuspected {
             indirect.suspect(index, at: now)
             // The client may renew here, outside its zone, and that zone may have missed it.
-            if entry.isWithinTTL(heartbeats, at: now) {
-                if !heartbeats.checkAges(of: slot, at: now).isEmpty {
-                    table.request(.replicate(slot))
-                } else if heartbeats[slot].isHere {
-                    table.request(.replicateHeartbeat(slot))
-                }
+            if entry.isWithinTTL(heartbeats, at: now),
+                heartbeats[slot].isHere || !heartbeats.checkAges(of: slot, at: now).isEmpty
+            {
+                table.request(.replicateHeartbeat(slot))
             }
         }
         if inquiry.hasNews { indirect.hasten(index, at: now) }

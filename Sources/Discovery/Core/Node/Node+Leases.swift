@@ -54,7 +54,7 @@ extension Node {
         else { return noteHeartbeat(of: slot, age: 0, from: .client, in: &step) }
         guard leases.renew(slot, check: check, at: step.now) else { return }
         noteSignOfLife(of: slot, in: &step)
-        cluster.replicate([registry[slot].key], at: step.now)
+        cluster.replicateRenewal(of: slot, at: step.now)
     }
 
     /// `ages`: one for each check, as `Heartbeats.checkAges` gives them.
