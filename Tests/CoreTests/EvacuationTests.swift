@@ -139,6 +139,18 @@ struct EvacuationTests {
         #expect(node.hostsInTraffic().count == 5 && node.steer(.machine("x1"), .end)?.code == -404)
     }
 
+    @Test func `a machine that was named without a zone stays out in another zone`() {
+        node.fill(["x": 2, "y": 1])
+        #expect(node.steer(.machine("x-0"), .forAnHour)?.trafficReport.map(\.shape) == .some(nil))
+        _ = node.cancel("x0", zone: "x")
+        _ = node.register("moved", zone: "y", addrs: ["http://x-0:1"])
+        #expect(node.hostsInTraffic() == ["x1", "y0"])
+        #expect(node.steer(.machine("x-0"), .forAnHour)?.code == 0 && node.orderNames.count == 1)
+        #expect(node.hostsInTraffic() == ["x1", "y0"])
+        node.steer(.machine("x-0"), .end)
+        #expect(node.hostsInTraffic() == ["x1", "moved", "y0"])
+    }
+
     @Test func `a dry run and an unknown zone change nothing, and the nodes are never out`() {
         node.announce("d1")
         node.fill(["sh001": 1, "y": 1])

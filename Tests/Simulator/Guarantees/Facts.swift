@@ -69,7 +69,8 @@ final class Facts: Checker {
             if write.version > highest, write.kind == .register { misdated.remove(write.key) }
         case .ordered(let key, _): drained.insert(key)
         case .steering(let request) where !request.rule.isEnd:
-            drained.formUnion(world.providers.map(\.key).filter(request.subject.covers))
+            let keys = world.providers.map(\.key)
+            drained.formUnion(keys.filter { request.subject.covers($0, by: request.rule) })
         case .answered(let host, _, let request, let answer) where Delivery.code(answer) == 0:
             heard(request, at: host, world)
         case .killed(let provider): wellSince[provider] = nil

@@ -41,7 +41,7 @@ final class TrafficChecker: Checker {
         guard !last.isEmpty, let own = host.own else { return nil }
         let isSettled = own.read { $0.isTrafficSettled }
         if isSettled { judged.insert(host.index) }
-        let subjects = orders(at: host, world).map(\.subject)
+        let entries = orders(at: host, world)
         for app in (0..<world.options.apps).map(Names.app) {
             let all = own.read { $0.held(app) }?.instances ?? []
             let able = all.filter { $0.availability.causes.allSatisfy { $0 == .evacuation } }
@@ -56,7 +56,7 @@ final class TrafficChecker: Checker {
                 return "\(host.name) has evacuated all of \(Names.text(app)) that is healthy"
             }
             func isCovered(_ instance: Instance) -> Bool {
-                subjects.contains { $0.covers(instance.key) }
+                entries.contains { $0.subject.covers(instance.key, by: $0.rule) }
             }
             let hasRefuge = living.contains { !isCovered($0) }
             for instance in all {

@@ -27,6 +27,7 @@ extension FaultPlan {
             if subject.kind == .schedule || random.chance(300) { order.length = 0 }
             order.reason = Array("\(random.next())".utf8)
             order.percent = Int64(random.number(50...100))
+            if subject.kind == .machine { order.coversAllZones = order.percent > 75 }
             order.shares = [.init(zone: zone(&random), weight: Int64(random.number(1...3)))]
             let request = TrafficRequest(subject, order, isForced: true)
             return (random.time(1...end - 1), .steer(random.number(0...hostCount - 1), request))
@@ -55,9 +56,10 @@ extension World {
 }
 
 extension OperatorRule.Subject {
-    /// Whether this is an evacuation of a provider's zone or machine.
-    func covers(_ key: InstanceKey) -> Bool {
-        guard evacuatedZone?.elementsEqual(key.packed[key.zone.range]) == true else { return false }
+    /// Whether the rule is an evacuation of a provider's zone or machine.
+    func covers(_ key: InstanceKey, by rule: OperatorRule) -> Bool {
+        let isInZone = evacuatedZone?.elementsEqual(key.packed[key.zone.range]) == true
+        guard isInZone || (kind == .machine && rule.coversAllZones) else { return false }
         guard case .machine(let address, _) = self else { return true }
         return address == Array("10.1.0.".utf8) + key.packed[key.hostname.range].dropFirst()
     }

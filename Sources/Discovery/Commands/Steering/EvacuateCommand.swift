@@ -22,7 +22,7 @@ struct EvacuateCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The zone. With --machine: needed only if several zones have it.", valueName: "name"))
+            "The zone. With --machine: evacuate the machine only there.", valueName: "name"))
     var zone: String?
 
     @Option(

@@ -17,7 +17,7 @@ package struct OperatorRule: Equatable, Sendable {
         case envSpillOver([UInt8])
         /// The evacuation of a zone, in all envs.
         case zone([UInt8])
-        /// The evacuation of a machine. Two zones may have the same address.
+        /// The evacuation of a machine. Two zones may have the same address; see `coversAllZones`.
         case machine([UInt8], zone: [UInt8])
     }
 
@@ -66,6 +66,13 @@ package struct OperatorRule: Equatable, Sendable {
     }
 
     package var isEnd: Bool { length == 0 }
+
+    /// The payload of a machine's evacuation: whether it also holds outside the subject's zone. It
+    /// travels as `percent`, which release 1.2 passes on and ignores for a machine.
+    package var coversAllZones: Bool {
+        get { percent == 100 }
+        set { percent = newValue ? 100 : 0 }
+    }
 
     /// How long nodes remember the rule from its beginning. Until then it beats any earlier rule
     /// that a node brings back from a partition or from its store. Only a drain can set it.

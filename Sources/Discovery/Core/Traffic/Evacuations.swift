@@ -8,6 +8,8 @@ struct Evacuations {
         /// The key of its rule.
         let key: InstanceKey
         let since: Int64
+        let zone: [UInt8]
+        let coversAllZones: Bool
 
         static func < (one: Evacuation, other: Evacuation) -> Bool {
             one.since != other.since
@@ -15,52 +17,51 @@ struct Evacuations {
         }
     }
 
-    private struct Zone {
-        var whole: Evacuation?
-        /// By the hash of the name.
-        var machines: [UInt64: Evacuation] = [:]
-
-        /// The earliest first.
-        func covering(_ key: InstanceKey, _ content: InstanceContent) -> [Evacuation] {
-            var all = whole.map { [$0] } ?? []
-            if machines.isEmpty { return all }
-            Evacuations.forEachMachine(of: key, content) { name in
-                if let found = machines[name], !all.contains(found) { all.append(found) }
-            }
-            return all.sorted()
-        }
-    }
-
     /// To find the exemptions of an app, each evacuation may be compared with every other.
     static let countMax = 1_000
 
-    private var zones: [[UInt8]: Zone] = [:]
+    private var zones: [[UInt8]: Evacuation] = [:]
+    /// By the hash of the machine's name.
+    private var machines: [UInt64: [Evacuation]] = [:]
 
     @inline(__always)
-    var isEmpty: Bool { zones.isEmpty }
+    var isEmpty: Bool { zones.isEmpty && machines.isEmpty }
 
-    /// Does nothing for a subject that is no evacuation.
-    mutating func set(_ evacuation: Evacuation?, of subject: OperatorRule.Subject) {
-        guard let name = subject.evacuatedZone else { return }
-        var zone = zones.removeValue(forKey: name) ?? Zone()
-        if case .machine(let host, _) = subject {
-            zone.machines[Self.hash(of: host)] = evacuation
-        } else {
-            zone.whole = evacuation
+    /// Called when a rule comes into force, or stops being so. Ignores all but evacuations.
+    mutating func update(_ entry: RuleTable.Entry, isOn: Bool) {
+        guard let zone = entry.subject.evacuatedZone else { return }
+        let evacuation = Evacuation(
+            key: entry.record.key, since: entry.rule.since, zone: zone,
+            coversAllZones: entry.rule.coversAllZones)
+        guard case .machine(let host, _) = entry.subject else {
+            return zones[zone] = isOn ? evacuation : nil
         }
-        if zone.whole != nil || !zone.machines.isEmpty { zones[name] = zone }
+        let all = of(machine: host).filter { $0.zone != zone } + (isOn ? [evacuation] : [])
+        machines[Self.hash(of: host)] = all.isEmpty ? nil : all
     }
 
     /// The rank of an evacuation that begins at `version`: after all that are known, whatever the
     /// clocks of their nodes showed.
     func nextSince(at version: Int64) -> Int64 {
-        let all = zones.values.flatMap { $0.machines.values + [$0.whole].compactMap(\.self) }
-        return all.reduce(version) { max($0, $1.since.addingSaturated(1)) }
+        (zones.values + machines.values.flatMap(\.self)).reduce(version) {
+            max($0, $1.since.addingSaturated(1))
+        }
     }
 
-    /// The zones in which the machine is evacuated.
-    func zones(ofMachine host: [UInt8]) -> Set<[UInt8]> {
-        Set(zones.filter { $0.value.machines[Self.hash(of: host)] != nil }.keys)
+    func of(machine host: [UInt8]) -> [Evacuation] { machines[Self.hash(of: host)] ?? [] }
+
+    /// The evacuations that cover an instance in this zone, the earliest first.
+    private func covering(_ key: InstanceKey, _ content: InstanceContent, in zone: [UInt8])
+        -> [Evacuation]
+    {
+        var all = zones[zone].map { [$0] } ?? []
+        if machines.isEmpty { return all }
+        Self.forEachMachine(of: key, content) { name in
+            for found in machines[name] ?? [] where found.coversAllZones || found.zone == zone {
+                if !all.contains(found) { all.append(found) }
+            }
+        }
+        return all.sorted()
     }
 
     static func hash(of machine: [UInt8]) -> UInt64 { ByteHash.common.wide(machine.span) }
@@ -92,10 +93,9 @@ struct Evacuations {
     func inForce(for key: InstanceKey, _ content: InstanceContent, exemptions: [InstanceKey])
         -> InstanceKey?
     {
-        guard !isEmpty, let zone = zones[key.packed.copy(key.zone)],
-            !Self.isInternal(key.packed.span)
-        else { return nil }
-        return zone.covering(key, content).first { !exemptions.contains($0.key) }?.key
+        if isEmpty || Self.isInternal(key.packed.span) { return nil }
+        return covering(key, content, in: key.packed.copy(key.zone))
+            .first { !exemptions.contains($0.key) }?.key
     }
 
     /// Visits each instance of the app with the evacuation that keeps it out.
@@ -106,14 +106,14 @@ struct Evacuations {
         let isInternal = Self.isInternal(app.packed.span)
         for group in groups {
             let zone = isInternal ? nil : zones[group.name]
-            let whole = zone?.whole.flatMap { exemptions.contains($0.key) ? nil : $0.key }
+            let whole = zone.flatMap { exemptions.contains($0.key) ? nil : $0.key }
             for member in group.members {
-                guard let zone, !zone.machines.isEmpty else {
+                if isInternal || machines.isEmpty {
                     visit(member, whole)
-                    continue
+                } else {
+                    let all = covering(member.instance.key, member.instance.content, in: group.name)
+                    visit(member, all.first { !exemptions.contains($0.key) }?.key)
                 }
-                let covering = zone.covering(member.instance.key, member.instance.content)
-                visit(member, covering.first { !exemptions.contains($0.key) }?.key)
             }
         }
     }
@@ -125,12 +125,11 @@ struct Evacuations {
         // For the instances that could take traffic: which evacuations cover them.
         var left: Set<[Evacuation]> = []
         for group in groups {
-            let zone = zones[group.name] ?? Zone()
             for member in group.members where counts(member.instance) {
-                let covering = zone.covering(member.instance.key, member.instance.content)
-                if covering.isEmpty { return [] }
-                left.insert(covering)
-                if zone.machines.isEmpty { break }
+                let all = covering(member.instance.key, member.instance.content, in: group.name)
+                if all.isEmpty { return [] }
+                left.insert(all)
+                if machines.isEmpty { break }
             }
         }
         var exemptions: [InstanceKey] = []

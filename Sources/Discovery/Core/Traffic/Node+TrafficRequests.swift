@@ -37,7 +37,9 @@ extension Node {
                 subject: request.subject, rule: request.rule, begin: step.version),
             effect: preview.effect, isDryRun: request.isDryRun)
         report.unable = cluster.addresses(unableToFollow: request.subject)
-        if !request.rule.shares.isEmpty || request.rule.percent > 0 {
+        if !request.rule.shares.isEmpty
+            || (request.rule.percent > 0 && request.subject.kind != .machine)
+        {
             report.shape = registry.traffic.format.name
         }
         if request.isDryRun {
@@ -55,12 +57,17 @@ extension Node {
         guard case .machine(let host, let given) = preview.request.subject,
             given.isEmpty || preview.machineZones != nil
         else { return true }
-        var found = registry.traffic.rules.evacuations.zones(ofMachine: host)
+        let known = registry.traffic.rules.evacuations.of(machine: host)
+        var found = Set(known.map(\.zone))
         if preview.request.rule.isEnd {
             if found.isEmpty {
                 throw TrafficRejection(outcome: cluster.missesPeer ? .mayBeElsewhere : .notFound())
             }
+        } else if given.isEmpty, known.count == 1, known[0].coversAllZones {
+            // The evacuation is extended, whichever zone the machine's instances are in by now.
+            preview.request.rule.coversAllZones = true
         } else {
+            preview.request.rule.coversAllZones = given.isEmpty
             guard preview.locate(host, in: registry) else { return false }
             found.formUnion(preview.machineZones ?? [])
         }

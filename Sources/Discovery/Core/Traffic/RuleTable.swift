@@ -260,8 +260,7 @@ struct RuleTable {
         if entry.subject.evacuatedZone != nil { counts.evacuations += difference }
         guard entry.isOn else { return }
         countsInForce.add(difference, to: entry.subject.kind)
-        let evacuation = Evacuations.Evacuation(key: key, since: entry.rule.since)
-        evacuations.set(difference > 0 ? evacuation : nil, of: entry.subject)
+        evacuations.update(entry, isOn: difference > 0)
     }
 }
 

@@ -103,7 +103,7 @@ struct TrafficPreview {
         }
         return walk(registry) { preview, app in
             let isConcerned =
-                subject.evacuatedZone.map { app.isPresent(in: $0) }
+                subject.evacuatedZone.map { subject.kind == .machine || app.isPresent(in: $0) }
                 ?? (subject == .envSpillOver(app.key.packed.copy(app.key.env)))
             if isConcerned { preview.add(app, registry.traffic, after) }
         }

@@ -54,6 +54,7 @@ package enum TrafficWriter {
                 "shares": callers.map { _ in tree(order.shares) },
                 "spill_over": isSpillOver ? .integer(order.percent) : nil,
                 "zone": subject.evacuatedZone.map(text), "machine": machine.map(text),
+                "all_zones": machine.map { _ in .boolean(order.coversAllZones) },
                 "evacuated": isEvacuation ? .integer(Int64(entry.evacuatedCount)) : nil,
                 "spared_apps": isEvacuation ? .integer(Int64(entry.exemptCount)) : nil,
                 "reason": text(order.reason), "author": text(order.author),
