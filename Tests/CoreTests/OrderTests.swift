@@ -333,4 +333,28 @@ import Testing
         cluster.wait(30 * Duration.second)
         #expect(isToldOut())
     }
+
+    @Test(arguments: [false, true])
+    func `a service that has registered in two zones is one with unique addresses`(
+        isRegistration: Bool
+    ) {
+        for zone in ["sh001", "sh002"] {
+            rig.register("a", zone: zone, more: ids)
+            rig.run(seconds: 1)
+        }
+        var asked = IDQuery(
+            env: query.env, id: query.id, machine: query.machine,
+            purpose: isRegistration ? .register(address: query.machine) : .other)
+        asked.addresses = .unique
+        let found = rig["d1"].node.lookUp(.id(asked)) { _ in true }
+        #expect(found.instance?.key == key("a", zone: "sh002") && !found.hasSiblings)
+        if isRegistration { return #expect(found.replaced.map(\.key) == [key("a")]) }
+        rig.split(["d1"], ["d2"])
+        rig["d1"].send { id, batch in
+            var cancellation = Cancellation(key: append(key("a", zone: "sh002").packed, to: &batch))
+            cancellation.tombstones = IDTombstone.keys(of: asked, in: nil, scopes: found.scopes)
+            return .requested(id, .cancel(cancellation))
+        }
+        #expect(rig["d1"].hosts() == [])
+    }
 }

@@ -74,7 +74,9 @@ extension Node {
             let own = registry.ownServices(search, admits)
             if !own.isEmpty, search.query.purpose == .other {
                 let all = registry.allServices(search, isLocal: true, admits)
-                result.hasSiblings = all.contains { !own.contains($0) }
+                result.hasSiblings = all.contains { [registry] other in
+                    !own.contains { $0 == other || registry.isCopy(other, of: $0, search) }
+                }
             }
             if !own.isEmpty { return own }
             return registry.foreignServices(
@@ -98,8 +100,8 @@ extension Node {
         }
     }
 
-    /// Called with a peer's cancel of a key that is not here. If that is an `IDTombstone`, cancels
-    /// the services that it means.
+    /// Called with the cancel of a key that is not here. If that is an `IDTombstone`, cancels the
+    /// services that it means.
     mutating func applyCancelByID(_ key: InstanceKey, in step: inout Step) {
         guard settings.isHealthAware, let query = IDTombstone.query(of: key) else { return }
         let search = registry.search(for: query, in: settings.zone)

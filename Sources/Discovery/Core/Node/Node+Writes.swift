@@ -185,6 +185,7 @@ extension Node {
             return step.respond(to: id, .notFound())
         }
         cancelForClient(stored, in: &step)
+        for name in keys { applyCancelByID(name, in: &step) }
         cluster.replicate([key] + keys, for: id, in: &step)
     }
 

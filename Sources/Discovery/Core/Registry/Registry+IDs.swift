@@ -70,13 +70,22 @@ extension Registry {
         _ search: IDSearch, at address: [UInt8], isAlive: (Slot) -> Bool, _ admits: (AppKey) -> Bool
     ) -> (same: [Slot], replaced: [Slot], elsewhere: [Slot]) {
         let isLocal = search.query.addresses != .unique
-        let same = newest(of: services(at: address, as: .address, search, isLocal, admits))
-        let others = registered(by: search, isLocal, admits).filter {
-            ExternalIDs(self[$0].content)?.hosts.first?.elementsEqual(address) == false
-                && !isAlive($0)
-        }
+        let all = services(at: address, as: .address, search, isLocal, admits)
+        let same = newest(of: all)
+        let others =
+            registered(by: search, isLocal, admits).filter {
+                ExternalIDs(self[$0].content)?.hosts.first?.elementsEqual(address) == false
+                    && !isAlive($0)
+            } + all.filter { other in same.contains { isCopy(other, of: $0, search) } }
         guard same.isEmpty, search.query.addresses == .unknown else { return (same, others, []) }
         return (same, others, services(at: address, as: .address, search, false, admits))
+    }
+
+    /// Whether both are one service, which has registered in two zones during a partition.
+    func isCopy(_ other: Slot, of slot: Slot, _ search: IDSearch) -> Bool {
+        let (one, two) = (self[slot].key, self[other].key)
+        return search.query.addresses == .unique && other != slot && app(of: other) == app(of: slot)
+            && one.packed[one.hostname.range] == two.packed[two.hostname.range]
     }
 
     /// All that the machine has with the ID. `isLocal`: only in the node's zone.
