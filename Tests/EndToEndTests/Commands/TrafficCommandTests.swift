@@ -49,6 +49,7 @@ extension SideBySideTests {
             #expect(evacuated.hasPrefix("evacuation of zone sh001: 1 instance out, until"))
             #expect(evacuated.contains("dev/lonely is spared: it has no other instance"))
             for node in group.nodes { #expect(try node.upHosts == ["b"]) }
+            #expect(try run("export", group[2]).ranges(of: #""status":1"#).count == 3)
             #expect(
                 try run("why demo.app a --env dev", group[2]).contains("zone sh001 keeps it out"))
             #expect(try run("why lonely c --env dev", group[2]).contains("spares this app"))

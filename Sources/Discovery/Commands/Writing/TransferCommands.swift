@@ -12,9 +12,9 @@ struct ExportCommand: ClientCommand {
         discussion: """
             Use this command to copy instances to another registry with discovery import. For a \
             backup, use discovery backup. The output has the instances of all apps and envs, \
-            waiting ones too, but not the nodes of the registry (infra.discovery). Drains and \
-            health are left out: each instance has the status that its program gave it. One \
-            export can have about three million instances.
+            waiting ones too, but not the nodes of the registry (infra.discovery). Drains, \
+            evacuations and health are left out: each instance has the status that its program \
+            gave it. One export can have about three million instances.
 
             EXAMPLE
               $ discovery export --server 10.0.0.1:7171 > registry.ndjson
@@ -31,8 +31,10 @@ struct ExportCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
+        // Nodes before 1.3 ignore the format, so their drains and marks are taken out here.
         let drained = try ownStatuses(registry)
-        for held in try HeldInstances(registry).all where env == nil || held["env"].text == env {
+        let all = try HeldInstances(registry, fields: [("format", "registered")]).all
+        for held in all where env == nil || held["env"].text == env {
             let isMarked = !held["metadata"][Health.markKey].text.isEmpty
             let status = isMarked ? .integer(1) : drained[HeldInstances.key(of: held)]
             let members = held.members.map { member in
@@ -75,8 +77,10 @@ struct HeldInstances {
     /// Reading some million instances takes a while.
     private static let seconds = 120
 
-    init(_ registry: RegistryConnection, withNodes: Bool = false) throws(CommandFailure) {
-        let answer = try registry.get(.fetchAll, [], seconds: HeldInstances.seconds)
+    init(_ registry: RegistryConnection, withNodes: Bool = false, fields: [(String, String)] = [])
+        throws(CommandFailure)
+    {
+        let answer = try registry.get(.fetchAll, fields, seconds: HeldInstances.seconds)
             .checked("nothing")
         all = answer.data.members.flatMap { app in
             app.name == "infra.discovery" && !withNodes ? [] : app.value.items

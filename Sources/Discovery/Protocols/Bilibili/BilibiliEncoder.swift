@@ -27,7 +27,7 @@ struct BilibiliEncoder: ResponseEncoder {
             }
         case .everything(let view):
             try body.stream { out, spill throws(MemoryShortage) in
-                try RegistryWriter.append(view, to: &out, spill)
+                try RegistryWriter.append(view, as: format, to: &out, spill)
             }
         default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
@@ -55,7 +55,7 @@ struct BilibiliEncoder: ResponseEncoder {
         case .poll: poll
         case .polls: polls
         case .deltas: deltas
-        case .balance, .liveness: make(format)
+        case .balance, .liveness, .registered: make(format)
         }
     }
 

@@ -75,8 +75,10 @@ package struct RequestReader: ~Copyable {
         case .fetch: return (.query(try fetch(&batch).judgedAlone()), .fetch(requestedShape))
         case .fetchs:
             let query = try fetchMany(&batch).judgedAlone()
-            return (.query(query), asksForLiveness ? .liveness : .fetchs(requestedShape))
-        case .fetchAll: return (.query(Query(.everything).judgedAlone()), .plain)
+            return (.query(query), asks(for: "liveness") ? .liveness : .fetchs(requestedShape))
+        case .fetchAll:
+            let format: ResponseFormat = asks(for: "registered") ? .registered : .plain
+            return (.query(Query(.everything).judgedAlone()), format)
         case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
         case .polls:
             let query = try polls(holdHeader, &batch)
@@ -111,14 +113,12 @@ package struct RequestReader: ~Copyable {
 
     /// The shape that `format=array` asks for. Users of brpc add this to a flag
     /// (`-discovery_status='1&format=array'`), which brpc sends unescaped.
-    private var requestedShape: InstancesShape {
-        let format = fields.bytes.span.extracting(fields.first(.format).range)
-        return format.holds("array") ? .array : shape
-    }
+    private var requestedShape: InstancesShape { asks(for: "array") ? .array : shape }
 
-    private var asksForLiveness: Bool {
+    @inline(__always)
+    private func asks(for name: String) -> Bool {
         let format = fields.bytes.span.extracting(fields.first(.format).range)
-        return format.holds("liveness")
+        return format.holds(name)
     }
 
     /// Stores the only app of a query.

@@ -9,9 +9,10 @@ package enum RegistryWriter {
     /// Sorts the instances, which takes too long for the node's queue. A large registry takes
     /// hundreds of megabytes, so `spill` is called for each piece; see `ViewWriter`.
     package static func append<Failure: Error>(
-        _ view: RegistryView, to out: inout [UInt8],
+        _ view: RegistryView, as format: ResponseFormat = .plain, to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: ViewWriter.Spill<Failure>
     ) throws(Failure) {
+        let isAsRegistered = format == .registered
         var last: InstanceKey?
         out.append(ResponseWriter.dataHead + "{")
         for row in view.listed({ _ in true }) {
@@ -23,8 +24,9 @@ package enum RegistryWriter {
                 out.append(quoted: key.appid, of: key.packed)
                 out.append(":[")
             }
-            out.append(addingCapacity: InstanceWriter.bound(row.instance, env: nil)) { out in
-                InstanceWriter.write(row.instance, renewed: row.renewed, env: nil, to: &out)
+            let instance = isAsRegistered ? row.instance.asRegistered : row.instance
+            out.append(addingCapacity: InstanceWriter.bound(instance, env: nil)) { out in
+                InstanceWriter.write(instance, renewed: row.renewed, env: nil, to: &out)
             }
             last = key
             if out.count >= pieceBytes { try spill(&out) }

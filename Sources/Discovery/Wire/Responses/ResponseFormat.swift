@@ -9,6 +9,8 @@ package enum ResponseFormat: Hashable, Sendable {
     case fetchs(InstancesShape)
     /// `fetchs` by zone, and a list of the instances in it that are not healthy.
     case liveness
+    /// `fetch/all` with what the clients have registered, whatever their health and the rules.
+    case registered
     case poll
     case polls
     /// `polls` with cursors.
@@ -33,7 +35,7 @@ package enum ResponseFormat: Hashable, Sendable {
     var isAboutOneApp: Bool {
         switch self {
         case .fetch, .poll, .balance: true
-        case .plain, .renew, .fetchs, .liveness, .polls, .deltas: false
+        case .plain, .renew, .fetchs, .liveness, .registered, .polls, .deltas: false
         }
     }
 
@@ -41,7 +43,7 @@ package enum ResponseFormat: Hashable, Sendable {
     package var shape: InstancesShape {
         switch self {
         case .fetch(let shape), .fetchs(let shape): shape
-        case .plain, .renew, .liveness, .poll, .polls, .deltas, .balance: .byZone
+        case .plain, .renew, .liveness, .registered, .poll, .polls, .deltas, .balance: .byZone
         }
     }
 }

@@ -38,7 +38,7 @@ package enum ResponseWriter {
                     ) { _ in }
                 }
             }
-        case .everything(let view): RegistryWriter.append(view, to: &out) { _ in }
+        case .everything(let view): RegistryWriter.append(view, as: format, to: &out) { _ in }
         case .unchanged: out.append(#"{"code":-304,"message":"-304","ttl":1}"#)
         case .nodes(let nodes): append(nodes, to: &out)
         case .drained(let report): DrainWriter.append(report, to: &out)
