@@ -26,10 +26,17 @@ struct DiscoveryCommand: ParsableCommand {
         ],
         groupedSubcommands: ClientCommands.groups)
 
+    /// A unit file may override a flag of these commands, and an upgrade must not stop them.
+    private static let services = ["serve", "run", "watch", "forward", "kubernetes"]
+
     static func main() {
         let (arguments, warnings) = DeprecatedUsage.rewrite(
             Array(CommandLine.arguments.dropFirst()))
         for warning in warnings { DeprecatedUsage.warn(warning) }
+        if let problem = RepeatedOptions.problem(in: arguments, of: self) {
+            guard services.contains(arguments[0]) else { exit(withError: ValidationError(problem)) }
+            DeprecatedUsage.warn("\(problem) The last value counts.")
+        }
         main(arguments)
     }
 }

@@ -37,10 +37,13 @@ extension SideBySideTests {
             return Ended(code: code, output: child.output.text, errors: child.errors.text)
         }
 
-        private func register(_ node: NodeProcess, _ host: String, _ more: [String] = []) throws {
+        private func register(
+            _ node: NodeProcess, _ host: String, _ more: [String] = [],
+            env: String = NodeProcess.env
+        ) throws {
             let ended = try Self.run(
                 ["register", "--appid", "demo.app", "--hostname", host, "--addr", "http://h:80"]
-                    + Self.place + more, node)
+                    + ["--env", env, "--zone", NodeProcess.zone] + more, node)
             #expect(ended.code == 0 && ended.output.isEmpty && ended.errors.isEmpty)
         }
 
@@ -230,7 +233,7 @@ extension SideBySideTests {
             let node = try NodeProcess()
             // What Unicode takes for the end of a line is none of NDJSON.
             try register(node, "h1", ["--meta", "a=b\u{85}c\u{2028}d"])
-            try register(node, "h2", ["--env", "uat"])
+            try register(node, "h2", env: "uat")
             let exported = try Self.run(["export", "--env", "dev"], node)
             #expect(exported.lines.count == 1)
             let folder = try TemporaryFolder()

@@ -44,6 +44,7 @@ extension SideBySideTests {
             )
 
             #expect(try run(Self.evacuation + " --dry-run", group[1]).contains(/lonely .*spared/))
+            try run(Self.evacuation + " --zone sh002", group[1], code: 64)
             #expect(try group[1].upHosts == ["a", "b"])
             let evacuated = try run(Self.evacuation, group[1])
             #expect(evacuated.hasPrefix("evacuation of zone sh001: 1 instance out, until"))
