@@ -9,6 +9,23 @@ struct AntiEntropyTests {
         sent.compactMap { if case .entries(let entries) = $0.exchange { entries } else { nil } }
     }
 
+    @Test func `what one node fetches from another zone reaches its whole zone at once`() {
+        let cluster = TestCluster()
+        cluster.current = ["d1", "d2", "e1"]
+        let near = seeds.map { cluster.start($0, seeds: seeds, zones: ["sh002": ["e1"]]) }
+        let far = cluster.start("e1", zone: "sh002", zones: ["sh001": seeds])
+        cluster.firewalls = ["e1>d1", "e1>d2", "d2>e1"]
+        cluster.wait(15 * Duration.second)
+        for host in ["h1", "h2", "h3"] {
+            _ = far.register(host)
+            for _ in 0..<120 where near[0].held(host) == nil {
+                cluster.wait(100 * Duration.millisecond)
+            }
+            cluster.wait(200 * Duration.millisecond)
+            #expect(near[1].held(host) != nil)
+        }
+    }
+
     // MARK: Costs
 
     private func keyCount(_ exchange: Exchange) -> Int {

@@ -256,6 +256,12 @@ extension Cluster {
         if !round.records.isEmpty { return false }
         peers[peer].round = nil
         peers[peer].statistics.divergent = round.divergent
+        // No relay has passed these records on, so the rest of this zone may lack them too.
+        if round.learned > 0, peers[peer].zone != zone {
+            for other in peers.indices where peers[other].isAwaited && peers[other].gaps.isEmpty {
+                peers[other].syncSoon(at: now)
+            }
+        }
         // What the peer wants has to be sent first.
         if !hasRoom { peers[peer].syncSoon(at: now + Duration.second) }
         let isCaughtUp = round.buckets.isEmpty && round.isComplete
