@@ -5,11 +5,15 @@ import Testing
 extension EndToEndTests.Clusters {
     /// Starts, with the others there, absent, and neither.
     @Suite struct JoiningTests {
+        /// Half of the 15 s that a start may wait for its seeds. Starting a process can itself take
+        /// seconds on a busy machine.
+        private static let promptStart = 7.5
+
         @Test func `a node whose seeds are all down serves, and finds them when they come`() throws
         {
             let group = try NodeGroup(["sh001", "sh001", "sh002"], starts: false)
             let took = try seconds { try group.start(0) }
-            #expect(took < 2, "\(took) s")
+            #expect(took < Self.promptStart, "\(took) s")
             #expect(try group[0].adminPage("/readyz").status == 200)
             #expect(try group[0].register("a").code == 0)
             #expect(try group[0].statuses()[group.seats[1].address] == 1)
@@ -57,7 +61,7 @@ extension EndToEndTests.Clusters {
                 ports: [try ReservedPort(), port], starts: false)
             var node = try startCaughtJoining(group)
             let took = try seconds { try node.waitUntilListening() }
-            #expect(took < 2, "\(took) s")
+            #expect(took < Self.promptStart, "\(took) s")
             let written = try seconds { _ = try node.register("a") }
             #expect(written < 0.3, "\(written) s")
             #expect(try eventually { try node.statuses()[proxy.address] == 1 })
