@@ -196,21 +196,45 @@ import Testing
         #expect(Set(apps.map(\.hashValue)).count == apps.count)
     }
 
+    private func table(_ settings: NodeSettings) -> Tombstones {
+        Tombstones(
+            lifetime: settings.tombstoneLifetime, countMax: settings.tombstonesMax, hashSeed: 1)
+    }
+
+    @Test func `the last records of one app displace none of another app`() throws {
+        var tombstones = table(NodeSettings())
+        let content = try #require(
+            InstanceContent(addrs: [Array(repeating: 97, count: 50_000)], metadata: []))
+        func bury(_ key: InstanceKey) {
+            let state = Record.State(content: content, status: .up, registered: 1, upSince: 1)
+            let last = Record(key: key, version: 1, kind: .instance(state))
+            tombstones.bury(key, version: 1, last: last, at: 0)
+        }
+        bury(key("h", app: "quiet"))
+        for host in 0..<2_000 { bury(key("h\(host)", app: "busy")) }
+        #expect(tombstones.count == 2_001 && tombstones.recordBytes <= 32 << 20)
+        #expect(tombstones.lastRecord(of: key("h", app: "quiet"), at: 0) != nil)
+        #expect(tombstones.lastRecord(of: key("h0", app: "busy"), at: 0) == nil)
+        #expect(tombstones.lastRecord(of: key("h1999", app: "busy"), at: 0) != nil)
+        tombstones.expire(at: Instant(Duration.day))
+        #expect(tombstones.recordBytes == 0)
+    }
+
     /// Defect: the entries of one step could not be told apart, so none was ever removed. Each
     /// later cancel looked through all of them.
     @Test func `cancels of one instance in one step leave one entry`() {
-        var tombstones = Tombstones(settings: NodeSettings(), hashSeed: 1)
+        var tombstones = table(NodeSettings())
         for version in 1...10_000 { tombstones.bury(key("h1"), version: Int64(version), at: 0) }
         #expect(tombstones.count == 1)
         #expect(tombstones.keys.count == 1)
     }
 
-    /// Defect: many apps filled the table with one kind, and no shelf of theirs was the fullest.
+    /// Defect: many apps filled the table with one kind, and no shard of theirs was the fullest.
     @Test(arguments: [true, false])
     func `tombstones of many apps leave half of the table to the other kind`(areLasting: Bool) {
         var settings = NodeSettings()
         settings.tombstonesMax = 100
-        var tombstones = Tombstones(settings: settings, hashSeed: 1)
+        var tombstones = table(settings)
         for app in 0..<100 {
             tombstones.bury(key("h", app: "app\(app)"), version: 1, isLasting: areLasting, at: 0)
         }
@@ -225,7 +249,7 @@ import Testing
         var random = seed.generator
         var settings = NodeSettings()
         settings.tombstonesMax = 5
-        var tombstones = Tombstones(settings: settings, hashSeed: 1)
+        var tombstones = table(settings)
         var expected: [InstanceKey] = []
         for time in 1...2_000 as ClosedRange<Int64> {
             let key = key("h\(Int.random(in: 0..<12, using: &random))")

@@ -89,7 +89,7 @@ private func leases(slots: UInt32) -> Leases {
 
     @Test func `an evicted instance returns only if its client has been heard since`() {
         var removals = Removals(settings: NodeSettings(), hashSeed: 1)
-        removals.addEviction(key("a"), version: 5, at: instant(100))
+        removals.addEviction(key("a"), version: 5, last: nil, at: instant(100))
         let admissions = [10, 95].map {
             removals.admit(key("a"), version: 5, heartbeatAge: $0 * second, in: step(at: 105))
         }

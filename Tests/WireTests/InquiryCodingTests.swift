@@ -83,7 +83,7 @@ import Testing
         state.silenceReport = SilenceReport(health: health, check: 1, age: 5)
         state.amendment = Amendment(registerVersion: 6, hasStatus: true, keys: [[119], [120]])
         var eviction = Record(key: key, version: 3, kind: .evicted)
-        eviction.lapsed = .instance(state)
+        eviction.last = .instance(state)
         for record in [Record(key: key, version: 3, kind: .instance(state)), eviction] {
             let stored = StoredRecord.bytes(of: record, in: .v2)
             #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)

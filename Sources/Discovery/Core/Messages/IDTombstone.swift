@@ -57,6 +57,13 @@ package enum IDTombstone {
         return found.max { $0.version < $1.version }
     }
 
+    /// A key that stays the same when the service moves to another address or zone.
+    static func serviceName(of key: InstanceKey, _ content: InstanceContent) -> InstanceKey? {
+        guard let ids = ExternalIDs(content), let id = ids.ids.first, let machine = ids.machine
+        else { return nil }
+        return InstanceKey(key.app, zone: zonePrefix + someApps, hostname: hostname(machine, id))
+    }
+
     /// A hash stands for a text that no key can hold.
     private static func hostname(_ machine: ArraySlice<UInt8>, _ id: ArraySlice<UInt8>) -> [UInt8] {
         let text = Array(machine) + [space] + id

@@ -86,11 +86,11 @@ package struct Record: Equatable, Sendable {
     package var isLasting = false
     /// For a drain or a traffic rule: whether `silence` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
-    /// For an eviction in the store; see `LapsedRecords`.
-    package var lapsed: Lapsed?
+    /// For an eviction in the store: the instance as it was last written.
+    package var last: Last?
 
     /// Indirect, so that records stay small.
-    package indirect enum Lapsed: Equatable, Sendable {
+    package indirect enum Last: Equatable, Sendable {
         case instance(State)
 
         package var state: State {
@@ -139,7 +139,7 @@ package struct Record: Equatable, Sendable {
             + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
             + (state?.checkHeaders.byteCount ?? 0) + (state?.openPort?.source.count ?? 0)
             + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
-            + (lapsed?.state.content.packed.count ?? 0) + (rule?.sizeEstimate ?? 0)
+            + (last?.state.content.packed.count ?? 0) + (rule?.sizeEstimate ?? 0)
     }
 }
 

@@ -196,7 +196,7 @@ extension Node {
     mutating func redate(_ redating: Redating, in step: inout Step) {
         let (limit, now) = (redating.limit, step.now)
         watches.clamp(&registry, to: step.version)
-        removals.restamp(after: limit, redating.corrected, lapsed: redating.corrected(record:))
+        removals.restamp(redating.corrected, records: redating.corrected(record:))
         cluster.replicate(registry.traffic.rules.restamp(after: limit, redating.corrected), at: now)
         reviews.addAll()
         for slot in registry.allSlots where registry[slot].version > limit {

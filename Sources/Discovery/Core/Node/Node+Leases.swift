@@ -111,11 +111,10 @@ extension Node {
             origin: leases.heartbeats[slot].isHere ? own.origin : [],
             silence: leases.heartbeats.age(of: slot, at: now),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
-        if !key.isOfNode, cluster.mayHaveMissed(key) || !registry[slot].orders.isEmpty {
-            let last = records.record(at: slot, now).unmarked
-            removals.keepLapsed(last, at: now)
-        }
+        let keepsRecord =
+            !key.isOfNode && (cluster.mayHaveMissed(key) || !registry[slot].orders.isEmpty)
+        let last = keepsRecord ? records.record(at: slot, now).unmarked : nil
         remove(slot, cancelled: nil, in: &step)
-        removals.addEviction(key, version: version, at: now)
+        removals.addEviction(key, version: version, last: last, at: now)
     }
 }

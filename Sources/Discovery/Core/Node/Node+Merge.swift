@@ -239,7 +239,7 @@ extension Node {
             rebased.kind = .instance(state)
             return rebased
         }
-        guard var last = removals.lapsedRecord(of: record.key, at: now) else { return nil }
+        guard var last = removals.lastRecord(of: record.key, at: now) else { return nil }
         last.silence = record.silence
         guard last.version > record.version else { return record.rebased(on: last, settings) }
         return last

@@ -4,7 +4,7 @@ extension Node {
     mutating func orderLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> OrderLog {
         if let slot { return registry.orderLog(of: slot) }
         var log = removals.cancelVersion(of: key, at: now).map(OrderLog.init) ?? OrderLog()
-        if let last = removals.lapsedRecord(of: key, at: now), let state = last.state {
+        if let last = removals.lastRecord(of: key, at: now), let state = last.state {
             log.merge(OrderLog(state, version: last.version, known: OrderLog()))
         }
         return log
@@ -87,13 +87,16 @@ extension Node {
         handOver(held, to: new, version: version, in: &step)
     }
 
-    /// Called before a peer's cancel removes an instance; see `CancelledOrders`.
+    /// Called before a peer's cancel removes an instance. A service that moves is cancelled at its
+    /// old address and registered at its new one, by a node that may have missed its maintenance,
+    /// override or drain. That registration may arrive later, so the last record is kept for it.
     mutating func keepOrders(of slot: Slot, cancelled version: Int64, in step: inout Step) {
         let old = registry[slot]
-        guard old.isDrained || !old.orders.isEmpty else { return }
-        removals.orders.add(
-            .init(key: old.key, orders: registry.orderLog(of: slot), version: version),
-            of: old.content)
+        guard old.isDrained || !old.orders.isEmpty,
+            let name = IDTombstone.serviceName(of: old.key, old.content)
+        else { return }
+        let last = records.record(at: slot, step.now).unmarked
+        removals.keep(last, as: name, version: version, at: step.now)
         if let new = registry.successor(of: slot, inAnyZone: true) {
             takeCancelledOrders(for: new, in: &step)
         }
@@ -101,9 +104,14 @@ extension Node {
 
     /// Called when a peer's record has added an instance.
     mutating func takeCancelledOrders(for slot: Slot, in step: inout Step) {
-        guard let old = removals.orders.predecessor(of: registry[slot]) else { return }
-        handOverDrain(from: old.key, to: registry[slot].key, isMove: true, in: &step)
-        handOver(old.orders, to: slot, version: nil, in: &step)
+        let new = registry[slot]
+        guard let name = IDTombstone.serviceName(of: new.key, new.content),
+            let old = removals.service(name, movedAt: new.registered, now: step.now),
+            old.key != new.key, let state = old.state
+        else { return }
+        handOverDrain(from: old.key, to: new.key, isMove: true, in: &step)
+        let orders = OrderLog(state, version: old.version, known: OrderLog())
+        handOver(orders, to: slot, version: nil, in: &step)
     }
 
     /// `version`: nil keeps that of each order.

@@ -22,7 +22,7 @@ extension Node {
         mutating get {
             registry.byteCount + registry.detailBytes + registry.appCount * App.byteCount
                 + watches.byteCount
-                + (removals.count + registry.amendments.count) * 250 + removals.lapsedBytes
+                + registry.amendments.count * 250 + removals.byteCount
                 + successors.byteCount + checks.byteCount + openPorts.byteCount
                 + registry.externalIDs.byteCount
                 + registry.historyCount * History.entryBytes + registry.changeLog.byteCount

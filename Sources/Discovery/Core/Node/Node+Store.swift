@@ -41,7 +41,8 @@ extension Node {
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {
-                if away < settings.protectionCeiling { removals.keepLapsed(record, at: now) }
+                guard away < settings.protectionCeiling else { continue }
+                removals.keep(record, as: record.key, version: record.version, at: now)
             } else if record.kind == .evicted {
                 // Merging an eviction is about an instance that is here.
                 if !registry.holds(record.key) { removals.restoreEviction(record, at: now) }

@@ -14,23 +14,33 @@ struct Removals {
     }
 
     private var cancels: Tombstones
+    /// An eviction holds the last record if a peer may have missed it, or if it has a maintenance
+    /// or an override. If the client is heard again, the instance returns as it was last written.
     private var evictions: Tombstones
-    private var lapsed = LapsedRecords()
-    var orders = CancelledOrders()
+    /// These tombstones keep no instance out, and are neither stored nor replicated. They hold the
+    /// last records of an outdated store's instances, and of services that may have moved.
+    private var passive: Tombstones
     private let overdueAfter: Int64
-    private let lapsedLifetime: Int64
+    /// How long a last record is used: for as long as a peer may keep the instance.
+    private let ceiling: Int64
 
     init(settings: NodeSettings, hashSeed: UInt64) {
-        cancels = Tombstones(settings: settings, hashSeed: hashSeed)
-        cancels.changes.isOn = settings.hasStore
-        evictions = cancels
-        (overdueAfter, lapsedLifetime) = (settings.overdueAfter, settings.protectionCeiling)
+        (overdueAfter, ceiling) = (settings.overdueAfter, settings.protectionCeiling)
+        func table(_ lifetime: Int64) -> Tombstones {
+            Tombstones(lifetime: lifetime, countMax: settings.tombstonesMax, hashSeed: hashSeed)
+        }
+        cancels = table(settings.tombstoneLifetime)
+        evictions = table(max(settings.tombstoneLifetime, ceiling))
+        passive = table(ceiling)
+        (cancels.changes.isOn, evictions.changes.isOn) = (settings.hasStore, settings.hasStore)
     }
 
     var cancelCount: Int { cancels.count }
     var count: Int { cancels.count + evictions.count }
     var droppedCount: Int { cancels.dropped + evictions.dropped }
-    var lapsedBytes: Int { lapsed.byteCount }
+    var byteCount: Int {
+        (count + passive.count) * 250 + evictions.recordBytes + passive.recordBytes
+    }
     var cancelledKeys: [InstanceKey] { cancels.keys }
     var evictedKeys: [InstanceKey] { evictions.keys }
 
@@ -47,7 +57,11 @@ struct Removals {
 
     /// The eviction with the instance that it has ended, for the store.
     func storedEviction(of key: InstanceKey, at now: Instant) -> Record? {
-        lapsed.completing(eviction(of: key, at: now))
+        var eviction = eviction(of: key, at: now)
+        if let last = evictions.lastRecord(of: key, at: now), last.version == eviction?.version {
+            eviction?.last = last.state.map(Record.Last.instance)
+        }
+        return eviction
     }
 
     func cancelVersion(of key: InstanceKey, at now: Instant) -> Int64? {
@@ -62,9 +76,21 @@ struct Removals {
         cancelVersion(of: key, at: now) != nil || evictionVersion(of: key, at: now) != nil
     }
 
-    /// The last record of an evicted instance, unless it has been cancelled since.
-    func lapsedRecord(of key: InstanceKey, at now: Instant) -> Record? {
-        lapsed[key].flatMap { cancelVersion(of: key, at: now) ?? .min < $0.version ? $0 : nil }
+    /// The last record of an instance that is gone, unless it has been cancelled since.
+    func lastRecord(of key: InstanceKey, at now: Instant) -> Record? {
+        let evicted = evictions.lastRecord(of: key, at: now)
+        let isRecent = evicted != nil && evictions.age(of: key, at: now) < ceiling
+        let last = isRecent ? evicted : passive.lastRecord(of: key, at: now)
+        return last.flatMap { cancelVersion(of: key, at: now) ?? .min < $0.version ? $0 : nil }
+    }
+
+    /// The last record of the service with this name, if a peer cancelled it at the time of a
+    /// registration. A move cancels the old address within 1 µs; a separate deregistration does not.
+    func service(_ name: InstanceKey, movedAt registered: WallTime, now: Instant) -> Record? {
+        guard let cancelled = passive.version(of: name, at: now),
+            (registered - WallTime(cancelled)).magnitude < Record.reissuesMax
+        else { return nil }
+        return passive.lastRecord(of: name, at: now)
     }
 
     /// `age`: how long ago another node took the cancel. `isLasting`: of a permanent instance.
@@ -74,27 +100,27 @@ struct Removals {
         cancels.bury(key, version: version, age: age, isLasting: isLasting, at: now)
     }
 
-    mutating func addEviction(_ key: InstanceKey, version: Int64, at now: Instant) {
-        evictions.bury(key, version: version, at: now)
+    mutating func addEviction(_ key: InstanceKey, version: Int64, last: Record?, at now: Instant) {
+        evictions.bury(key, version: version, last: last, at: now)
     }
 
-    mutating func keepLapsed(_ record: Record, at now: Instant) {
-        lapsed.add(record, until: now.addingSaturated(lapsedLifetime))
+    /// Holds a last record under this key or name, without keeping any instance out.
+    mutating func keep(_ last: Record, as key: InstanceKey, version: Int64, at now: Instant) {
+        passive.bury(key, version: version, last: last, at: now)
     }
 
-    /// Takes an eviction from the store, with the instance that it has ended.
+    /// Takes an eviction from the store.
     mutating func restoreEviction(_ record: Record, at now: Instant) {
-        evictions.bury(record.key, version: record.version, age: record.silence, at: now)
-        guard let state = record.lapsed?.state else { return }
-        keepLapsed(
-            Record(key: record.key, version: record.version, kind: .instance(state)), at: now)
+        let (key, version) = (record.key, record.version)
+        let last = record.last.map { Record(key: key, version: version, kind: .instance($0.state)) }
+        evictions.bury(key, version: version, age: record.silence, last: last, at: now)
     }
 
     /// Called when the instance is back.
     mutating func forget(_ key: InstanceKey) {
         forgetCancel(of: key)
         evictions.forget(key)
-        lapsed.forget(key)
+        passive.forget(key)
     }
 
     mutating func forgetCancel(of key: InstanceKey) { cancels.forget(key) }
@@ -129,16 +155,14 @@ struct Removals {
     mutating func expire(at now: Instant) {
         cancels.expire(at: now)
         evictions.expire(at: now)
-        lapsed.expire(at: now)
+        passive.expire(at: now)
     }
 
-    /// Corrects the versions above `limit`, which a wrong clock has made.
-    mutating func restamp(
-        after limit: Int64, _ corrected: (Int64) -> Int64, lapsed redated: (Record) -> Record
-    ) {
-        cancels.renumber(after: limit, corrected)
-        evictions.renumber(after: limit, corrected)
-        lapsed.restamp(redated)
+    /// Corrects the versions that a wrong clock has made.
+    mutating func restamp(_ corrected: (Int64) -> Int64, records redated: (Record) -> Record) {
+        cancels.restamp(corrected, records: redated)
+        evictions.restamp(corrected, records: redated)
+        passive.restamp(corrected, records: redated)
     }
 
     mutating func takeChanges() -> [InstanceKey] {

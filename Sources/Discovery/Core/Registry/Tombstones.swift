@@ -1,11 +1,10 @@
-/// Remembers instances that are gone, so that a record that was on its way cannot bring them back.
+/// A table of tombstones: the keys of removed instances, each with the version of its removal, and
+/// optionally with the instance's last record. `Removals` has the rules for what may come back.
 ///
-/// One table holds cancels, another one evictions. `Removals` has the rules for what may
-/// come back. A table is limited in age and number. Apps are hashed to 64 shelves. 64 more have the
-/// lasting tombstones, of permanent instances: no lease would end such an instance if an old store
-/// brought it back. When the table is full, the fullest shelf of the fuller half drops its oldest
-/// tombstone. So an app whose instances come and go by the thousand displaces those of its shelf,
-/// and neither kind can push the other below half of the table.
+/// The table is limited in age, number and bytes. Apps are hashed to 64 shards, and a limit is
+/// enforced on the fullest shard, so an app whose instances come and go by the thousand displaces
+/// only the apps of its shard. Lasting tombstones, those of permanent instances, have 64 shards of
+/// their own, and neither kind can push the other below half of the table.
 struct Tombstones {
     private struct Tombstone {
         /// Nil while the slot is vacant.
@@ -13,27 +12,33 @@ struct Tombstones {
         var version: Int64
         let deadline: Instant
         let isLasting: Bool
-        /// The neighbours on the shelf.
+        /// The neighbours in the shard.
         var previous: UInt32?
         var next: UInt32?
     }
 
     /// A list of slots, in the order in which they were buried.
-    private struct Shelf {
+    private struct Shard {
         var first: UInt32?
         var last: UInt32?
         var count = 0
+        var recordBytes = 0
     }
 
-    /// How long a tombstone is kept, nanoseconds.
     private let lifetime: Int64
+    /// No lease would end a permanent instance that an old store brings back.
     static let lastingLifetime = 30 * Duration.day
     private let countMax: Int
+    /// The last records of some 60,000 usual instances.
+    private static let recordBytesMax = 32 << 20
     private let hash: ByteHash
     private var slots: [Tombstone] = []
     private var vacantSlots: [UInt32] = []
+    /// By slot. No result depends on the order.
+    private var lastRecords: [UInt32: Record] = [:]
+    private(set) var recordBytes = 0
     private var table = KeyTable()
-    private var shelves = Array(repeating: Shelf(), count: 2 * 64)
+    private var shards = Array(repeating: Shard(), count: 2 * 64)
     /// When the first tombstone expires, or a little before.
     private(set) var nextDue: Instant?
     /// How many tombstones were dropped because there were too many.
@@ -43,9 +48,8 @@ struct Tombstones {
     /// The keys whose tombstone was added, changed or dropped, for the store.
     var changes = ChangedKeys()
 
-    init(settings: NodeSettings, hashSeed: UInt64) {
-        lifetime = settings.tombstoneLifetime
-        countMax = settings.tombstonesMax
+    init(lifetime: Int64, countMax: Int, hashSeed: UInt64) {
+        (self.lifetime, self.countMax) = (lifetime, countMax)
         hash = ByteHash(seed: hashSeed)
     }
 
@@ -68,7 +72,14 @@ struct Tombstones {
         }
     }
 
-    /// How long ago the instance was cancelled or evicted, nanoseconds.
+    func lastRecord(of key: InstanceKey, at now: Instant) -> Record? {
+        guard !lastRecords.isEmpty, let slot = find(key), self[slot].deadline > now else {
+            return nil
+        }
+        return lastRecords[slot]
+    }
+
+    /// How long ago the instance was removed.
     func age(of key: InstanceKey, at now: Instant) -> Int64 {
         find(key).map { max(0, now - burial(of: $0)) } ?? 0
     }
@@ -77,7 +88,8 @@ struct Tombstones {
     /// is passed on does not live longer. Of two tombstones of a key the higher version is kept.
     /// It is lasting if either is, because a node that was away may hold the permanent instance.
     mutating func bury(
-        _ key: InstanceKey, version: Int64, age: Int64 = 0, isLasting: Bool = false, at now: Instant
+        _ key: InstanceKey, version: Int64, age: Int64 = 0, isLasting: Bool = false,
+        last: Record? = nil, at now: Instant
     ) {
         var (version, age, isLasting) = (version, age, isLasting)
         if let slot = find(key), case let known = self[slot], known.deadline > now {
@@ -91,10 +103,12 @@ struct Tombstones {
         if age >= lifetime { return }
         let deadline = now.addingSaturated(lifetime - age)
         forget(key)
-        append(key, version: version, deadline: deadline, isLasting: isLasting)
+        let slot = append(key, version: version, deadline: deadline, isLasting: isLasting)
+        setLastRecord(last, at: slot)
+        if recordBytes > Self.recordBytesMax { dropLastRecords() }
         changes.append(key)
         nextDue = min(nextDue ?? deadline, deadline)
-        if count > countMax, let oldest = fullestShelf?.first {
+        if count > countMax, let oldest = fullestShard?.first {
             dropped += 1
             droppedUntil = max(droppedUntil, burial(of: oldest))
             changes.append(remove(oldest))
@@ -105,14 +119,18 @@ struct Tombstones {
     /// last heard of.
     func mayHaveDropped(heard: Instant) -> Bool { heard < droppedUntil }
 
-    /// Corrects all versions above `limit`. A wrong clock had made them, and no later write could
-    /// beat them.
-    mutating func renumber(after limit: Int64, _ corrected: (Int64) -> Int64) {
+    /// Corrects the versions that a wrong clock has made, which no later write could beat.
+    mutating func restamp(
+        _ corrected: (Int64) -> Int64, records redated: (Record) -> Record
+    ) {
         for slot in slots.indices {
-            guard let key = slots[slot].key, slots[slot].version > limit else { continue }
-            slots[slot].version = corrected(slots[slot].version)
+            guard let key = slots[slot].key, case let version = corrected(slots[slot].version),
+                version != slots[slot].version
+            else { continue }
+            slots[slot].version = version
             changes.append(key)
         }
+        lastRecords = lastRecords.mapValues(redated)
     }
 
     /// Another node still holds a newer version of the instance, but has not heard from its client
@@ -129,15 +147,15 @@ struct Tombstones {
 
     mutating func expire(at now: Instant) {
         guard let due = nextDue, due <= now else { return }
-        for shelf in shelves.indices {
-            while let oldest = shelves[shelf].first, self[oldest].deadline <= now {
+        for shard in shards.indices {
+            while let oldest = shards[shard].first, self[oldest].deadline <= now {
                 changes.append(remove(oldest))
             }
         }
-        nextDue = shelves.compactMap(\.first).map { self[$0].deadline }.min()
+        nextDue = shards.compactMap(\.first).map { self[$0].deadline }.min()
     }
 
-    // MARK: Slots and shelves
+    // MARK: Slots and shards
 
     private subscript(slot: UInt32) -> Tombstone {
         get { slots[Int(slot)] }
@@ -152,43 +170,66 @@ struct Tombstones {
         self[slot].deadline - (self[slot].isLasting ? Self.lastingLifetime : lifetime)
     }
 
-    /// The fullest shelf of the fuller half. At a tie the lasting tombstones stay.
-    private var fullestShelf: Shelf? {
-        let half = shelves.count / 2
-        let lastingCount = shelves[half...].reduce(0) { $0 + $1.count }
-        let fuller = 2 * lastingCount > count ? shelves[half...] : shelves[..<half]
+    /// The fullest shard of the fuller half. At a tie the lasting tombstones stay.
+    private var fullestShard: Shard? {
+        let half = shards.count / 2
+        let lastingCount = shards[half...].reduce(0) { $0 + $1.count }
+        let fuller = 2 * lastingCount > count ? shards[half...] : shards[..<half]
         return fuller.max { $0.count < $1.count }
     }
 
-    private func shelf(of key: InstanceKey, isLasting: Bool) -> Int {
+    private func shard(of key: InstanceKey, isLasting: Bool) -> Int {
         let application = key.packed.span.extracting(key.application.range)
-        let half = shelves.count / 2
+        let half = shards.count / 2
         return Int(ByteHash.common(application)) % half + (isLasting ? half : 0)
+    }
+
+    private mutating func setLastRecord(_ record: Record?, at slot: UInt32) {
+        guard record != nil || !lastRecords.isEmpty, let key = self[slot].key else { return }
+        func bytes(_ record: Record?) -> Int { record.map { $0.sizeEstimate + 400 } ?? 0 }
+        let growth = bytes(record) - bytes(exchange(&lastRecords[slot], with: record))
+        shards[shard(of: key, isLasting: self[slot].isLasting)].recordBytes += growth
+        recordBytes += growth
+    }
+
+    /// Drops the older half of the last records in the shard that has most. The tombstones stay.
+    private mutating func dropLastRecords() {
+        guard
+            let shard = shards.indices.max(by: { shards[$0].recordBytes < shards[$1].recordBytes })
+        else { return }
+        let half = shards[shard].recordBytes / 2
+        var next = shards[shard].first
+        while let slot = next, shards[shard].recordBytes > half {
+            setLastRecord(nil, at: slot)
+            next = self[slot].next
+        }
     }
 
     private mutating func append(
         _ key: InstanceKey, version: Int64, deadline: Instant, isLasting: Bool
-    ) {
-        let shelf = shelf(of: key, isLasting: isLasting)
-        let last = shelves[shelf].last
+    ) -> UInt32 {
+        let shard = shard(of: key, isLasting: isLasting)
+        let last = shards[shard].last
         let tombstone = Tombstone(
             key: key, version: version, deadline: deadline, isLasting: isLasting, previous: last)
         let slot = vacantSlots.popLast() ?? UInt32(slots.count)
         if slot == slots.count { slots.append(tombstone) } else { self[slot] = tombstone }
         table.insert(slot, hash(key.packed.span))
-        if let last { self[last].next = slot } else { shelves[shelf].first = slot }
-        shelves[shelf].last = slot
-        shelves[shelf].count += 1
+        if let last { self[last].next = slot } else { shards[shard].first = slot }
+        shards[shard].last = slot
+        shards[shard].count += 1
+        return slot
     }
 
     /// Returns the key that the slot had.
     private mutating func remove(_ slot: UInt32) -> InstanceKey {
+        setLastRecord(nil, at: slot)
         guard let key = self[slot].key.take() else { preconditionFailure("the slot is vacant") }
-        let shelf = shelf(of: key, isLasting: self[slot].isLasting)
+        let shard = shard(of: key, isLasting: self[slot].isLasting)
         let (previous, next) = (self[slot].previous, self[slot].next)
-        if let previous { self[previous].next = next } else { shelves[shelf].first = next }
-        if let next { self[next].previous = previous } else { shelves[shelf].last = previous }
-        shelves[shelf].count -= 1
+        if let previous { self[previous].next = next } else { shards[shard].first = next }
+        if let next { self[next].previous = previous } else { shards[shard].last = previous }
+        shards[shard].count -= 1
         table.remove(slot, hash(key.packed.span))
         vacantSlots.append(slot)
         return key

@@ -16,7 +16,7 @@ enum RecordReader {
         var message = message
         var (packed, origin) = (0..<0, 0..<0)
         var (version, silence): (Int64, Int64) = (0, 0)
-        var (kind, lapsed): (Record.Kind?, Record.Lapsed?) = (nil, nil)
+        var (kind, last): (Record.Kind?, Record.Last?) = (nil, nil)
         var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
         var (sharedSilence, isDrain): (Int64?, Bool) = (nil, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
@@ -31,7 +31,7 @@ enum RecordReader {
             case .isAgeEstimated: isAgeEstimated = try value.varint(UInt64.self) != 0
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
             case .evicted:
-                (kind, lapsed) = (.evicted, try Self.lapsed(value.reader(), bytes, limits))
+                (kind, last) = (.evicted, try Self.lastRecord(value.reader(), bytes, limits))
             case .drain: (kind, isDrain) = (.rule(try drain(value.reader(), bytes)), true)
             case .order:
                 (kind, isDrain) = (.rule(try TrafficRuleCoding.rule(value.reader(), bytes)), false)
@@ -46,7 +46,7 @@ enum RecordReader {
             origin: try text(origin, bytes), silence: sharedSilence ?? silence)
         record.isAgeEstimated = isAgeEstimated
         record.isLasting = isLasting && kind == .cancelled
-        if kind == .evicted { record.lapsed = lapsed }
+        if kind == .evicted { record.last = last }
         if case .critical = kind { record.key = record.key.health }
         if case .rule = kind {
             record.key = isDrain ? record.key.drain : record.key.trafficRule
@@ -189,16 +189,16 @@ enum RecordReader {
         return amendment
     }
 
-    private static func lapsed(
+    private static func lastRecord(
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
-    ) throws(Rejection) -> Record.Lapsed? {
-        var (message, lapsed, unused) = (message, Record.Lapsed?.none, Int64?.none)
+    ) throws(Rejection) -> Record.Last? {
+        var (message, last, unused) = (message, Record.Last?.none, Int64?.none)
         while let (_, value) = try message.next(Schema.Evicted.self, bytes) {
-            lapsed = try state(value.reader(), bytes, limits, sharedSilence: &unused).map {
+            last = try state(value.reader(), bytes, limits, sharedSilence: &unused).map {
                 .instance($0)
             }
         }
-        return lapsed
+        return last
     }
 
     private static func silence(

@@ -21,7 +21,7 @@ enum RecordWriter {
             }
         case .evicted:
             out.append(Field.evicted) { out in
-                guard let state = record.lapsed?.state else { return }
+                guard let state = record.last?.state else { return }
                 out.append(Schema.Evicted.instance) { append(state, to: &$0) }
             }
         case .rule(let drain) where record.key.isDrain:
