@@ -45,7 +45,7 @@ private func leases(slots: UInt32) -> Leases {
 
 @Suite struct LeasePartTests {
     @Test func `an echo of a heartbeat leaves it here, and an earlier one changes nothing`() {
-        var heartbeats = Heartbeats(now: instant(0))
+        var heartbeats = Heartbeats(lease: 90 * second, now: instant(0))
         heartbeats.track(0, from: instant(5), isHere: true)
         let taken = [instant(4), instant(5) + Duration.millisecond].map {
             heartbeats.record(0, at: $0, isHere: false)
@@ -151,7 +151,8 @@ private func leases(slots: UInt32) -> Leases {
         let cluster = Cluster(id: NodeID(1), settings: NodeSettings(), now: instant(0))
         monitor.noteNodes(cluster.checkers(isServing: true), at: instant(0))
         let (state, heartbeats) = (
-            state(("discovery.check", "/ failures=1")), Heartbeats(now: instant(0))
+            state(("discovery.check", "/ failures=1")),
+            Heartbeats(lease: 90 * second, now: instant(0))
         )
         var now = step(at: 1)
         monitor.update(
@@ -206,7 +207,7 @@ private func leases(slots: UInt32) -> Leases {
         #expect(outcome == nil && watches.waiterCount == 1 && registry.appCount == 1)
         let slot = registry.insert(CoreTests.registry("a")[0], app: AppIndex(0), renewed: now.wall)
         watches.publish(AppIndex(0), version: 5, &registry, at: now.now)
-        watches.flush(&registry, Heartbeats(now: now.now), in: &now)
+        watches.flush(&registry, Heartbeats(lease: 90 * second, now: now.now), in: &now)
         guard case .answer(RequestID(1), .apps(let views, _))? = now.effects.first else {
             Issue.record("the poll is not woken")
             return

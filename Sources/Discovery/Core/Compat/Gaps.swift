@@ -1,4 +1,4 @@
-/// What a legacy peer lacks. The rest of Core asks only this, and never what a peer is.
+/// What a bilibili node or a node of release 1.0 lacks. Later releases state their `Capabilities`.
 struct Gaps: OptionSet {
     let rawValue: UInt8
 

@@ -285,7 +285,7 @@ struct DirectChecker {
         let allowed = declared.interval + (last.isHere ? 0 : Self.renewalSlack)
         let isInTime = now < last.time + allowed
         // After a start or a pause of this node, the client has a whole TTL to be heard.
-        if !isInTime, now < heartbeats.listeningSince + allowed {
+        if !isInTime, now < heartbeats.stability.listeningSince + allowed {
             schedule(index, check, at: now + Self.renewalSlack, now: now)
             return nil
         }
@@ -344,10 +344,12 @@ struct DirectChecker {
             if check.kind != .ttl {
                 if progress?.began ?? since < since { testimony.isRecent = false }
                 // A result from before a pause of this node may be hours old.
-                if progress?.began ?? now < heartbeats.listeningSince { finding = .pending }
+                if progress?.began ?? now < heartbeats.stability.listeningSince {
+                    finding = .pending
+                }
             } else if heartbeats.age(of: entry.slot, check: position, at: now) < check.interval {
                 finding = .passing
-            } else if progress != nil, now - heartbeats.listeningSince >= check.interval {
+            } else if progress != nil, now - heartbeats.stability.listeningSince >= check.interval {
                 (finding, reason) = (.silent, .expired(check))
             } else {
                 finding = .unable

@@ -58,7 +58,7 @@ extension HealthMonitor {
             stillFails = $0.reportResults(progress, of: index, in: &step)
         }
         guard stillFails, let limit = entry.removeAfter,
-            now - max(entry.failingSince, heartbeats.listeningSince) >= limit
+            now - max(entry.failingSince, heartbeats.stability.listeningSince) >= limit
         else { return }
         let length = DurationText.text(milliseconds: Int(limit / Duration.millisecond))
         removeForGood(entry.slot, because: "it was critical for \(length)", in: &step)
@@ -160,7 +160,7 @@ extension HealthMonitor {
         if !panel.hasThisNode { indirect.suspect(index, at: now) }
         indirect.noteAsked(about: index, at: now)
         guard panel.hasThisNode else { return indirect.relayedTestimony(on: index, entry, at: now) }
-        let since = max(now.subtractingSaturated(ageMax), heartbeats.listeningSince)
+        let since = max(now.subtractingSaturated(ageMax), heartbeats.stability.listeningSince)
         runChecks(index, since: since, at: now)
         return direct.testimony(on: index, entry, since: since, heartbeats, at: now)
     }
@@ -210,7 +210,7 @@ extension HealthMonitor {
             table.request(.reviewMachine(entry.slot, timedOutSince: step.wall - length))
         }
         guard entry.isHidden, let outSince = entry.outSince,
-            now - max(outSince, majority, heartbeats.listeningSince) >= ceiling,
+            now - max(outSince, majority, heartbeats.stability.listeningSince) >= ceiling,
             !timeouts.zonesFailingOpen.contains(entry.zone)
         else { return }
         let seconds = Int((now - outSince) / Duration.second)

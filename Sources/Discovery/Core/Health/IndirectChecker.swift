@@ -129,7 +129,8 @@ struct IndirectChecker {
         let suspicion = suspicions[index]
         let limit = suspicion?.agreement.map { $0.since + Self.postponementMax } ?? .max
         return max(
-            min(view.roster.lastChange(in: entry.zone), limit), view.heartbeats.listeningSince,
+            min(view.roster.lastChange(in: entry.zone), limit),
+            view.heartbeats.stability.listeningSince,
             suspicion?.notBefore ?? .min)
     }
 

@@ -15,10 +15,9 @@ struct Heartbeats {
     private var heartbeats: [Heartbeat] = []
     /// For instances whose TTL checks are renewed one by one: when each was. Never walked.
     private var byCheck: [Slot: [Instant]] = [:]
-    /// The last start of this node, or the end of its last pause. It has heard nothing before.
-    var listeningSince: Instant
+    var stability: Stability
 
-    init(now: Instant) { listeningSince = now }
+    init(lease: Int64, now: Instant) { stability = Stability(lease: lease, now: now) }
 
     subscript(slot: Slot) -> Heartbeat {
         Int(slot) < heartbeats.count ? heartbeats[Int(slot)] : Heartbeat()

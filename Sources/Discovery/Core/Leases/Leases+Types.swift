@@ -14,12 +14,6 @@ extension Leases {
         case timely, overdue, ended
     }
 
-    /// A time in which this node got no heartbeats, and how long clients have to make up for it.
-    struct Gap {
-        let began: Instant
-        var graceEnd: Instant
-    }
-
     struct Lease {
         var zone: UInt16 = 0
         var state = State.none

@@ -28,14 +28,6 @@ struct Leases {
     /// Leases that are over, `expired` ones among them.
     private(set) var lapsedCount = 0
     private var lastCheck: Instant
-    /// No instance is evicted before this time. After a time in which this node received nothing,
-    /// each instance has one lease to renew.
-    private var evictsFrom: Instant
-    /// Until when lapsed instances stay after a protection. The network has healed then, but the
-    /// last clients have yet to renew.
-    private var protectionEnd = Instant.min
-    /// When a peer last came back.
-    private var lastReunion = Instant.min
     /// Position in `troubled`: the zones before it have nothing to evict until the next check.
     private var evictionZone = 0
     private var isInterrupted = false
@@ -45,7 +37,11 @@ struct Leases {
     private(set) var newlyQuiet: [Slot] = []
     /// Instances whose `Lateness` has changed. Some may be gone.
     private(set) var regraded = Queue<Slot>()
-    private var gap: Gap?
+    /// Kept with the heartbeats, because all readers of a heartbeat's age need it.
+    var stability: Stability {
+        get { heartbeats.stability }
+        set { heartbeats.stability = newValue }
+    }
 
     /// A quarter of a second keeps evictions well within a second of their due time.
     private static let tick = 250 * Duration.millisecond
@@ -57,32 +53,8 @@ struct Leases {
         // 512 ticks of a quarter second reach past the lease of 90 s.
         wheel = TimerWheel(tick: Leases.tick, buckets: 512, now: now)
         budget = EvictionBudget(percentMax: settings.evictionPercentMax)
-        (lastCheck, heartbeats) = (now, Heartbeats(now: now))
-        evictsFrom = now.addingSaturated(settings.lease)
+        (lastCheck, heartbeats) = (now, Heartbeats(lease: settings.lease, now: now))
     }
-
-    /// Called after a pause. A long one gives every instance a whole lease to renew.
-    mutating func resume(afterPauseOf length: Int64, isLong: Bool, at now: Instant) {
-        heartbeats.listeningSince = now
-        noteGap(of: length, grace: length, at: now)
-        if isLong { evictsFrom = now.addingSaturated(settings.lease) }
-    }
-
-    /// Called when this node has been paused or down for so long. Clients have `grace` to be heard,
-    /// or the time between two renewals if that is less.
-    mutating func noteGap(of length: Int64, grace: Int64 = .max, at now: Instant) {
-        gap = Gap(
-            began: min(gap?.began ?? now, now.subtractingSaturated(length)),
-            graceEnd: max(gap?.graceEnd ?? now, now + min(grace, renewalGrace)))
-    }
-
-    /// Called when a peer has sent everything. Its heartbeats follow within moments.
-    mutating func noteCaughtUp(at now: Instant) {
-        if let end = gap?.graceEnd { gap?.graceEnd = min(end, now + 2 * Duration.second) }
-    }
-
-    /// Called when a peer has come back.
-    mutating func noteReunion(at now: Instant) { lastReunion = now }
 
     /// Derives the `Lateness` anew, and returns whether it has changed. After a gap it grows only
     /// for a lease that had ended before. A store does not show that for a short lease.
@@ -92,7 +64,7 @@ struct Leases {
         var new: Lateness =
             now - last >= length
             ? .ended : now - last >= overdueAfter(of: slot) ? .overdue : .timely
-        if let gap, last.addingSaturated(max(length, settings.lease)) > gap.began {
+        if let gap = stability.gap, last.addingSaturated(max(length, settings.lease)) > gap.began {
             new = min(new, old.lateness)
         }
         leases[Int(slot)].lateness = new
@@ -105,16 +77,7 @@ struct Leases {
     /// is the likelier cause. Unlike self-preservation, that can be so in a node's first lease.
     func isInMassTimeout(_ slot: Slot, at now: Instant) -> Bool {
         overall.isExceeded || zones[Int(self[slot].zone)].guardState.isExceeded
-            || now < protectionEnd
-    }
-
-    /// How long after a healing a client takes to be heard everywhere.
-    private var renewalGrace: Int64 { settings.lease / 3 + 5 * Duration.second }
-
-    /// Whether the network has healed a moment ago. What another node has evicted on its side says
-    /// nothing then.
-    func awaitsRenewals(at now: Instant) -> Bool {
-        now < max(protectionEnd, lastReunion + renewalGrace)
+            || stability.isAfterSelfPreservation(at: now)
     }
 
     /// When to call `check` next.
@@ -124,8 +87,10 @@ struct Leases {
         let needsRecheck = lapsedCount > 0 || overall.isProtected || isAnyZoneProtected
         var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
         // No protection begins before `evictsFrom`, so the overdue instances are counted then.
-        if recheck == nil, lastCheck < evictsFrom, overall.all.overdue > 0 { recheck = evictsFrom }
-        return earlier(earlier(wheel.nextDue, recheck), gap?.graceEnd)
+        if recheck == nil, lastCheck < stability.evictsFrom, overall.all.overdue > 0 {
+            recheck = stability.evictsFrom
+        }
+        return earlier(earlier(wheel.nextDue, recheck), stability.gap?.graceEnd)
     }
 
     /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
@@ -261,16 +226,15 @@ struct Leases {
         evictionZone = 0
         (newlyOverdue, newlyQuiet) = ([], [])
         while let slot = wheel.popDue(at: now) { advance(Slot(slot), at: now) }
-        if gap?.graceEnd ?? .max <= now {
-            gap = nil
+        if stability.closeGap(at: now) {
             for slot in late where grade(slot, at: now) { regraded.append(slot) }
         }
         // While nothing is evicted, no protection has to begin.
         let percent = settings.overduePercentMax
-        let canBegin = now >= evictsFrom
+        let canBegin = now >= stability.evictsFrom
         if let note = overall.settle(percentMax: percent, canBegin: canBegin, scope: .overall) {
             notes.append(.note(note))
-            if !overall.isProtected { protectionEnd = now + renewalGrace }
+            if !overall.isProtected { stability.noteSelfPreservationEnded(at: now) }
         }
         isAnyZoneProtected = false
         for zone in troubled {
@@ -281,7 +245,9 @@ struct Leases {
                 scope: .zone(String(decoding: name, as: UTF8.self)))
             {
                 notes.append(.note(note))
-                if !zones[index].guardState.isProtected { protectionEnd = now + renewalGrace }
+                if !zones[index].guardState.isProtected {
+                    stability.noteSelfPreservationEnded(at: now)
+                }
             }
             if zones[index].guardState.isProtected {
                 isAnyZoneProtected = true
@@ -295,7 +261,7 @@ struct Leases {
 
     /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
     mutating func nextEviction(at now: Instant) -> Slot? {
-        if lapsedCount == 0 || now < evictsFrom { return nil }
+        if lapsedCount == 0 || now < stability.evictsFrom { return nil }
         while let lapse = unprotected.popFirst() {
             let isExempt = leases[Int(lapse.slot)].exemption != nil
             if isExempt, Leases.isValid(lapse, leases, heartbeats) { return lapse.slot }
@@ -306,7 +272,7 @@ struct Leases {
             _ = expired.popFirst()
             return lapse.slot
         }
-        if overall.isProtected || now < protectionEnd { return nil }
+        if overall.isProtected || stability.isAfterSelfPreservation(at: now) { return nil }
         while evictionZone < troubled.count {
             let zone = Int(troubled[evictionZone])
             if !zones[zone].guardState.isProtected {
@@ -353,7 +319,7 @@ struct Leases {
         }
         if grade(slot, at: now) { regraded.append(slot) }
         let start =
-            lengths[slot] == nil || age < length(of: slot) ? renewed : heartbeats.listeningSince
+            lengths[slot] == nil || age < length(of: slot) ? renewed : stability.listeningSince
         let end = max(start, renewed).addingSaturated(length(of: slot))
         if now < end { return wheel.schedule(slot.index, at: end) }
         let lapse = Lapse(slot: slot, renewed: renewed)

@@ -145,7 +145,9 @@ extension Node {
         if age < min(leases.overdueAfter(of: slot), settings.overdueAfter) {
             return .stale(records.record(at: slot, step.now))
         }
-        if age < leases.length(of: slot) || leases.awaitsRenewals(at: step.now) { return .same }
+        if age < leases.length(of: slot) || leases.stability.isAfterPartition(at: step.now) {
+            return .same
+        }
         step.log(.evictedElsewhere(record.key, silence: age))
         evict(slot, version: record.version, in: &step)
         return .taken

@@ -48,7 +48,7 @@ extension Node {
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
         watches.readiness.noteCaughtUp(in: &step)
-        leases.noteCaughtUp(at: step.now)
+        leases.stability.noteCaughtUp(at: step.now)
     }
 
     private mutating func noteTaken(_ key: InstanceKey, from peer: PeerIndex, in step: inout Step) {
@@ -69,7 +69,9 @@ extension Node {
             checks.noteNodes(checkers(), at: step.now)
             lostZones.noteChange(at: step.now)
             let isReunion = transition == .found || transition == .recovered
-            if isReunion, !cluster.address.isEmpty { leases.noteReunion(at: step.now) }
+            if isReunion, !cluster.address.isEmpty {
+                leases.stability.notePeerReturned(at: step.now)
+            }
         }
         guard contact.hasResponded else { return }
         if hasHealthWork { legacy.note(cluster.gaps) }

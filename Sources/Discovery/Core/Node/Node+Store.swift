@@ -30,7 +30,7 @@ extension Node {
         // A store that is read late adds only dead instances to a node that knows all living ones.
         let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
         let takesInstances = away <= Transaction.awayMax && !isComplete
-        if !isComplete { leases.noteGap(of: max(0, away), at: now) }
+        if !isComplete { leases.stability.noteGap(of: max(0, away), at: now) }
         var restored = 0
         for index in stored.mergeOrder {
             let record = stored.record(

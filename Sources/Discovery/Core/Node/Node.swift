@@ -213,7 +213,7 @@ package struct Node {
         // A client renews three times per lease: a shorter pause makes none look dead.
         let length = pauses.notePause(lastCall: cluster.lastCall, at: now)
         let isLong = length >= settings.lease / 3
-        leases.resume(afterPauseOf: length, isLong: isLong, at: now)
+        leases.stability.notePause(of: length, isLong: isLong, at: now)
         if isLong { watches.readiness.noteLongPause(at: now) }
         cluster.restartRounds(at: now)
     }

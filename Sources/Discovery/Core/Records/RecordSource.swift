@@ -29,7 +29,7 @@ struct RecordSource {
         guard instance.evacuation != nil || registry.traffic.rules.drain(of: instance.key) != nil,
             var state = record.state
         else { return record }
-        state.listeningFor = now - leases.heartbeats.listeningSince
+        state.listeningFor = now - leases.stability.listeningSince
         if state.drainedContent != nil {
             let keys = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
             let rules = keys.compactMap { $0.flatMap { registry.traffic.rules[$0] } }
