@@ -200,7 +200,8 @@ let package = Package(
             name: "FilterTests", dependencies: ["DiscoveryFilter", "DiscoveryCore", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
-            name: "GoNodesTests", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
+            name: "GoNodesTests",
+            dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "WireTests",
@@ -213,7 +214,7 @@ let package = Package(
             dependencies: ["DiscoveryHTTP", "DiscoveryCore", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
-            name: "ClusterTests", dependencies: ["Simulator", "DiscoveryCore"],
+            name: "ClusterTests", dependencies: ["Simulator", "DiscoveryCore", "TestSupport"],
             swiftSettings: strict),
         // Fixtures are read from where they are: no bundle.
         .testTarget(

@@ -27,7 +27,7 @@ import Testing
         script += [(10, .stop(0)), (13, .act(provider: 0, .cancel)), (15, .start(0))]
         script += [(25, .crash(3)), (27, .act(provider: 1, .cancel)), (30, .start(3))]
         var options = Options.scripted(
-            nodes: [3, 2], providers: 6, script: script.map { ($0 * Duration.second, $1) })
+            nodes: [3, 2], providers: 6, script: script.map { ($0 * TimeSpan.second, $1) })
         options.faults = [.releases]
         options.releases = { _, start in releases[start - 1] }
         let traffic = Traffic()

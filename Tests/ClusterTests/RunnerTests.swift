@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import Simulator
@@ -8,7 +9,7 @@ import Testing
     /// Finds fault with every write of the second provider, once the world is some seconds old.
     private final class Objector: Checker {
         let name = "objector"
-        static let firstTime = 7 * Duration.second
+        static let firstTime = 7 * TimeSpan.second
 
         func see(_ observation: Observation, _ world: World) -> String? {
             guard case .wrote(let write) = observation, world.now > Objector.firstTime,
@@ -21,7 +22,7 @@ import Testing
     @Test func `a failure is made as small as it can be`() throws {
         var options = Options(seed: 5)
         options.limit(providers: 12, watchers: 5, seconds: 30)
-        options.changeInterval = 4 * Duration.second
+        options.changeInterval = 4 * TimeSpan.second
         let first = Runner.run(options, watchedBy: { [Objector()] })
         #expect(first.failure?.check == "objector")
         #expect(!options.activeFaults.isEmpty)

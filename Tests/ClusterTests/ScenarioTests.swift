@@ -6,10 +6,10 @@ import Testing
 /// What went wrong in other registries, or here once: the same world as that of the seeds, with
 /// faults from a script. The world's checkers judge; each case only looks at what it is about.
 @Suite struct ScenarioTests {
-    private typealias Step = (at: Int64, fault: Fault)
+    private typealias Step = (at: TimeSpan, fault: Fault)
 
     private func at(_ second: Int64, _ fault: Fault) -> Step {
-        (second * Duration.second, fault)
+        (second * TimeSpan.second, fault)
     }
 
     private func registerAll(_ count: Int) -> [Step] {
@@ -79,7 +79,7 @@ import Testing
 
     @Test func `a clock that is minutes ahead does not win for ever`() {
         let script =
-            [at(2, .stepWall(0, by: 5 * Duration.minute))] + registerAll(4) + [
+            [at(2, .stepWall(0, by: 5 * TimeSpan.minute))] + registerAll(4) + [
                 at(20, .act(provider: 0, .move(to: 1))), at(21, .act(provider: 0, .change)),
                 at(30, .act(provider: 0, .set)), at(40, .act(provider: 1, .cancel)),
             ]
@@ -93,7 +93,7 @@ import Testing
     @Test func `a clock that steps back loses nothing`() {
         let script =
             registerAll(4) + [
-                at(10, .stepWall(0, by: -9 * Duration.minute)),
+                at(10, .stepWall(0, by: -9 * TimeSpan.minute)),
                 at(20, .act(provider: 0, .change)), at(25, .act(provider: 1, .cancel)),
                 at(30, .act(provider: 1, .register)),
             ]
@@ -147,7 +147,7 @@ import Testing
         let script =
             registerAll(4) + [
                 at(20, .act(provider: 0, .change)), at(20, .act(provider: 1, .cancel)),
-                (at: 20 * Duration.second + 3 * Duration.millisecond, fault: .stop(0)),
+                (at: 20 * TimeSpan.second + 3 * TimeSpan.millisecond, fault: .stop(0)),
             ]
         let world = run(.scripted(nodes: [3], script: script))
         #expect(holders(of: 0, world) == [0, 1, 2])

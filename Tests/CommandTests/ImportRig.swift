@@ -1,4 +1,6 @@
+import DiscoveryCore
 import DiscoveryWire
+import TestSupport
 
 @testable import DiscoveryCommands
 
@@ -7,7 +9,7 @@ final class ImportRig {
     var registry: [Pod.Key: Pod] = [:]
     var reconciler = Reconciler(allowsMassCancel: false)
     var addressesMax = 64
-    private var now: Int64 = 0
+    private var now: Instant = 0
 
     static func slice(_ text: String) throws -> EndpointSlice {
         EndpointSlice(try JSONTree.read(text.utf8.span, "a slice"), PodNaming(cluster: "east"))
@@ -26,7 +28,7 @@ final class ImportRig {
 
     /// Returns the number of registers and cancels.
     @discardableResult
-    func write(after time: Int64 = Reconciler.grace) -> Int {
+    func write(after time: TimeSpan = Reconciler.grace) -> Int {
         now += time
         let writes = reconciler.takeWrites(at: now)
         for first in writes {

@@ -235,7 +235,7 @@ extension ReconcilerTests {
         }
         #expect(rig.write() == 0 && rig.reconciler.sparedCount == 8)
         try rig.list([slice(0..<10), slice(100..<104, name: "new")])
-        #expect(rig.write(after: 2 * Duration.minute) == 4 && rig.reconciler.sparedCount == 8)
+        #expect(rig.write(after: 2 * TimeSpan.minute) == 4 && rig.reconciler.sparedCount == 8)
         try rig.list([slice(0..<10), slice(100..<105, name: "new")])
         #expect(rig.write() == 9 && rig.registry.count == 15)
     }
@@ -258,7 +258,7 @@ extension ReconcilerTests {
             try rig.list(texts)
             rig.write()
         }
-        rig.write(after: row.seconds * Duration.second)
+        rig.write(after: row.seconds * TimeSpan.second)
         // The node on the other side of a partition has never had the app a.
         let sides = [rig.registry, rig.registry.filter { $0.key.app != "a" }]
         for round in 0...nodeChanges {

@@ -69,7 +69,7 @@ extension ReconcilerTests {
             try rig.list([slice(0..<count)])
             rig.write()
         }
-        for pause in [0, 2 * Duration.minute] {
+        for pause in [0, 2 * TimeSpan.minute] {
             rig.write(after: pause)
             let cancels = rig.backfill(for: earlier.registry).count { $0.result == nil }
             #expect(cancels == held - rig.registry.count)

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -54,19 +55,19 @@ struct AckTrackerTests {
             cluster.recorder(address).answer = { _ in nil }
         }
         let first = node.registering("h1")
-        cluster.wait(99 * Duration.millisecond)
+        cluster.wait(99 * TimeSpan.millisecond)
         #expect(node.take(first) == nil)
-        cluster.wait(Duration.millisecond)
+        cluster.wait(TimeSpan.millisecond)
         #expect(node.take(first)?.code == 0)
         #expect(node.node.statistics.acknowledgementsMissed == 1)
         // The node has not answered for two seconds: it is given up, and nobody waits for it.
-        cluster.wait(2 * Duration.second)
+        cluster.wait(2 * TimeSpan.second)
         let second = node.registering("h2")
         cluster.settle()
         #expect(node.take(second)?.code == 0)
         slow.answer = Recorder.agree
         slow.forget()
-        cluster.wait(4 * Duration.second)
+        cluster.wait(4 * TimeSpan.second)
         #expect(slow.hosts == ["h1", "h2"])
     }
 
@@ -82,16 +83,16 @@ struct AckTrackerTests {
     @Test func `a set and a cancel wait like a register`() {
         let (cluster, node) = TestCluster.withRecorders()
         for host in ["h1", "h2"] { _ = node.register(host) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.recorder("p1").answer = { _ in nil }
         let changes = ["h1", "h2"].map { SetRequest.Change(key: key($0), status: .waiting) }
         let set = node.send { id, _ in .requested(id, .set(SetRequest(changes: changes))) }
         let cancel = node.send { id, batch in
             .requested(id, .cancel(Cancellation(key: append(key("h1").packed, to: &batch))))
         }
-        cluster.wait(99 * Duration.millisecond)
+        cluster.wait(99 * TimeSpan.millisecond)
         for request in [set, cancel] { #expect(node.take(request) == nil) }
-        cluster.wait(Duration.millisecond)
+        cluster.wait(TimeSpan.millisecond)
         for request in [set, cancel] { #expect(node.take(request)?.code == 0) }
     }
 
@@ -100,7 +101,7 @@ struct AckTrackerTests {
         let node = cluster.start("d1")
         let peer = cluster.record("p1:7171")
         _ = node.register("p1", app: "infra.discovery", addrs: ["http://p1:7171"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(node.targets == ["p1:7171"])
         peer.answer = { _ in nil }
         let write = node.registering("h1")

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// How two nodes find out in what they differ, and what it costs.
@@ -15,13 +16,13 @@ struct AntiEntropyTests {
         let near = seeds.map { cluster.start($0, seeds: seeds, zones: ["sh002": ["e1"]]) }
         let far = cluster.start("e1", zone: "sh002", zones: ["sh001": seeds])
         cluster.firewalls = ["e1>d1", "e1>d2", "d2>e1"]
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         for host in ["h1", "h2", "h3"] {
             _ = far.register(host)
             for _ in 0..<120 where near[0].held(host) == nil {
-                cluster.wait(100 * Duration.millisecond)
+                cluster.wait(100 * TimeSpan.millisecond)
             }
-            cluster.wait(200 * Duration.millisecond)
+            cluster.wait(200 * TimeSpan.millisecond)
             #expect(near[1].held(host) != nil)
         }
     }
@@ -48,7 +49,7 @@ struct AntiEntropyTests {
         let cluster = TestCluster()
         // Some twenty instances in each part.
         let nodes = seeds.map { cluster.start($0, seeds: seeds) { $0.cluster.buckets = 256 } }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         var batch = Batch()
         for host in 0..<5_000 {
             batch.inputs.append(
@@ -57,15 +58,15 @@ struct AntiEntropyTests {
                     .register(Registration(key: key("h\(host)"), content: content(), status: .up))))
         }
         nodes[0].step(batch)
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(nodes.map { $0.node.instanceCount } == [5_002, 5_002])
 
         let (sent, answered) = (cluster.traffic.count, cluster.replies.count)
         // As if told by a third node: d1 passes it on to nobody.
         nodes[0].hear([
-            record("h7", version: nodes[0].now.wall, content: content(version: "2"))
+            record("h7", version: nodes[0].now.version, content: content(version: "2"))
         ])
-        cluster.wait(11 * Duration.second)
+        cluster.wait(11 * TimeSpan.second)
         #expect(agree(nodes))
         for node in nodes { #expect(node.held("h7")?.content == content(version: "2")) }
         let told =
@@ -86,12 +87,12 @@ struct AntiEntropyTests {
         }
         let left = cluster.start("d1", seeds: ["d2"], change)
         let right = cluster.start("d2", seeds: ["d1"], change)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.cut("d1", "d2")
-        cluster.wait(12 * Duration.second)
+        cluster.wait(12 * TimeSpan.second)
         for host in 0..<120 { _ = (host % 2 == 0 ? left : right).register("h\(host)") }
         cluster.cuts = []
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(left.hosts().count == 120)
         #expect(right.hosts().count == 120)
         let listed = entries(cluster.traffic[...])
@@ -112,7 +113,7 @@ struct AntiEntropyTests {
         }
         let other = cluster.start("d2", seeds: seeds, change)
         for host in 0..<60 { _ = other.register("h\(host)") }
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect(full.node.instanceCount == 1, "itself")
         let asked = entries(cluster.traffic.filter { $0.from == "d1" }[...]).count
         #expect((1...100).contains(asked), "\(asked) times in a minute")
@@ -138,11 +139,11 @@ struct AntiEntropyTests {
             settings.cluster.bucketBytesMax = 400
         }
         let nodes = seeds.map { cluster.start($0, seeds: seeds, change) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in 0..<50 { _ = nodes[0].register("h\(host)") }
         cluster.settle()
         nodes[0].hear([record("odd", version: 7)])
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect(nodes[1].node.instanceCount == 52, "what is told needs no comparison")
         #expect(!nodes[1].hosts().contains("odd"))
         for node in nodes {
@@ -176,7 +177,8 @@ struct AntiEntropyTests {
         func entry(_ host: String, _ difference: Int64) -> Entries.Entry {
             let held = node.held(host)
             return Entries.Entry(
-                key: key(host), version: (held?.version ?? node.now.wall) + difference,
+                key: key(host),
+                version: (held?.version ?? node.now.version).advanced(by: difference),
                 digest: difference == 0 ? held?.digest ?? 5 : 5)
         }
         let theirs = [
@@ -222,7 +224,7 @@ struct AntiEntropyTests {
             }
         }
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(3 * Duration.minute)
+        cluster.wait(3 * TimeSpan.minute)
         #expect(!node.notes.contains { if case .peerLost = $0 { true } else { false } })
         #expect(node.targets == ["d2"])
         #expect(slow.entriesCount > 3, "the node is asked all the same")
@@ -272,7 +274,7 @@ struct AntiEntropyTests {
         #expect(statistics(node)?.divergent == 1)
         other.answer = { _ in .failed("reset") }
         _ = node.register("h2")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(statistics(node)?.divergent == 0)
     }
 

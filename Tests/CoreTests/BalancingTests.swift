@@ -209,7 +209,7 @@ import Testing
     @Test func `the same view answers until something changes`() throws {
         let test = makeNode()
         let first = try #require(test.balance()?.view)
-        test.wait(10 * Duration.second)
+        test.wait(10 * TimeSpan.second)
         _ = test.renew("h1")
         #expect(test.balance()?.view === first)
         _ = test.register("h5")
@@ -256,10 +256,10 @@ import Testing
     }
 
     @Test func `a node that is protected tells nobody whom to use`() {
-        let test = TestNode { $0.startupProtection = Duration.minute }
+        let test = TestNode { $0.startupProtection = TimeSpan.minute }
         _ = test.register("h1")
         #expect(test.balance()?.code == -500)
-        test.wait(Duration.minute)
+        test.wait(TimeSpan.minute)
         #expect(balance(test, "sh001") == ["ownZone", "h1 10"])
     }
 
@@ -284,13 +284,13 @@ import Testing
         let cluster = TestCluster()
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
         _ = nodes[0].register("h1")
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(agree(nodes))
         nodes[0].schedule("a.b", [rule("sh001", [("sh001", 1)])])
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(!agree(nodes))
         nodes[1].schedule("a.b", [rule("sh001", [("sh001", 1)])])
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(agree(nodes))
     }
 }

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// A node that starts learns from the others what they hold, call by call.
@@ -31,7 +32,7 @@ struct BootstrapTests {
             calls += node.takeCalls()
         }
 
-        func wait(_ duration: Int64) {
+        func wait(_ duration: TimeSpan) {
             node.wait(duration)
             calls += node.takeCalls()
         }
@@ -112,7 +113,7 @@ struct BootstrapTests {
         start.answer("d3", everything)
         if inTheMiddle { start.answer("d2", told("h1")) }
         start.answer("d2", .failed("timed out"))
-        start.wait(Duration.second)
+        start.wait(TimeSpan.second)
         #expect(!start.node.takeJoined())
         start.answer("d3", everything)
         #expect(start.parts("d3") == [[1]])
@@ -128,7 +129,7 @@ struct BootstrapTests {
         start.answer("d2", everything)
         start.answer("d2", told("h1"))
         start.answer("d2", outcome)
-        start.wait(Duration.second)
+        start.wait(TimeSpan.second)
         #expect(!start.node.takeJoined())
         start.answer("d2", everything)
         while !start.parts("d2").isEmpty { start.answer("d2", told("h1", "h2")) }
@@ -143,10 +144,10 @@ struct BootstrapTests {
     ) {
         let start = Start(["d2", "d3"])
         start.answer("d2", outcome)
-        start.wait(14 * Duration.second)
+        start.wait(14 * TimeSpan.second)
         #expect(start.calls.map(\.address) == ["d3"])
         #expect(!start.node.takeJoined())
-        start.wait(2 * Duration.second)
+        start.wait(2 * TimeSpan.second)
         #expect(start.node.takeJoined(), "at the deadline")
     }
 
@@ -163,7 +164,7 @@ struct BootstrapTests {
         let start = Start(["d2"])
         for _ in 0..<3 {
             start.answer("d2", .answered(.later))
-            start.wait(Duration.second)
+            start.wait(TimeSpan.second)
             #expect(!start.node.takeJoined())
         }
         start.answer("d2", everything)
@@ -193,8 +194,8 @@ struct BootstrapTests {
     /// The end of the joining may be in the effects of any step, not only in those of the clock.
     @Test func `a schedule that comes as the joining ends may be what ends it`() {
         let start = Start(["d2"])
-        start.node.now.wall += Duration.minute
-        start.node.now.monotonic += Duration.minute
+        start.node.now.wall += TimeSpan.minute
+        start.node.now.monotonic += TimeSpan.minute
         start.node.send { _, _ in .scheduled([]) }
         #expect(start.node.takeJoined())
     }
@@ -230,7 +231,7 @@ struct BootstrapTests {
         let start = Start(["d2"])
         start.answer("d2", .answered(.same(isComplete: true)))
         start.node.announce("d1")
-        start.node.now.monotonic += 10 * Duration.minute
+        start.node.now.monotonic += 10 * TimeSpan.minute
         start.node.tick()
         start.wait(start.node.node.settings.lease - 1)
         #expect(isComplete(start.node) == false)
@@ -262,7 +263,7 @@ struct BootstrapTests {
         #expect(first.register("h1")?.code == 0)
         #expect(first.register("h2", status: .waiting)?.code == 0)
         #expect(first.cancel("h2")?.code == 0)
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         let second = cluster.start("d2", seeds: ["d1", "d2"])
         #expect(second.hosts() == ["h1"])
         #expect(agree([first, second]))
@@ -277,13 +278,13 @@ struct BootstrapTests {
         let cluster = TestCluster()
         let seeds = ["d1", "d2"]
         func protect(_ settings: inout NodeSettings) {
-            settings.startupProtection = 60 * Duration.second
+            settings.startupProtection = 60 * TimeSpan.second
         }
         let nodes = seeds.map { cluster.start($0, seeds: seeds, protect) }
-        cluster.wait(50 * Duration.second)
+        cluster.wait(50 * TimeSpan.second)
         for node in nodes { #expect(node.isProtectedAtStart) }
         _ = nodes[0].register("h1")
-        cluster.wait(45 * Duration.second)
+        cluster.wait(45 * TimeSpan.second)
         _ = nodes[0].renew("h1")
         let third = cluster.start("d3", seeds: seeds, protect)
         #expect(!third.isProtectedAtStart)

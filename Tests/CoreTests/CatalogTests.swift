@@ -8,7 +8,7 @@ import Testing
     private func ask(_ env: String = "dev", since latest: Int64? = nil, of node: TestNode? = nil)
         -> RequestID
     {
-        let wait = latest.map { _ in Query.Wait(hold: 10 * Duration.second) }
+        let wait = latest.map { _ in Query.Wait(hold: 10 * TimeSpan.second) }
         let query = Query(.catalog(env: Array(env.utf8), latest: latest ?? 0), wait: wait)
         return (node ?? test).send { id, _ in .requested(id, .query(query)) }
     }
@@ -46,7 +46,7 @@ import Testing
             let wait = ask(since: latest)
             _ = test.register("h\(number)", env: "uat")
             _ = test.renew("h2")
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
             #expect(test.node.waiterCount == 1)
             _ = change()
             let woken = try #require(view(wait))
@@ -62,7 +62,7 @@ import Testing
         )
         test.hangUp(leaving)
         #expect(test.node.waiterCount == 1)
-        test.wait(11 * Duration.second)
+        test.wait(11 * TimeSpan.second)
         #expect(test.take(expiring)?.code == -304 && test.take(leaving) == nil)
         #expect(test.node.byteCount == before)
         let last = ask(since: latest)
@@ -76,7 +76,7 @@ import Testing
         _ = test.register("h1")
         test.send { _, _ in .stopping }
         func read(since latest: Int64) -> Outcome? {
-            let wait = Query.Wait(hold: Duration.second, options: [.emptyIsChange, .endsWithList])
+            let wait = Query.Wait(hold: TimeSpan.second, options: [.emptyIsChange, .endsWithList])
             let id = test.send { id, batch in
                 let scope: Query.Scope =
                     isApp
@@ -98,7 +98,7 @@ import Testing
     @Test func `a client that moves to a node with the same catalog goes on waiting`() throws {
         let other = TestNode(id: 2)
         for app in ["a", "b"] { _ = test.register("h1", app: app) }
-        other.wait(Duration.second)
+        other.wait(TimeSpan.second)
         for app in ["b", "a"] { _ = other.register("h1", app: app) }
         let wait = ask(since: try #require(view(ask())).latest, of: other)
         #expect(other.take(wait) == nil)
@@ -112,20 +112,20 @@ import Testing
         let first = try #require(view(ask(of: limited), of: limited))
         let waits = (0..<2).map { _ in ask(since: first.latest, of: limited) }
         #expect(waits.map { limited.take($0)?.code } == [nil, -503])
-        limited.wait(61 * Duration.second)
+        limited.wait(61 * TimeSpan.second)
         let second = try #require(view(ask(of: limited), of: limited))
         #expect(second !== first && second.latest == first.latest)
     }
 
     @Test func `a node that is not ready refuses`() {
-        let young = TestNode { $0.startupProtection = Duration.minute }
+        let young = TestNode { $0.startupProtection = TimeSpan.minute }
         #expect(young.take(ask(of: young))?.code == -500)
     }
 
     @Test func `a client that always waits follows every change`() {
         let seed = Seed("CORE_SEED")
         var random = seed.generator
-        test.wait(2 * Duration.minute)
+        test.wait(2 * TimeSpan.minute)
         var (known, wait) = (CatalogView?.none, ask(since: 0))
         for _ in 0..<1_000 {
             let (host, app) = ("h\(random.next() % 2)", "a\(random.next() % 3)")
@@ -136,7 +136,7 @@ import Testing
             // Otherwise the client is between two waits during the next change.
             if random.next() % 2 == 0 { continue }
             for _ in 0..<2 {
-                test.wait(100 * Duration.millisecond)
+                test.wait(100 * TimeSpan.millisecond)
                 guard test.answers[wait] != nil else { break }
                 known = view(wait) ?? known
                 wait = ask(since: known?.latest)

@@ -190,7 +190,7 @@ import Testing
     /// Defect: the instance and its eviction went back and forth without a pause.
     @Test func `release 1.0 may evict an instance with a longer lease, which stays here`() {
         rig.register("a", lease: "1h")
-        rig.cluster.wait(5 * Duration.minute)
+        rig.cluster.wait(5 * TimeSpan.minute)
         #expect(rig.nodes.map(\.listed) == [["a"], ["a"], []])
         _ = rig["d1"].renew("a")
         rig.run(seconds: 1)
@@ -209,7 +209,7 @@ import Testing
         let ttl = [("discovery.check", "ttl=2s")]
         func told() -> InstanceStatus? { go.records.last { $0.key.host == "a" }?.state?.status }
         _ = node.register("a", metadata: ttl)
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(node.listed == [] && told() == .up)
         _ = node.register("b")
         cluster.settle()

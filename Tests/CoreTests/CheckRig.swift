@@ -6,7 +6,7 @@ final class CheckRig {
         let node: String
         let host: String
         /// Monotonic.
-        let time: Int64
+        let time: Instant
     }
 
     let cluster = TestCluster()
@@ -79,7 +79,7 @@ final class CheckRig {
     func run(seconds: Double, eachSecond: () -> Void = {}) {
         for step in 0..<Int(seconds * 10) {
             if step % 10 == 0 { eachSecond() }
-            cluster.wait(100 * Duration.millisecond)
+            cluster.wait(100 * TimeSpan.millisecond)
             for address in cluster.order { answerChecks(of: address) }
             cluster.settle()
         }

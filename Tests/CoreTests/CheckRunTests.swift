@@ -109,7 +109,7 @@ import Testing
 
     @Test func `a result for an instance that has gone does not hit the one in its place`() throws {
         rig.register("a", "/")
-        rig.cluster.wait(100 * Duration.millisecond)
+        rig.cluster.wait(100 * TimeSpan.millisecond)
         let late = try #require(rig["d1"].checks.last)
         _ = rig["d1"].cancel("a")
         rig.register("b", "/")

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -131,12 +132,12 @@ import Testing
         rig.register("a", one)
         rig.run(seconds: 2)
         let node = rig["d1"]
-        var delayed = try #require(node.node.records.record(of: key("a"), at: node.now.instant))
+        var delayed = try #require(node.node.records.record(of: key("a"), at: node.now.monotonic))
         var state = try #require(delayed.state)
         // The clock of the node that has seen the pass is ahead.
         state.health = Health(
             .passing, reason: .none, observer: Array("d2".utf8),
-            since: node.now.wall + Duration.hour)
+            since: node.now.version + TimeSpan.hour)
         state.healthAge = 0
         delayed.kind = .instance(state)
         _ = node.cancel("a")
@@ -156,7 +157,7 @@ import Testing
         let node = rig["d1"]
         var rows: [Transaction.Row] = []
         node.node.snapshot(at: node.now).forEachRow { rows.append($0) }
-        let stored = node.node.records.storedRecord(of: key("a"), at: node.now.instant)
+        let stored = node.node.records.storedRecord(of: key("a"), at: node.now.monotonic)
         #expect(stored?.state?.heartbeatAges.count == 2)
         #expect(rows.map(\.record?.kind) == [stored?.kind])
     }
@@ -167,15 +168,15 @@ import Testing
         let before = rig.cluster.traffic.count
         for check: UInt8 in [0, 1, 0, 1] {
             beat(check, at: "d1")
-            rig.cluster.wait(10 * Duration.millisecond)
+            rig.cluster.wait(10 * TimeSpan.millisecond)
         }
         rig.run(seconds: 0.3)
         let sent = rig.cluster.traffic[before...].count {
             if case .changes(let changes) = $0.exchange { !changes.records.isEmpty } else { false }
         }
         let peer = rig["d2"]
-        let ages = peer.node.records.record(of: key("a"), at: peer.now.instant)?.state?
+        let ages = peer.node.records.record(of: key("a"), at: peer.now.monotonic)?.state?
             .heartbeatAges
-        #expect(sent == 1 && ages?.map { $0 < Duration.second } == [true, true])
+        #expect(sent == 1 && ages?.map { $0 < TimeSpan.second } == [true, true])
     }
 }

@@ -17,7 +17,7 @@ struct ClusterWalkTests {
         let seeds = ["d1", "d2", "d3"]
         for count in 1...3 {
             cluster.start(seeds[count - 1], seeds: seeds)
-            cluster.wait(4 * Duration.second)
+            cluster.wait(4 * TimeSpan.second)
             let started = Array(seeds[..<count])
             for address in started {
                 let node = cluster.nodes[address]
@@ -35,10 +35,10 @@ struct ClusterWalkTests {
         silent.answer = { _ in nil }
         let node = cluster.start("d1", seeds: ["d2", "d3"])
         #expect(node.targets == ["d2"], "d3 has refused at once")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(node.targets == [])
         silent.answer = Recorder.agree
-        cluster.wait(4 * Duration.second)
+        cluster.wait(4 * TimeSpan.second)
         #expect(node.targets == ["d2"])
     }
 
@@ -46,10 +46,10 @@ struct ClusterWalkTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d1"])
         let second = cluster.start("d2", seeds: ["d1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(first.targets == ["d2"])
         second.send { _, _ in .stopping }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let isFlushed = second.node.isFlushed
         #expect(isFlushed)
         cluster.kill("d2")
@@ -57,13 +57,13 @@ struct ClusterWalkTests {
         #expect(first.node.nodes.map(\.address) == ["d1"])
 
         let again = cluster.start("d2", seeds: ["d1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.kill("d1")
-        cluster.wait(200 * Duration.second)
+        cluster.wait(200 * TimeSpan.second)
         #expect(members(again) == ["d2"])
         #expect(again.node.nodes.map(\.status) == [0, 1])
         cluster.start("d1")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(again.targets == ["d1"])
         #expect(members(cluster.nodes["d1"]) == ["d1", "d2"])
     }

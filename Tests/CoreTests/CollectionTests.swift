@@ -99,16 +99,16 @@ import Testing
     }
 
     @Test func `a jump of a year neither loops nor loses anything`() {
-        var wheel = TimerWheel(tick: Duration.millisecond, buckets: 4096, now: 0)
-        wheel.schedule(3, at: Instant(Duration.second))
-        wheel.schedule(4, at: Instant(2 * Duration.second))
-        let later = 365 * Duration.day
-        #expect(wheel.popDue(at: Instant(later)) == 3)
-        #expect(wheel.popDue(at: Instant(later)) == 4)
-        #expect(wheel.popDue(at: Instant(later)) == nil)
-        wheel.schedule(5, at: Instant(later + Duration.second))
-        #expect(wheel.popDue(at: Instant(later + Duration.second / 2)) == nil)
-        #expect(wheel.popDue(at: Instant(later + Duration.second)) == 5)
+        var wheel = TimerWheel(tick: TimeSpan.millisecond, buckets: 4096, now: 0)
+        wheel.schedule(3, at: Instant(after: TimeSpan.second))
+        wheel.schedule(4, at: Instant(after: 2 * TimeSpan.second))
+        let later = 365 * TimeSpan.day
+        #expect(wheel.popDue(at: Instant(after: later)) == 3)
+        #expect(wheel.popDue(at: Instant(after: later)) == 4)
+        #expect(wheel.popDue(at: Instant(after: later)) == nil)
+        wheel.schedule(5, at: Instant(after: later + TimeSpan.second))
+        #expect(wheel.popDue(at: Instant(after: later + TimeSpan.second / 2)) == nil)
+        #expect(wheel.popDue(at: Instant(after: later + TimeSpan.second)) == 5)
     }
 
     @Test func `envs that clients make up do not grow the census without end`() {
@@ -204,7 +204,9 @@ import Testing
     @Test func `the last records of one app displace none of another app`() throws {
         var tombstones = table(NodeSettings())
         let content = try #require(
-            InstanceContent(addrs: [Array(repeating: 97, count: 50_000)], metadata: []))
+            InstanceContent(
+                region: [], version: [], addrs: [Array(repeating: 97, count: 50_000)], metadata: [])
+        )
         func bury(_ key: InstanceKey) {
             let state = Record.State(content: content, status: .up, registered: 1, upSince: 1)
             let last = Record(key: key, version: 1, kind: .instance(state))
@@ -216,7 +218,7 @@ import Testing
         #expect(tombstones.lastRecord(of: key("h", app: "quiet"), at: 0) != nil)
         #expect(tombstones.lastRecord(of: key("h0", app: "busy"), at: 0) == nil)
         #expect(tombstones.lastRecord(of: key("h1999", app: "busy"), at: 0) != nil)
-        tombstones.expire(at: Instant(Duration.day))
+        tombstones.expire(at: Instant(after: TimeSpan.day))
         #expect(tombstones.recordBytes == 0)
     }
 
@@ -224,7 +226,9 @@ import Testing
     /// later cancel looked through all of them.
     @Test func `cancels of one instance in one step leave one entry`() {
         var tombstones = table(NodeSettings())
-        for version in 1...10_000 { tombstones.bury(key("h1"), version: Int64(version), at: 0) }
+        for version in 1...10_000 {
+            tombstones.bury(key("h1"), version: RecordVersion(Int64(version)), at: 0)
+        }
         #expect(tombstones.count == 1)
         #expect(tombstones.keys.count == 1)
     }
@@ -257,12 +261,12 @@ import Testing
             if Bool.random(using: &random) {
                 tombstones.forget(key)
             } else {
-                tombstones.bury(key, version: time, at: Instant(time))
+                tombstones.bury(key, version: RecordVersion(time), at: Instant(time))
                 expected = (expected + [key]).suffix(5)
             }
             #expect(Set(tombstones.keys) == Set(expected), "\(seed)")
         }
-        tombstones.expire(at: Instant(Duration.day))
+        tombstones.expire(at: Instant(after: TimeSpan.day))
         #expect(tombstones.count == 0 && tombstones.nextDue == nil, "\(seed)")
     }
 }
@@ -271,7 +275,7 @@ import Testing
     @Test func `each subject has its own lines in a minute`() {
         var throttle = LogThrottle<String>()
         let lines: [(String, Int64)] = [("a", 0), ("b", 30), ("a", 59), ("a", 60), ("b", 60)]
-        let admitted = lines.map { throttle.admits($0, at: $1 * Duration.second) }
+        let admitted = lines.map { throttle.admits($0, at: Instant(after: $1 * TimeSpan.second)) }
         #expect(admitted == [true, true, false, true, false])
         let suppressed = throttle.reset()
         #expect(suppressed == ["a": 1, "b": 1] && throttle.subjectCount == 0)
@@ -281,7 +285,7 @@ import Testing
         var throttle = LogThrottle<Int>()
         let admitted = [0, 1].map { minute in
             (0..<2_000).count {
-                throttle.admits($0 + 2_000 * minute, at: Int64(minute) * Duration.minute)
+                throttle.admits($0 + 2_000 * minute, at: Instant(after: minute * TimeSpan.minute))
             }
         }
         #expect(admitted == [1_000, 1_000])

@@ -57,10 +57,10 @@ extension TestNode {
     init() { test.allowProbes() }
 
     private func run(milliseconds: Int) {
-        let end = test.now.monotonic + Int64(milliseconds) * Duration.millisecond
+        let end = test.now.monotonic + milliseconds * TimeSpan.millisecond
         while test.now.monotonic < end {
             let next = min(end, test.node.nextDeadline ?? end)
-            test.wait(max(0, next.subtractingSaturated(test.now.monotonic)))
+            test.wait(max(next, test.now.monotonic) - test.now.monotonic)
             called += test.answerProbes { ports[$0] ?? .open }
         }
     }
@@ -206,7 +206,7 @@ extension TestNode {
         ports["a"] = refused
         test.close(1)
         run(milliseconds: 60)
-        test.wait(60 * Duration.millisecond)
+        test.wait(60 * TimeSpan.millisecond)
         #expect(test.probes.count == 1)
         test.renew("a", on: 2)
         run(milliseconds: 1_000)
@@ -247,11 +247,11 @@ extension TestNode {
     @Test func `probes are bounded, and those of new instances leave room for a suspicion`() {
         start("a")
         for index in 2..<200 as Range<UInt32> { test.register("h\(index)", on: index) }
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         let routine = test.probes.count
         #expect(routine == 24)
         test.close(1)
-        test.wait(100 * Duration.millisecond)
+        test.wait(100 * TimeSpan.millisecond)
         #expect(test.probes.dropFirst(routine).map(\.addresses) == [[Array("a".utf8)]])
     }
 
@@ -261,10 +261,10 @@ extension TestNode {
             test.register("h\(index)", on: index)
         }
         run(milliseconds: 1_000)
-        test.wait(3 * Duration.second)
+        test.wait(3 * TimeSpan.second)
         #expect(test.probes.count == 16)
         test.register("a", on: 999)
-        test.wait(300 * Duration.millisecond)
+        test.wait(300 * TimeSpan.millisecond)
         #expect(test.probes.dropFirst(16).map(\.addresses) == [[Array("a".utf8)]])
     }
 
@@ -281,9 +281,9 @@ extension TestNode {
     @Test func `a node without a rule never probes`() {
         let other = TestNode()
         other.register("a", on: 1)
-        other.wait(Duration.second)
+        other.wait(TimeSpan.second)
         other.close(1)
-        other.wait(Duration.minute)
+        other.wait(TimeSpan.minute)
         #expect(other.probes.isEmpty)
     }
 }

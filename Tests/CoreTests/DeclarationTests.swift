@@ -21,7 +21,7 @@ import Testing
     @Test func `options follow the target`() throws {
         let text = "/h interval=1m30s  timeout=500ms\tfailures=5 successes=3 verify=false"
         let check = try #require(declared(("discovery.check.any", text)).checks.first)
-        #expect(check.interval == 90 * Duration.second && check.timeout == Duration.second / 2)
+        #expect(check.interval == 90 * TimeSpan.second && check.timeout == TimeSpan.second / 2)
         #expect(check.failures == 5 && check.successes == 3 && !check.verifiesCertificate)
     }
 
@@ -46,9 +46,9 @@ import Testing
     }
 
     @Test func `lifetimes, and what they ask of renewals`() {
-        #expect(declared(("discovery.lease", "15s")).renewalInterval == 5 * Duration.second)
+        #expect(declared(("discovery.lease", "15s")).renewalInterval == 5 * TimeSpan.second)
         let both = declared(("discovery.lease", "15s"), ("discovery.check", "ttl=3s"))
-        #expect(both.renewalInterval == Duration.second)
+        #expect(both.renewalInterval == TimeSpan.second)
         #expect(declared(("discovery.lease", "permanent")).lifetime == .permanent)
         for text in ["1s", "2h", "forever", "-5s"] {
             #expect(declared(("discovery.lease", text)).problem?.contains("from 5s to 1h") == true)

@@ -1,17 +1,16 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// Operators keep instances out of traffic, whatever their programs do.
 struct DrainTests {
-    private static let hour = Duration.hour
-
     @Test(arguments: ["everything", "records", "the drain"])
     func `a node that refuses a drain is not among those that were told`(refuses: String) {
         let cluster = TestCluster()
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.answer = { exchange in
             guard refuses == "the drain" else {
                 return refuses == "records" ? Recorder.refuseRecords(exchange) : .refused("no")
@@ -31,7 +30,7 @@ struct DrainTests {
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.outboxMax = 10 }
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         // The next delivery stays under way, so later writes gather in the outbox.
         peer.answer = { _ in nil }
         _ = node.register("h2")
@@ -48,11 +47,11 @@ struct DrainTests {
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
         _ = node.register("h1")
-        cluster.wait(Duration.second)
-        _ = node.draining("h1", for: 5 * Duration.second, isForced: true)
+        cluster.wait(TimeSpan.second)
+        _ = node.draining("h1", for: 5 * TimeSpan.second, isForced: true)
         cluster.settle()
         let sent = try #require(peer.records.first { $0.key.isDrain })
-        cluster.wait(40 * Duration.second)
+        cluster.wait(40 * TimeSpan.second)
         node.hear([sent], isSameZone: true)
         #expect(node.node.drains(at: node.now).isEmpty)
     }
@@ -79,14 +78,14 @@ struct DrainTests {
         let node = TestNode()
         _ = node.register("h1")
         _ = node.register("h2")
-        _ = node.drain("h1", for: Duration.minute)
-        let poll = node.poll([("a.b", node.latest())], hold: 30 * Duration.second)
-        node.wait(29 * Duration.second)
+        _ = node.drain("h1", for: TimeSpan.minute)
+        let poll = node.poll([("a.b", node.latest())], hold: 30 * TimeSpan.second)
+        node.wait(29 * TimeSpan.second)
         _ = (node.renew("h1"), node.renew("h2"))
         #expect(node.take(poll) == nil)
-        node.wait(2 * Duration.second)
-        let last = node.poll([("a.b", node.latest())], hold: 30 * Duration.second)
-        node.wait(29 * Duration.second + 10 * Duration.millisecond)
+        node.wait(2 * TimeSpan.second)
+        let last = node.poll([("a.b", node.latest())], hold: 30 * TimeSpan.second)
+        node.wait(29 * TimeSpan.second + 10 * TimeSpan.millisecond)
         let answer = try #require(node.take(last))
         #expect(answer.view?.hosts == ["h1", "h2"])
         #expect(node.node.drainCount == 0)
@@ -133,10 +132,10 @@ struct DrainTests {
         let first = cluster.start("d1", seeds: ["d1", "d2", "d3"])
         let second = cluster.start("d2", seeds: ["d1", "d2", "d3"])
         cluster.start("d3", seeds: ["d1", "d2", "d3"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = (first.registering("h1"), first.registering("h2"))
         cluster.cut("d1", "d3")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         let request = first.draining("h1")
         cluster.settle()
         let report = try #require(first.report(request))
@@ -151,17 +150,17 @@ struct DrainTests {
         let (first, second) = (
             cluster.start("d1", seeds: seeds), cluster.start("d2", seeds: seeds)
         )
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["h1", "h2", "h3"] { _ = first.registering(host) }
         cluster.settle()
         _ = first.draining("h1")
         cluster.settle()
         cluster.cut("d1", "d2")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         _ = first.undraining("h1")
         _ = second.draining("h2")
         cluster.cuts = []
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(first.up == ["h1", "h3"])
         #expect(second.up == ["h1", "h3"])
         #expect(agree([first, second]))
@@ -174,17 +173,17 @@ struct DrainTests {
         let (first, second) = (
             cluster.start("d1", seeds: seeds), cluster.start("d2", seeds: seeds)
         )
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = first.registering(host) }
-        _ = first.draining("h1", for: 6 * Duration.hour)
+        _ = first.draining("h1", for: 6 * TimeSpan.hour)
         cluster.settle()
         #expect(second.up == ["h2"])
         cluster.cut("d1", "d2")
-        _ = first.draining("h1", for: 10 * Duration.second)
-        cluster.wait(15 * Duration.second)
+        _ = first.draining("h1", for: 10 * TimeSpan.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(first.up == ["h1", "h2"])
         cluster.cuts = []
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(first.up == ["h1", "h2"])
         #expect(second.up == ["h1", "h2"])
         #expect(agree([first, second]))
@@ -195,7 +194,7 @@ struct DrainTests {
         for host in ["h1", "h2"] { _ = node.register(host) }
         _ = node.drain("h1")
         // A program has registered at a Go node. Another node has raised the version, and tells it.
-        let version = node.now.wall + Duration.second
+        let version = node.now.version + TimeSpan.second
         node.hear([record("h1", version: version)])
         #expect(node.held("h1")?.version == version)
         #expect(node.up == ["h2"])
@@ -204,13 +203,13 @@ struct DrainTests {
     @Test func `a node that starts learns of the drains from the others`() {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d1", "d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = first.registering(host) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = first.draining("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let second = cluster.start("d2", seeds: ["d1", "d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(second.up == ["h2"])
         #expect(agree([first, second]))
     }
@@ -219,9 +218,9 @@ struct DrainTests {
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = node.registering(host) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         go.forget()
         _ = node.draining("h1")
         cluster.settle()
@@ -235,7 +234,7 @@ struct DrainTests {
         }
         // The program registers at the Go node, which knows no drains.
         go.forget()
-        let version = node.now.wall + Duration.second
+        let version = node.now.version + TimeSpan.second
         _ = node.register("h1", sender: .ownZone, version: version)
         cluster.settle()
         #expect(node.up == ["h2"])
@@ -249,11 +248,11 @@ struct DrainTests {
     }
 
     /// What a Go node gives back of h1 after its drain for an hour, and when that began.
-    private func heldByGoNode() throws -> (record: Record, begin: Int64) {
+    private func heldByGoNode() throws -> (record: Record, begin: WallTime) {
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = node.registering(host) }
         let begin = node.now.wall
         _ = node.draining("h1")
@@ -271,14 +270,14 @@ struct DrainTests {
     func `a node without a store gets a drain back from a Go node`(isEndedEarly: Bool) throws {
         let (held, begin) = try heldByGoNode()
         let node = TestNode()
-        node.now.wall = begin + Duration.hour - 10 * Duration.second
+        node.now.wall = begin + TimeSpan.hour - 10 * TimeSpan.second
         _ = node.register("h2")
         node.hear([held])
         #expect(node.up == ["h2"] && node.held("h1")?.ownStatus == .up)
         if isEndedEarly {
             #expect(node.undrain("h1") != nil)
         } else {
-            node.now.monotonic += 11 * Duration.second
+            node.now.monotonic += 11 * TimeSpan.second
             node.tick()
         }
         #expect(node.up == ["h1", "h2"] && node.held("h1")?.shown == node.held("h2")?.shown)
@@ -287,7 +286,7 @@ struct DrainTests {
     @Test func `a drain that has ended meanwhile is taken from the Go node`() throws {
         let (held, begin) = try heldByGoNode()
         let node = TestNode()
-        node.now.wall = begin + 2 * Duration.hour
+        node.now.wall = begin + 2 * TimeSpan.hour
         node.hear([held])
         #expect(node.up == ["h1"] && node.held("h1")?.version == held.version + 1)
     }
@@ -299,7 +298,7 @@ struct DrainTests {
         var (held, begin) = try heldByGoNode()
         let node = TestNode()
         if isKnown { node.hear([record("h1", version: held.version - 1)]) }
-        (held.version, begin) = (held.version + Duration.second, begin + Duration.second)
+        (held.version, begin) = (held.version + TimeSpan.second, begin + TimeSpan.second)
         node.now.wall = begin
         node.hear([held])
         #expect(node.held("h1")?.ownStatus == (isKnown ? .waiting : .up))
@@ -310,11 +309,11 @@ struct DrainTests {
         let node = TestNode()
         for host in ["h1", "h2"] { _ = node.register(host) }
         node.tick()
-        node.now.monotonic += 10 * Duration.minute
+        node.now.monotonic += 10 * TimeSpan.minute
         node.tick()
-        let drain = OperatorRule.drain(length: 5 * Duration.minute, reason: [], author: [])
+        let drain = OperatorRule.drain(length: 5 * TimeSpan.minute, reason: [], author: [])
         node.hear([
-            Record(key: key("h1").drain, version: node.now.wall, kind: .rule(drain))
+            Record(key: key("h1").drain, version: node.now.version, kind: .rule(drain))
         ])
         #expect(node.up == ["h2"])
     }
@@ -337,7 +336,7 @@ struct DrainTests {
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = node.registering("h1")
         cluster.settle()
         func told(_ change: () -> RequestID) -> [InstanceStatus?] {
@@ -366,7 +365,7 @@ extension TestNode {
     }
 
     func draining(
-        _ host: String, zone: String = "", for length: Int64 = Duration.hour,
+        _ host: String, zone: String = "", for length: TimeSpan = TimeSpan.hour,
         isForced: Bool = false
     ) -> RequestID {
         let request = DrainRequest(
@@ -390,7 +389,7 @@ extension TestNode {
     }
 
     fileprivate func drain(
-        _ host: String, zone: String = "", for length: Int64 = Duration.hour,
+        _ host: String, zone: String = "", for length: TimeSpan = TimeSpan.hour,
         isForced: Bool = false
     ) -> DrainReport? {
         report(draining(host, zone: zone, for: length, isForced: isForced))

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -12,7 +13,7 @@ import Testing
 
     init() {
         var before = TestNode.start
-        before.wall -= Duration.hour
+        before.wall -= TimeSpan.hour
         let node = TestNode(at: before)
         _ = node.register("h1")
         earlier = node.latest()
@@ -27,7 +28,7 @@ import Testing
     }
 
     private func waitOnCatalog(since latest: Int64) -> RequestID {
-        let wait = Query.Wait(hold: 10 * Duration.second, options: foreign)
+        let wait = Query.Wait(hold: 10 * TimeSpan.second, options: foreign)
         return ask(Query(.catalog(env: env, latest: latest), wait: wait))
     }
 
@@ -68,7 +69,7 @@ import Testing
     @Test(arguments: Sign.allCases)
     func `after a sign no read says nothing, for the rest of the minute`(_ sign: Sign) {
         test.announce("10.0.0.1:7171")
-        test.wait(20 * Duration.second)
+        test.wait(20 * TimeSpan.second)
         #expect(reads() == nothing)
         switch sign {
         case .renewal: #expect(test.renew("h1")?.code == -404)
@@ -79,9 +80,9 @@ import Testing
         case .delta: #expect(code(.changes(env: env)) == -500)
         }
         #expect(reads() == refused)
-        test.wait(39 * Duration.second)
+        test.wait(39 * TimeSpan.second)
         #expect(reads() == refused && test.fetch(app: "infra.discovery")?.code == 0)
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(reads() == nothing && code(.changes(env: env)) == 0)
     }
 
@@ -94,9 +95,9 @@ import Testing
             }
         }
         _ = test.renew("unknown")
-        test.wait(39 * Duration.second)
+        test.wait(39 * TimeSpan.second)
         #expect(codes() == [-500, -500])
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(codes() == [-500, 0] && reads() == refused)
     }
 
@@ -126,7 +127,7 @@ import Testing
         #expect(test.fetch(statuses: 2)?.code == 0 && test.fetch(zone: "sh002")?.code == -500)
         #expect(code(.changes(env: env)) == -500)
         #expect(code(.everything, needsAllInstances: true) == -500)
-        test.wait(10 * Duration.second)
+        test.wait(10 * TimeSpan.second)
         #expect(test.take(wait)?.code == -500)
     }
 
@@ -143,9 +144,9 @@ import Testing
         _ = test.register("h1")
         _ = test.renew("lost")
         let own = test.poll([("a.b", test.latest())])
-        let other = test.poll([("a.b", test.latest() + Duration.second)])
+        let other = test.poll([("a.b", test.latest() + TimeSpan.second.nanoseconds)])
         _ = test.cancel("h1")
-        test.wait(30 * Duration.second)
+        test.wait(30 * TimeSpan.second)
         #expect(test.take(own)?.view?.instanceCount == 0 && test.take(other)?.code == -304)
     }
 
@@ -155,7 +156,7 @@ import Testing
     ) -> RequestID {
         (node ?? test).send { id, batch in
             let asked = batch.store(apps: apps.map { (appKey($0), $1) })
-            let wait = Query.Wait(hold: 30 * Duration.second, options: options)
+            let wait = Query.Wait(hold: 30 * TimeSpan.second, options: options)
             return .requested(id, .query(Query(.apps(asked), wait: wait).judgedAlone()))
         }
     }
@@ -169,7 +170,7 @@ import Testing
         }
         #expect(test.take(fetch)?.code == -404)
         #expect(test.take(ask(Query(.everything).judgedAlone()))?.code == 0)
-        let sinceStart = test.now.wall + Duration.second
+        let sinceStart = (test.now.wall + TimeSpan.second).nanoseconds
         let polls = [earlier, 0, sinceStart].map { pollAlone([("a.b", $0)], .needsInstance) }
         #expect(polls.map { test.take($0)?.code } == [-500, -404, -404])
         #expect(reads() == refused)
@@ -189,27 +190,27 @@ import Testing
     }
 
     @Test func `a native poll hears of an emptying unless its list is from before the start`() {
-        let node = TestNode { $0.lease = 3 * Duration.second }
+        let node = TestNode { $0.lease = 3 * TimeSpan.second }
         _ = node.renew("lost")
         _ = node.register("h1")
         let latest = node.latest()
-        let ofPeer = pollAlone([("a.b", latest + Duration.second)], at: node)
+        let ofPeer = pollAlone([("a.b", latest + TimeSpan.second.nanoseconds)], at: node)
         _ = node.cancel("h1")
         let betweenPolls = pollAlone([("a.b", latest)], at: node)
         let fromBefore = pollAlone([("a.b", earlier)], at: node)
-        node.wait(Duration.second)
+        node.wait(TimeSpan.second)
         #expect(node.take(ofPeer)?.view?.instanceCount == 0)
-        node.wait(29 * Duration.second)
+        node.wait(29 * TimeSpan.second)
         #expect(node.take(betweenPolls)?.view?.instanceCount == 0)
         #expect(node.take(fromBefore)?.code == -304)
     }
 
     @Test func `a short lease does not shorten the minute`() {
-        let node = TestNode { $0.lease = 3 * Duration.second }
+        let node = TestNode { $0.lease = 3 * TimeSpan.second }
         let (plain, waiting) = (
             node.poll([("a.b", earlier)]), node.poll([("a.b", earlier)], foreign)
         )
-        node.wait(30 * Duration.second)
+        node.wait(30 * TimeSpan.second)
         #expect(node.take(plain)?.code == -304 && node.take(waiting)?.code == -500)
     }
 

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 struct EvacuationTests {
@@ -7,13 +8,13 @@ struct EvacuationTests {
     @Test func `a zone is out with all that registers later, until the order ends`() {
         node.fill(["x": 2, "y": 1])
         let poll = node.poll([("a.b", node.latest())])
-        let report = node.steer(.zone("x"), OperatorRule(length: Duration.minute))?.trafficReport
+        let report = node.steer(.zone("x"), OperatorRule(length: TimeSpan.minute))?.trafficReport
         #expect(report?.effect.evacuatedDifference == 2)
         #expect(node.take(poll)?.view?.hosts == ["y0"])
         _ = node.register("late", zone: "x")
         _ = node.register("x0", zone: "x", release: "2")
         #expect(node.hostsInTraffic() == ["y0"] && node.hosts().count == 4)
-        node.wait(Duration.minute)
+        node.wait(TimeSpan.minute)
         #expect(node.hostsInTraffic().count == 4 && node.orderNames == [])
     }
 
@@ -24,7 +25,7 @@ struct EvacuationTests {
         node.fill(["y": 1])
         #expect(node.hostsInTraffic() == ["y0"])
         let poll = node.poll([("a.b", node.latest())])
-        node.wait(Duration.second)
+        node.wait(TimeSpan.second)
         _ = node.cancel("y0", zone: "y")
         #expect(node.take(poll)?.view?.hosts == ["x0", "x1"])
         node.fill(["x": 1], app: "new")
@@ -37,7 +38,7 @@ struct EvacuationTests {
             for zone in zones {
                 for number in 0..<20 { _ = node.renew("\(zone)\(number)", zone: zone) }
             }
-            node.wait(10 * Duration.second)
+            node.wait(10 * TimeSpan.second)
         }
     }
 
@@ -50,7 +51,7 @@ struct EvacuationTests {
         renew("x", seconds: 20)
         #expect(node.node.isSelfPreserving && node.hostsInTraffic().count == 40)
         _ = node.renew("y0", zone: "y")
-        node.wait(200 * Duration.millisecond)
+        node.wait(200 * TimeSpan.millisecond)
         #expect(node.hostsInTraffic().map(\.first) == Array(repeating: "y", count: 20))
     }
 
@@ -59,7 +60,7 @@ struct EvacuationTests {
         renew("x", "y", seconds: 100)
         node.steer(.zone("x"), .forAnHour)
         for _ in 0..<150 {
-            node.wait(Duration.second)
+            node.wait(TimeSpan.second)
             #expect(node.hostsInTraffic().count == 20)
         }
     }
@@ -78,14 +79,14 @@ struct EvacuationTests {
     @Test func `the earlier evacuation holds also if its node's clock is ahead`() {
         let cluster = TestCluster()
         cluster.current = ["d1", "d2"]
-        let ahead = cluster.start("d1", seeds: ["d2"], skew: 2 * Duration.minute)
+        let ahead = cluster.start("d1", seeds: ["d2"], skew: 2 * TimeSpan.minute)
         let right = cluster.start("d2", seeds: ["d1"])
         right.fill(["x": 1, "y": 1])
         for (node, zone) in [(ahead, "x"), (right, "y")] {
-            cluster.wait(5 * Duration.second)
+            cluster.wait(5 * TimeSpan.second)
             _ = node.steering(.zone(zone), .forAnHour)
         }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(right.orderNames.count == 2)
         #expect(ahead.hostsInTraffic() == ["y0"] && right.hostsInTraffic() == ["y0"])
     }
@@ -93,15 +94,15 @@ struct EvacuationTests {
     /// Defect: the first instances to come back all had status 2, and the app was empty.
     @Test func `an eviction of the last other instance shows no reader an empty app`() {
         _ = node.register("y", zone: "y")
-        node.wait(50 * Duration.second)
+        node.wait(50 * TimeSpan.second)
         for number in 10..<50 {
             _ = node.register("x\(number)", zone: "x", status: number < 49 ? .waiting : .up)
         }
         node.steer(.zone("x"), .forAnHour)
         let latest = node.latest()
-        node.wait(30 * Duration.second)
+        node.wait(30 * TimeSpan.second)
         let poll = node.poll([("a.b", latest)])
-        node.wait(15 * Duration.second)
+        node.wait(15 * TimeSpan.second)
         #expect(node.take(poll)?.view?.hosts == ["x49"])
     }
 
@@ -109,13 +110,13 @@ struct EvacuationTests {
     @Test func `an evacuation that is over stays so at a start with an earlier clock`() throws {
         let node = TestNode { $0.hasStore = true }
         node.send { _, _ in .started }
-        node.steer(.zone("x"), OperatorRule(length: Duration.minute), isForced: true)
+        node.steer(.zone("x"), OperatorRule(length: TimeSpan.minute), isForced: true)
         node.send { _, _ in .saved(isEmpty: false) }
         var stored = try #require(node.saves.first { !$0.rows.isEmpty })
-        for (later, count) in [(Duration.second * 30, 1), (Duration.day, 0)] {
+        for (later, count) in [(TimeSpan.second * 30, 1), (TimeSpan.day, 0)] {
             stored.time = node.now.wall + later
             let next = TestNode(
-                id: 2, at: Moment(wall: stored.time - Duration.second, monotonic: 1))
+                id: 2, at: Moment(wall: stored.time - TimeSpan.second, monotonic: 1))
             next.send { [stored] _, _ in .restored(stored) }
             #expect(next.orderNames.count == count)
         }
@@ -207,7 +208,7 @@ struct EvacuationTests {
     func `each order and its end take effect at all nodes within a second`(taker: String) {
         let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["x1", "x2"]])
         rig["d1"].fill(["x": 1, "y": 7])
-        rig.cluster.wait(5 * Duration.second)
+        rig.cluster.wait(5 * TimeSpan.second)
         let app = appKey("a.b")
         for (subject, order, share) in [
             (.spillOver(app), .percent(50), 50), (.shares(from: "x"), .shares(["y": 1]), 0),
@@ -215,7 +216,7 @@ struct EvacuationTests {
             (.machine("x-0"), .forAnHour, 0), (.machine("x-0"), .end, 100),
         ] as [(OperatorRule.Subject, OperatorRule, Int)] {
             _ = rig[taker].steering(subject, order)
-            rig.cluster.wait(Duration.second)
+            rig.cluster.wait(TimeSpan.second)
             #expect(rig.nodes.allSatisfy { $0.shares(from: "x")["x", default: 0] == share })
         }
     }
@@ -223,12 +224,12 @@ struct EvacuationTests {
     @Test func `an order that has waited for a paused node ends there in time`() {
         let rig = CheckRig(["sh001": ["d1", "d2"]])
         rig.cluster.stop("d2")
-        _ = rig["d1"].steering(.zone("sh001"), OperatorRule(length: 10 * Duration.minute))
-        rig.cluster.wait(5 * Duration.minute)
+        _ = rig["d1"].steering(.zone("sh001"), OperatorRule(length: 10 * TimeSpan.minute))
+        rig.cluster.wait(5 * TimeSpan.minute)
         rig.cluster.resume("d2")
-        rig.cluster.wait(5 * Duration.minute - Duration.second)
+        rig.cluster.wait(5 * TimeSpan.minute - TimeSpan.second)
         #expect(rig.nodes.map(\.orderNames.count) == [1, 1])
-        rig.cluster.wait(2 * Duration.second)
+        rig.cluster.wait(2 * TimeSpan.second)
         #expect(rig.nodes.map(\.orderNames.count) == [0, 0])
     }
 
@@ -248,7 +249,7 @@ struct EvacuationTests {
         node.fill(["x": 1, "y": 1])
         func give(_ order: OperatorRule) throws -> Record {
             _ = node.steering(.zone("x"), order)
-            cluster.wait(Duration.second)
+            cluster.wait(TimeSpan.second)
             return try #require(go.records.last { $0.key == key("x0", zone: "x") })
         }
         var sent = try give(.forAnHour)
@@ -269,14 +270,14 @@ struct EvacuationTests {
         let node = cluster.start("d1", seeds: ["d2"])
         cluster.start("d2", seeds: ["d1"])
         node.fill(["x": 1, "y": 1])
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         func unable() -> [String]? {
             node.steer(.shares(from: "x"), .shares(["y": 1]), isDryRun: true)?.trafficReport?.unable
         }
         #expect(unable() == [])
         cluster.kill("d2")
         _ = cluster.record("d2", isGo: true)
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(unable() == ["d2"])
     }
 }

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -50,21 +51,21 @@ struct EventTests {
         let node = TestNode()
         node.announce("d1")
         _ = node.register("h1")
-        node.wait(30 * Duration.second)
+        node.wait(30 * TimeSpan.second)
         _ = node.renew("h1")
-        node.wait(91 * Duration.second)
+        node.wait(91 * TimeSpan.second)
         let report = try #require(node.why("h1"))
         #expect(kinds(report) == [.registered, .evicted])
         let eviction = try #require(report.events.last)
         #expect(eviction.origin == Array("d1".utf8))
-        #expect((90 * Duration.second...91 * Duration.second).contains(eviction.silence))
+        #expect((90 * TimeSpan.second...91 * TimeSpan.second).contains(eviction.silence))
     }
 
     @Test func `every node gives the same answer, and each event once`() throws {
         let cluster = TestCluster()
         let seeds = ["d1", "d2", "d3"]
         let nodes = seeds.map { cluster.start($0, seeds: seeds) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = nodes[0].registering("h1")
         cluster.settle()
         let cancellation = nodes[1].cancelling("h1")
@@ -86,12 +87,12 @@ struct EventTests {
         let cluster = TestCluster()
         let node = cluster.start("d1", seeds: ["d1", "d2"])
         cluster.start("d2", seeds: ["d1", "d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = node.registering("h1")
         cluster.cut("d1", "d2")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let question = node.asking("h1")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(node.events(question)?.unheard == ["d2"])
     }
 
@@ -101,14 +102,16 @@ struct EventTests {
         let cluster = TestCluster()
         let other = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         other.answer = { exchange in
             guard case .events = exchange else { return Recorder.agree(exchange) }
             return .answered(
                 .events(
                     (0..<100_000).map { number in
                         let time = Int64(number)
-                        return Event(kind: .changed, key: key("h1"), version: time, time: time)
+                        return Event(
+                            kind: .changed, key: key("h1"), version: RecordVersion(time),
+                            time: WallTime(time))
                     }))
         }
         let question = node.asking("h1")
@@ -120,7 +123,7 @@ struct EventTests {
         final class Place: Sendable {}
         let cluster = TestCluster()
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         weak var kept: Place?
         let question = nodes[0].send { id, batch in
             let place = Place()
@@ -137,11 +140,11 @@ struct EventTests {
     @Test func `what a start brings is no event`() {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d1", "d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in 0..<500 { _ = first.registering("h\(host)") }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let second = cluster.start("d2", seeds: ["d1", "d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(second.node.instanceCount >= 500)
         #expect(second.node.journal.events.total < 200)
     }
@@ -150,14 +153,15 @@ struct EventTests {
         var ring = EventRing()
         for number in 0..<1_000_000 {
             ring.append(
-                Event(kind: .changed, key: key("h"), version: Int64(number), time: 0))
+                Event(kind: .changed, key: key("h"), version: RecordVersion(Int64(number)), time: 0)
+            )
         }
         #expect(ring.events(from: 0).count == Event.countMax)
         #expect(ring.events(from: 999_998).map(\.version) == [999_998, 999_999])
         #expect(ring.latest(2) { _ in true }.map(\.version) == [999_999, 999_998])
         let snapshot = ring
         ring.append(Event(kind: .changed, key: key("h"), version: -1, time: 0))
-        #expect(snapshot.events(from: 0).map(\.version) == Array(950_000..<1_000_000))
+        #expect(snapshot.events(from: 0).map(\.version.rawValue) == Array(950_000..<1_000_000))
         #expect(snapshot.events(from: 1_000_000).isEmpty)
     }
 }

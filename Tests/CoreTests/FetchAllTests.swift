@@ -27,7 +27,7 @@ import Testing
         #expect(test.take(inspect()) != nil)
         let paused = inspect()
         #expect(test.take(paused) == nil)
-        test.wait(Duration.millisecond)
+        test.wait(TimeSpan.millisecond)
         #expect(test.take(paused) != nil)
         #expect(test.take(inspect()) != nil)
         let hurried = inspect()
@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test func `a node that has just started and is protected refuses`() {
-        let test = TestNode { $0.startupProtection = Duration.minute }
+        let test = TestNode { $0.startupProtection = TimeSpan.minute }
         guard case .refused(.notReady, _)? = test.take(ask(test)) else {
             Issue.record("a node that knows nothing yet has told everything")
             return

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
 
 @Suite struct LeaseTests {
-    private func evicted(_ test: TestNode) -> [(host: String, silence: Int64)] {
+    private func evicted(_ test: TestNode) -> [(host: String, silence: TimeSpan)] {
         test.notes.compactMap {
             guard case .evicted(let key, let silence, _) = $0 else { return nil }
             return (String(decoding: key.packed[key.hostname.range], as: UTF8.self), silence)
@@ -11,10 +12,10 @@ import Testing
     }
 
     /// Lets time pass while these hosts go on renewing every 30 s.
-    private func live(_ test: TestNode, _ hosts: [String], for duration: Int64) {
+    private func live(_ test: TestNode, _ hosts: [String], for duration: TimeSpan) {
         var left = duration
         while left > 0 {
-            let step = min(left, 30 * Duration.second)
+            let step = min(left, 30 * TimeSpan.second)
             test.wait(step)
             for host in hosts { _ = test.renew(host) }
             left -= step
@@ -26,12 +27,12 @@ import Testing
         let hosts = (1...10).map { "h\($0)" }
         for host in hosts { _ = node.register(host) }
         for turn in 1...3 {
-            node.wait(25 * Duration.second)
+            node.wait(25 * TimeSpan.second)
             for host in turn == 1 ? hosts : Array(hosts.dropFirst(3)) { _ = node.renew(host) }
         }
-        node.wait(14 * Duration.second)
+        node.wait(14 * TimeSpan.second)
         #expect(!node.isSelfPreserving, "this node evicts nothing yet")
-        node.wait(2 * Duration.second)
+        node.wait(2 * TimeSpan.second)
         #expect(node.isSelfPreserving)
     }
 
@@ -39,13 +40,13 @@ import Testing
         let test = TestNode()
         let living = (0..<20).map { "live\($0)" }
         for host in living + ["dead"] { _ = test.register(host) }
-        let id = test.poll([("a.b", test.fetch()?.view?.latest ?? 0)], hold: 30 * Duration.second)
-        live(test, living, for: 120 * Duration.second)
+        let id = test.poll([("a.b", test.fetch()?.view?.latest ?? 0)], hold: 30 * TimeSpan.second)
+        live(test, living, for: 120 * TimeSpan.second)
         #expect(test.take(id)?.code == -304)
         let gone = evicted(test)
         #expect(gone.map(\.host) == ["dead"])
         let silence = try #require(gone.first?.silence)
-        #expect(silence >= 90 * Duration.second && silence < 91 * Duration.second)
+        #expect(silence >= 90 * TimeSpan.second && silence < 91 * TimeSpan.second)
         #expect(test.hosts().count == 20)
     }
 
@@ -54,7 +55,7 @@ import Testing
         let test = TestNode()
         for host in 0..<10 { _ = test.register("h\(host)") }
         for _ in 0..<50 {
-            test.wait(100 * Duration.second)
+            test.wait(100 * TimeSpan.second)
             #expect(test.isSelfPreserving)
             for host in 0..<10 { #expect(test.renew("h\(host)")?.code == 0) }
         }
@@ -65,24 +66,24 @@ import Testing
         let test = TestNode()
         let living = (0..<20).map { "live\($0)" }
         for host in living + ["dead"] { _ = test.register(host) }
-        live(test, living, for: 75 * Duration.second)
+        live(test, living, for: 75 * TimeSpan.second)
         let id = test.poll([("a.b", test.fetch()?.view?.latest ?? 0)])
-        live(test, living, for: 20 * Duration.second)
+        live(test, living, for: 20 * TimeSpan.second)
         #expect(test.take(id)?.view?.hosts.contains("dead") == false)
     }
 
     @Test func `what another node heard of long ago is late again in time`() {
         let test = TestNode()
         _ = test.register("h1")
-        test.wait(61 * Duration.second)
+        test.wait(61 * TimeSpan.second)
         #expect(test.node.overdueCount == 1)
         var changes = Changes(isSameZone: true)
         changes.renew(
             key("h1"), version: test.held("h1")?.version ?? 0,
-            silence: 50 * Duration.second)
+            silence: 50 * TimeSpan.second)
         test.hear(changes)
         #expect(test.node.overdueCount == 0)
-        test.wait(11 * Duration.second)
+        test.wait(11 * TimeSpan.second)
         #expect(test.node.overdueCount == 1)
     }
 
@@ -90,7 +91,7 @@ import Testing
         let test = TestNode()
         _ = test.register("h1")
         for _ in 0..<10 {
-            test.wait(89 * Duration.second + 900 * Duration.millisecond)
+            test.wait(89 * TimeSpan.second + 900 * TimeSpan.millisecond)
             #expect(test.renew("h1")?.code == 0)
         }
         #expect(evicted(test).isEmpty)
@@ -100,24 +101,24 @@ import Testing
         let test = TestNode()
         let living = (0..<20).map { "live\($0)" }
         for host in living + ["dead"] { _ = test.register(host) }
-        test.now.wall += 3 * Duration.hour
-        live(test, living, for: 60 * Duration.second)
+        test.now.wall += 3 * TimeSpan.hour
+        live(test, living, for: 60 * TimeSpan.second)
         #expect(evicted(test).isEmpty)
-        test.now.wall -= 6 * Duration.hour
-        live(test, living, for: 60 * Duration.second)
+        test.now.wall -= 6 * TimeSpan.hour
+        live(test, living, for: 60 * TimeSpan.second)
         #expect(evicted(test).map(\.host) == ["dead"])
     }
 
     @Test func `when all fall silent nobody is evicted for an hour, then at 15 % a minute`() {
         let test = TestNode()
         for host in 0..<100 { _ = test.register("h\(host)") }
-        test.wait(59 * Duration.minute)
+        test.wait(59 * TimeSpan.minute)
         #expect(evicted(test).isEmpty && test.isSelfPreserving)
         let entered = test.notes.filter { if case .protectionEntered = $0 { true } else { false } }
         #expect(entered.count == 2, "overall and sh001, once each")
-        test.wait(62 * Duration.second)
+        test.wait(62 * TimeSpan.second)
         #expect(evicted(test).count == 15)
-        test.wait(30 * Duration.minute)
+        test.wait(30 * TimeSpan.minute)
         #expect(test.node.instanceCount == 0)
     }
 
@@ -126,16 +127,16 @@ import Testing
             $0.overduePercentMax = 100
         }
         for host in 0..<40 { _ = test.register("h\(host)") }
-        test.wait(60 * Duration.second)
-        var times: [Int64] = []
+        test.wait(60 * TimeSpan.second)
+        var times: [Instant] = []
         while test.node.instanceCount > 0 {
             let before = test.node.instanceCount
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
             for _ in 0..<before - test.node.instanceCount { times.append(test.now.monotonic) }
             if times.count > 40 { break }
         }
         for (index, time) in times.enumerated() {
-            let within = times[index...].filter { $0 - time < 59 * Duration.second }.count
+            let within = times[index...].filter { $0 - time < 59 * TimeSpan.second }.count
             // The share is one of the instances that were there when that minute began.
             #expect(within <= max(1, (40 - index) * 15 / 100))
         }
@@ -145,7 +146,7 @@ import Testing
     @Test func `a small registry is not locked by one death`() {
         let test = TestNode()
         for host in ["h1", "h2"] { _ = test.register(host) }
-        live(test, ["h1"], for: 120 * Duration.second)
+        live(test, ["h1"], for: 120 * TimeSpan.second)
         #expect(evicted(test).map(\.host) == ["h2"])
         #expect(!test.isSelfPreserving)
     }
@@ -155,14 +156,14 @@ import Testing
         for host in 0..<50 { _ = test.register("a\(host)", zone: "sh001") }
         for host in 0..<5 { _ = test.register("b\(host)", zone: "sh002") }
         for _ in 0..<10 {
-            test.wait(30 * Duration.second)
+            test.wait(30 * TimeSpan.second)
             for host in 1..<50 { _ = test.renew("a\(host)", zone: "sh001") }
         }
         #expect(evicted(test).map(\.host) == ["a0"])
         #expect(test.hosts(zone: "sh002").count == 5 && test.isSelfPreserving)
         for host in 0..<5 { _ = test.renew("b\(host)", zone: "sh002") }
         for host in 1..<50 { _ = test.renew("a\(host)", zone: "sh001") }
-        test.wait(2 * Duration.second)
+        test.wait(2 * TimeSpan.second)
         #expect(!test.isSelfPreserving)
         let left = test.notes.filter { if case .protectionLeft = $0 { true } else { false } }
         #expect(!left.isEmpty)
@@ -172,9 +173,9 @@ import Testing
         let test = TestNode()
         let hosts = (0..<20).map { "h\($0)" }
         for host in hosts { _ = test.register(host) }
-        test.wait(10 * Duration.minute)
+        test.wait(10 * TimeSpan.minute)
         #expect(test.isSelfPreserving && test.node.overdueCount == 20)
-        live(test, hosts, for: 90 * Duration.second)
+        live(test, hosts, for: 90 * TimeSpan.second)
         #expect(!test.isSelfPreserving && test.node.overdueCount == 0)
         #expect(evicted(test).isEmpty)
     }
@@ -182,9 +183,9 @@ import Testing
     @Test func `an evicted instance may come back by a peer that still hears of it`() {
         let test = TestNode()
         let hosts = (0..<20).map { "h\($0)" }
-        let version = test.now.wall
+        let version = test.now.version
         for host in hosts + ["dead"] { _ = test.register(host, sender: .ownZone, version: version) }
-        live(test, hosts, for: 120 * Duration.second)
+        live(test, hosts, for: 120 * TimeSpan.second)
         #expect(!test.hosts().contains("dead"))
         #expect(test.register("dead", sender: .ownZone, version: version)?.code == 0)
         #expect(test.hosts().contains("dead"))
@@ -195,7 +196,7 @@ import Testing
         let living = (0..<20).map { "live\($0)" }
         for host in living + ["h1"] { _ = test.register(host) }
         for _ in 0..<4 {
-            test.wait(30 * Duration.second)
+            test.wait(30 * TimeSpan.second)
             for host in living { _ = test.renew(host) }
             _ = test.renew("h1", sender: .ownZone, version: 1)
         }
@@ -209,10 +210,10 @@ import Testing
             $0.evictionsPerStepMax = 7
         }
         for host in 0..<300 { _ = test.register("h\(host)", zone: "z\(host % 40)") }
-        test.wait(89 * Duration.second)
+        test.wait(89 * TimeSpan.second)
         #expect(evicted(test).isEmpty)
-        test.now.monotonic += 2 * Duration.second
-        test.now.wall += 2 * Duration.second
+        test.now.monotonic += 2 * TimeSpan.second
+        test.now.wall += 2 * TimeSpan.second
         test.tick()
         #expect(evicted(test).count == 7)
         test.tick()
@@ -227,9 +228,9 @@ import Testing
         let test = TestNode()
         let living = (0..<19).map { "live\($0)" }
         for host in living + ["dead"] { _ = test.register(host) }
-        live(test, living + ["dead"], for: 30 * Duration.second)
+        live(test, living + ["dead"], for: 30 * TimeSpan.second)
         for host in 0..<5 { _ = test.register("crashed\(host)") }
-        live(test, living, for: 240 * Duration.second)
+        live(test, living, for: 240 * TimeSpan.second)
         #expect(!test.hosts().contains("dead"))
         #expect(test.hosts().count == 19)
     }
@@ -242,13 +243,13 @@ import Testing
         let minutes: [Int64] = [2, 55, 30, 50, 10, 40]
         test.hear(
             minutes.map {
-                record("\($0)", version: test.now.wall, silence: $0 * Duration.minute)
+                record("\($0)", version: test.now.version, silence: $0 * TimeSpan.minute)
             })
-        test.wait(59 * Duration.minute)
+        test.wait(59 * TimeSpan.minute)
         let gone = evicted(test)
         #expect(gone.map(\.host) == ["55", "50", "40", "30", "10", "2"])
         for (_, silence) in gone {
-            #expect((Duration.hour..<Duration.hour + Duration.second).contains(silence))
+            #expect((TimeSpan.hour..<TimeSpan.hour + TimeSpan.second).contains(silence))
         }
     }
 
@@ -263,7 +264,7 @@ import Testing
                 .requested(RequestID(UInt64(1 << 40 + number)), .register(registration)))
         }
         test.step(batch)
-        test.wait(100 * Duration.second)
+        test.wait(100 * TimeSpan.second)
         let zones = test.notes.compactMap { note -> String? in
             if case .protectionEntered(.zone(let name), _, _, _) = note { name } else { nil }
         }
@@ -275,14 +276,14 @@ import Testing
         let zones = (0..<300).map { "z\($0)" }
         for (app, zone) in zones.enumerated() { _ = test.register("h", app: "\(app)", zone: zone) }
         for _ in 0..<4 {
-            test.wait(30 * Duration.second)
+            test.wait(30 * TimeSpan.second)
             for (app, zone) in zones.enumerated() where app != 123 {
                 _ = test.renew("h", app: "\(app)", zone: zone)
             }
         }
         let gone = evicted(test)
         #expect(gone.count == 1)
-        #expect(gone.allSatisfy { $0.silence < 91 * Duration.second })
+        #expect(gone.allSatisfy { $0.silence < 91 * TimeSpan.second })
         #expect(test.hosts(app: "123") == [])
     }
 }

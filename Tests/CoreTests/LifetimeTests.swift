@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -8,39 +9,39 @@ import Testing
 
     private func started() -> TestNode {
         let node = TestNode()
-        node.wait(90 * Duration.second)
+        node.wait(90 * TimeSpan.second)
         return node
     }
 
     @Test(arguments: [10, 600] as [Int64])
     func `an instance is evicted when its own lease ends, on all nodes`(seconds: Int64) {
         let rig = CheckRig(["sh001": ["d1", "d2"]])
-        rig.cluster.wait(90 * Duration.second)
+        rig.cluster.wait(90 * TimeSpan.second)
         rig.register("a", lease: "\(seconds)s")
         for _ in 0..<4 {
-            rig.cluster.wait(seconds * Duration.second / 2)
+            rig.cluster.wait(seconds * TimeSpan.second / 2)
             #expect(rig["d1"].renew("a")?.code == 0)
             #expect(rig.nodes.allSatisfy { $0.node.overdueCount == 0 })
         }
-        rig.cluster.wait((seconds - 1) * Duration.second)
+        rig.cluster.wait((seconds - 1) * TimeSpan.second)
         #expect(rig.nodes.allSatisfy { $0.listed == ["a"] })
-        rig.cluster.wait(2 * Duration.second)
+        rig.cluster.wait(2 * TimeSpan.second)
         #expect(rig.nodes.allSatisfy { $0.listed == [] })
-        rig.cluster.wait(60 * Duration.second)
+        rig.cluster.wait(60 * TimeSpan.second)
         #expect(rig.nodes.allSatisfy { $0.listed == [] })
     }
 
     @Test func `a stop of the node does not end a short lease`() {
         let cluster = TestCluster()
         let node = cluster.start("d1")
-        cluster.wait(90 * Duration.second)
+        cluster.wait(90 * TimeSpan.second)
         _ = node.register("a", metadata: [("discovery.lease", "6s")])
         cluster.stop("d1")
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         cluster.resume("d1")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(node.listed == ["a"])
-        cluster.wait(2 * Duration.second)
+        cluster.wait(2 * TimeSpan.second)
         #expect(node.listed == [])
     }
 
@@ -50,9 +51,9 @@ import Testing
         _ = node.register("beat", metadata: permanent + [("discovery.check", "ttl=24h")])
         _ = node.register("a")
         #expect(node.node.expectedCount == 1)
-        node.wait(92 * Duration.second)
+        node.wait(92 * TimeSpan.second)
         #expect(node.listed.count == 6 && !node.isSelfPreserving)
-        node.wait(2 * Duration.hour)
+        node.wait(2 * TimeSpan.hour)
         #expect(node.listed.count == 6 && node.renew("db0")?.code == 0)
     }
 
@@ -60,12 +61,12 @@ import Testing
         let node = started()
         _ = node.register("a")
         _ = node.register("a", metadata: permanent)
-        node.wait(5 * Duration.minute)
+        node.wait(5 * TimeSpan.minute)
         #expect(node.listed == ["a"] && node.node.healthReport.permanent == 1)
         _ = node.register("a")
-        node.wait(89 * Duration.second)
+        node.wait(89 * TimeSpan.second)
         #expect(node.listed == ["a"] && node.node.healthReport.permanent == 0)
-        node.wait(2 * Duration.second)
+        node.wait(2 * TimeSpan.second)
         #expect(node.listed == [])
     }
 
@@ -76,17 +77,19 @@ import Testing
             key: key("a"), content: content(metadata: permanent), status: .up)
         registration.channel = Channel(id: 1, source: (0, 1))
         node.send { id, _ in .requested(id, .register(registration)) }
-        node.wait(Duration.minute)
+        node.wait(TimeSpan.minute)
         #expect(node.probes.isEmpty)
     }
 
     /// What a start finds that is `away` after the node's last moment.
-    private func restart(_ node: TestNode, away: Int64) -> TestNode {
+    private func restart(_ node: TestNode, away: TimeSpan) -> TestNode {
         var rows: [Transaction.Row] = []
         node.node.snapshot(at: node.now).forEachRow { rows.append($0) }
-        let next = TestNode(at: Moment(wall: node.now.wall + away, monotonic: Duration.hour)) {
+        let next = TestNode(
+            at: Moment(wall: node.now.wall + away, monotonic: Instant(after: TimeSpan.hour))
+        ) {
             $0.hasStore = true
-            $0.startupProtection = Duration.minute
+            $0.startupProtection = TimeSpan.minute
         }
         next.send { _, _ in .restored(Transaction(time: node.now.wall, rows: rows)) }
         return next
@@ -95,13 +98,14 @@ import Testing
     @Test(arguments: [false, true])
     func `a repeated deregistration is remembered as long as the first`(isOvertaken: Bool) {
         let node = TestNode()
-        var first = Record(key: key("db"), version: node.now.wall, kind: .cancelled)
+        var first = Record(key: key("db"), version: node.now.version, kind: .cancelled)
         first.isLasting = true
-        let second = Record(key: key("db"), version: node.now.wall + 1, kind: .cancelled)
+        let second = Record(key: key("db"), version: node.now.version + 1, kind: .cancelled)
         node.hear(isOvertaken ? [second, first] : [first, second])
-        node.wait(3 * Duration.hour)
+        node.wait(3 * TimeSpan.hour)
         #expect(
-            node.node.removals.cancelVersion(of: key("db"), at: node.now.instant) == second.version)
+            node.node.removals.cancelVersion(of: key("db"), at: node.now.monotonic)
+                == second.version)
     }
 
     @Test func `permanent instances and their health outlast any downtime`() {
@@ -111,7 +115,7 @@ import Testing
         rig.register("sick", "/")
         rig.register("leased", lease: "")
         rig.run(seconds: 1)
-        let next = restart(rig["d1"], away: 400 * Duration.day)
+        let next = restart(rig["d1"], away: 400 * TimeSpan.day)
         #expect(["db", "sick", "leased"].map { next.held($0)?.status } == [.up, .waiting, nil])
         #expect(next.isProtectedAtStart, "the other instances are still missing")
     }
@@ -120,7 +124,7 @@ import Testing
         let node = TestNode { $0.hasStore = true }
         node.send { _, _ in .started }
         _ = node.register("a", metadata: [("discovery.lease", "1h")])
-        node.wait(5 * Duration.minute)
+        node.wait(5 * TimeSpan.minute)
         node.send { _, _ in .saved(isEmpty: false) }
         #expect(node.saves.flatMap(\.rows).last?.heard != nil)
         _ = node.renew("a")
@@ -131,10 +135,10 @@ import Testing
     @Test func `a restart is no renewal for a TTL that has run out`() {
         let rig = CheckRig()
         rig.register("a", "ttl=80s")
-        rig.cluster.wait(85 * Duration.second)
-        let next = restart(rig["d1"], away: Duration.second)
+        rig.cluster.wait(85 * TimeSpan.second)
+        let next = restart(rig["d1"], away: TimeSpan.second)
         next.announce("d1")
-        next.wait(5 * Duration.second)
+        next.wait(5 * TimeSpan.second)
         #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownedChecks == 1)
     }
 
@@ -143,14 +147,14 @@ import Testing
         rig.results["a"] = .status(503)
         rig.register("a", "/", "ttl=30s")
         rig.run(seconds: 1)
-        let next = restart(rig["d1"], away: Duration.second)
+        let next = restart(rig["d1"], away: TimeSpan.second)
         next.send { _, _ in .checksAllowed { _, _ in nil } }
         next.announce("d1")
-        next.wait(2 * Duration.second)
+        next.wait(2 * TimeSpan.second)
         let run = try #require(next.checks.last)
         next.send { _, _ in .checked(run.id, .status(200)) }
         _ = next.renew("a")
-        next.wait(Duration.second)
+        next.wait(TimeSpan.second)
         #expect(next.held("a")?.status == .up)
     }
 
@@ -158,32 +162,32 @@ import Testing
         let rig = CheckRig()
         rig.register("a", "ttl=3s")
         rig.run(seconds: 5)
-        let next = restart(rig["d1"], away: 2 * Duration.minute)
+        let next = restart(rig["d1"], away: 2 * TimeSpan.minute)
         let since = try #require(next.node.checks.table[0].outSince)
-        #expect(next.now.instant - since > 2 * Duration.minute)
+        #expect(next.now.monotonic - since > 2 * TimeSpan.minute)
     }
 
     @Test func `a hidden instance stays hidden over a restart, until it renews`() {
         let rig = CheckRig()
         rig.register("a", "ttl=3s", more: [(Declarations.removeAfterKey, "5s")])
         rig.run(seconds: 10)
-        let next = restart(rig["d1"], away: Duration.second)
+        let next = restart(rig["d1"], away: TimeSpan.second)
         #expect(next.held("a")?.isHidden == true)
         next.announce("d1")
         _ = next.renew("a")
-        next.wait(Duration.second)
+        next.wait(TimeSpan.second)
         #expect(next.held("a")?.status == .up && next.held("a")?.isHidden == false)
     }
 
     @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
         let node = started()
         _ = node.register("db", metadata: permanent)
-        let held = node.node.records.record(of: key("db"), at: node.now.instant)
+        let held = node.node.records.record(of: key("db"), at: node.now.monotonic)
         let copy = try #require(held)
         _ = node.cancel("db")
-        let later = restart(node, away: 29 * Duration.day)
+        let later = restart(node, away: 29 * TimeSpan.day)
         #expect(later.hear([copy]).newer.map(\.isLasting) == [true] && later.held("db") == nil)
-        #expect(restart(node, away: 31 * Duration.day).node.tombstoneCount == 0)
+        #expect(restart(node, away: 31 * TimeSpan.day).node.tombstoneCount == 0)
     }
 
     @Test func `pods that come and go displace no other app's lasting tombstone`() {

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -70,7 +71,7 @@ struct UnknownInstanceTests {
                 }
             }
             for _ in 0..<10 {
-                node.wait(Duration.second)
+                node.wait(TimeSpan.second)
                 node.send { _, _ in .saved(isEmpty: false) }
             }
         }
@@ -100,8 +101,8 @@ struct UnknownInstanceTests {
     }
 
     private func pause(seconds: Int64) {
-        node.now.wall += seconds * Duration.second
-        node.now.monotonic += seconds * Duration.second
+        node.now.wall += seconds * TimeSpan.second
+        node.now.monotonic += seconds * TimeSpan.second
     }
 
     @Test func `a pause of the node ends no lease`() {
@@ -123,11 +124,12 @@ struct UnknownInstanceTests {
         }
     }
 
-    private func restarted(after away: Int64) -> TestNode {
+    private func restarted(after away: TimeSpan) -> TestNode {
         var rows: [InstanceKey: Transaction.Row] = [:]
         for row in node.saves.flatMap(\.rows) { rows[row.key] = row }
         let stored = Transaction(time: node.now.wall, rows: Array(rows.values))
-        let next = TestNode(id: 2, at: Moment(wall: node.now.wall + away, monotonic: Duration.day))
+        let next = TestNode(
+            id: 2, at: Moment(wall: node.now.wall + away, monotonic: Instant(after: TimeSpan.day)))
         var batch = Batch()
         batch.inputs = [.restored(stored), .started]
         next.step(batch)
@@ -137,9 +139,9 @@ struct UnknownInstanceTests {
     @Test(arguments: [1, 200] as [Int64])
     func `an app stays exempt after a restart, until another instance renews`(seconds: Int64) {
         exempt()
-        let next = restarted(after: seconds * Duration.second)
+        let next = restarted(after: seconds * TimeSpan.second)
         #expect(next.hostsInTraffic().contains("x0"))
-        next.wait(20 * Duration.second)
+        next.wait(20 * TimeSpan.second)
         #expect(next.hostsInTraffic().contains("x0"))
         _ = next.renew("y0", zone: "y")
         #expect(!next.hostsInTraffic().contains("x0"))
@@ -148,9 +150,9 @@ struct UnknownInstanceTests {
     @Test func `a lease that runs out while the node is down exempts no app`() {
         node.steer(.zone("x"), .forAnHour)
         renew("x", seconds: 70)
-        let next = restarted(after: 200 * Duration.second)
+        let next = restarted(after: 200 * TimeSpan.second)
         _ = next.renew("x0", zone: "x")
-        next.wait(20 * Duration.second)
+        next.wait(20 * TimeSpan.second)
         #expect(next.hostsInTraffic().count == 20)
     }
 
@@ -158,7 +160,7 @@ struct UnknownInstanceTests {
         exempt()
         let held = try #require(node.node.held(key("y0", zone: "y")))
         var changes = Changes(isSameZone: true)
-        changes.renew(held.key, version: held.version, silence: 95 * Duration.second)
+        changes.renew(held.key, version: held.version, silence: 95 * TimeSpan.second)
         node.hear(changes)
         #expect(node.hostsInTraffic().contains("x0"))
         _ = node.renew("y0", zone: "y")

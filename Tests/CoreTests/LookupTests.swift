@@ -8,7 +8,7 @@ import Testing
     private func register(
         _ host: String, app: String = "a.b", zone: String = "sh001", hosts: String
     ) {
-        node.wait(Duration.millisecond)
+        node.wait(TimeSpan.millisecond)
         let metadata = [(ExternalIDs.idsKey, "web\nttl"), (ExternalIDs.hostsKey, hosts)]
         #expect(node.register(host, app: app, zone: zone, metadata: metadata)?.code == 0)
     }
@@ -71,7 +71,7 @@ import Testing
         _ = node.register("a", metadata: metadata)
         #expect(
             find(from: "10.0.0.7") == "none" && find(from: "10.0.0.7", reach: .any) == "sh001/a")
-        node.wait(10 * Duration.second)
+        node.wait(10 * TimeSpan.second)
         #expect(find(from: "10.0.0.7") == "sh001/a" && find(from: "10.0.0.7", .heartbeat) == "none")
         // The service waits for its first heartbeat.
         _ = node.register("a", status: .waiting, metadata: metadata)
@@ -111,7 +111,7 @@ import Testing
                 (Declarations.checkKey, "ttl=5s"),
             ]
             node.announce("d1")
-            node.wait(10 * Duration.second)
+            node.wait(10 * TimeSpan.second)
             _ = node.register(host, metadata: metadata)
         }
         #expect(find(from: "10.0.0.1", .heartbeat) == "sh001/new")
@@ -134,7 +134,7 @@ import Testing
     @Test func `a caller whose instance has gone does not get another replica`() {
         register("a", hosts: "10.0.0.1")
         register("b", hosts: "10.0.0.2")
-        node.wait(Duration.millisecond)
+        node.wait(TimeSpan.millisecond)
         #expect(node.cancel("a")?.code == 0)
         #expect(
             find(from: "10.0.0.1", reach: .any) == "none"

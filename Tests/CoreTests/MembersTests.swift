@@ -90,7 +90,7 @@ struct MembersTests {
                 let reply = PeerReply(node: isReal ? NodeID(number) : nil, outcome: outcome)
                 node.send { _, _ in .peerReplied(call.id, reply) }
             }
-            node.wait(Duration.second)
+            node.wait(TimeSpan.second)
         }
         #expect(node.targets.count { $0.hasPrefix("real") } == 4)
     }
@@ -109,7 +109,7 @@ struct MembersTests {
             for call in node.takeCalls() {
                 node.send { _, _ in .peerReplied(call.id, PeerReply(outcome: .failed("refused"))) }
             }
-            node.wait(Duration.second)
+            node.wait(TimeSpan.second)
         }
         #expect(node.node.nodes.contains { $0.address == "real:7171" })
     }
@@ -128,11 +128,11 @@ struct MembersTests {
         let cluster = TestCluster()
         cluster.start("d1", seeds: ["d2"])
         cluster.start("d2", seeds: ["d1"])
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.kill("d1")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         let again = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(again.node.nodes.map(\.address) == ["d1", "d2"])
         let lost = again.notes.count { if case .peerLost = $0 { true } else { false } }
         #expect(lost == 0)

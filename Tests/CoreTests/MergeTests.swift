@@ -4,9 +4,9 @@ import Testing
 
 /// Records reach nodes in any order, and more than once.
 struct MergeTests {
-    private func record(_ random: inout SplitMix64, base: Int64) -> Record {
+    private func record(_ random: inout SplitMix64, base: RecordVersion) -> Record {
         // Few versions and contents, so that ties are frequent.
-        let version = base + Int64.random(in: 0..<4, using: &random)
+        let version = base.advanced(by: Int64.random(in: 0..<4, using: &random))
         if Int.random(in: 0..<3, using: &random) == 0 {
             return Record(key: key("h1"), version: version, kind: .cancelled)
         }
@@ -41,10 +41,10 @@ struct MergeTests {
     @Test func `merging is commutative, associative and idempotent`() {
         let seed = Seed("CORE_SEED")
         var random = seed.generator
-        let base = TestNode.start.wall - Duration.hour
+        let base = TestNode.start.wall - TimeSpan.hour
         for round in 0..<3_000 {
             let records = (0..<Int.random(in: 2...5, using: &random)).map { _ in
-                record(&random, base: base)
+                record(&random, base: RecordVersion(at: base))
             }
             let expected = apply(records, isGo: false)
             let again = (records + records).shuffled(using: &random)
@@ -57,17 +57,17 @@ struct MergeTests {
     /// Defect: the cancel came from a node whose clock was ahead. The client, which had registered
     /// again long after, was gone until its next renewal.
     @Test func `an older cancel with a newer version does not undo a register`() {
-        for (age, isUndone) in [(Duration.minute, false), (Duration.second, true)] {
+        for (age, isUndone) in [(TimeSpan.minute, false), (TimeSpan.second, true)] {
             let node = TestNode()
             node.announce("127.0.0.1:7171")
             // Defect: an instance that had renewed before was removed all the same.
             _ = node.register("h1")
-            node.wait(Duration.second)
+            node.wait(TimeSpan.second)
             _ = node.renew("h1")
-            node.wait(20 * Duration.second)
+            node.wait(20 * TimeSpan.second)
             _ = node.register("h1", release: "2")
-            node.wait(5 * Duration.second)
-            let version = node.now.wall + 300 * Duration.second
+            node.wait(5 * TimeSpan.second)
+            let version = node.now.version + 300 * TimeSpan.second
             let newer = node.hear([
                 Record(key: key("h1"), version: version, kind: .cancelled, silence: age)
             ]).newer
@@ -80,7 +80,7 @@ struct MergeTests {
         let node = TestNode()
         node.announce("127.0.0.1:7171")
         _ = node.register("h1")
-        node.now.wall -= Duration.hour
+        node.now.wall -= TimeSpan.hour
         let version = (node.held("h1")?.version ?? 0) + 1
         node.hear([Record(key: key("h1"), version: version, kind: .cancelled)])
         #expect(node.hosts() == [])
@@ -88,21 +88,21 @@ struct MergeTests {
 
     @Test func `a cancel that is passed on is remembered no longer than where it was made`() {
         let node = TestNode()
-        let age = node.node.settings.tombstoneLifetime - 10 * Duration.second
-        let version = node.now.wall
+        let age = node.node.settings.tombstoneLifetime - 10 * TimeSpan.second
+        let version = node.now.version
         let cancel = Record(key: key("h1"), version: version, kind: .cancelled, silence: age)
         let older = CoreTests.record("h1", version: version - 1)
         node.hear([cancel])
         node.hear([older])
         #expect(node.hosts() == [])
-        node.wait(11 * Duration.second)
+        node.wait(11 * TimeSpan.second)
         node.hear([older])
         #expect(node.hosts() == ["h1"])
     }
 
     @Test func `who tells something old is answered with what is newer`() throws {
         let node = TestNode()
-        let version = node.now.wall
+        let version = node.now.version
         _ = node.register("h1")
         node.hear([Record(key: key("h2"), version: version, kind: .cancelled)])
         let old = ["h1", "h2"].map { CoreTests.record($0, version: version - 1) }
@@ -115,7 +115,7 @@ struct MergeTests {
     @Test func `a version that only a wrong clock can have made is refused, and said so once`() {
         let node = TestNode()
         let future = (1...3).map {
-            CoreTests.record("h\($0)", version: node.now.wall + 25 * Duration.hour)
+            CoreTests.record("h\($0)", version: node.now.version + 25 * TimeSpan.hour)
         }
         #expect(node.hear(future).refused == future.map(\.key))
         #expect(node.hosts() == [])

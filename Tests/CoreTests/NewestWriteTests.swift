@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -40,7 +41,7 @@ import Testing
         rig["d1"].node.snapshot(at: rig["d1"].now).forEachRow { rows.append($0) }
         let next = TestNode(at: rig["d1"].now) { $0.hasStore = true }
         next.send { _, _ in .restored(Transaction(time: next.now.wall, rows: rows)) }
-        let older = rig["d2"].node.records.record(of: key("a"), at: rig["d2"].now.instant)
+        let older = rig["d2"].node.records.record(of: key("a"), at: rig["d2"].now.monotonic)
         _ = next.hear([try #require(older)])
         #expect(next.held("a")?.content.addresses == [Array("http://new:80".utf8)])
     }

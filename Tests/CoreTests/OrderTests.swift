@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -140,9 +141,9 @@ import Testing
     @Test func `a node that holds the service needs only the tombstone of its ID`() {
         let node = TestNode()
         _ = node.register("a", metadata: ids)
-        node.wait(Duration.second)
+        node.wait(TimeSpan.second)
         let keys = IDTombstone.keys(of: query, in: nil, scopes: [Array("a.*".utf8)])
-        node.hear(keys.map { Record(key: $0, version: node.now.wall, kind: .cancelled) })
+        node.hear(keys.map { Record(key: $0, version: node.now.version, kind: .cancelled) })
         #expect(node.hosts() == [])
     }
 
@@ -166,14 +167,14 @@ import Testing
         (cluster.current, cluster.withoutWitness) = (["d1", "d2"], isMixed ? ["d2"] : [])
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
         _ = nodes[0].registering("a")
-        cluster.wait(Duration.second)
-        let cancel = Record(key: key("a"), version: cluster.now.wall, kind: .cancelled)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
+        let cancel = Record(key: key("a"), version: cluster.now.version, kind: .cancelled)
+        cluster.wait(TimeSpan.second)
         _ = nodes[0].set([.init(key: key("a"), status: .waiting)])
         let set = try #require(nodes[0].held("a")).version
         nodes[0].hear([cancel])
         let kept = nodes[0].node.removals.cancelVersion(
-            of: key("a"), at: Instant(cluster.now.monotonic))
+            of: key("a"), at: cluster.now.monotonic)
         #expect(kept == (isMixed ? set : cancel.version))
     }
 
@@ -213,20 +214,20 @@ import Testing
         #expect(causes == (isUndrained ? [[], []] : [[.drain], [.drain]]))
     }
 
-    @Test(arguments: [0, Duration.millisecond])
-    func `a cancel may arrive before the register that made it`(pause: Int64) {
+    @Test(arguments: [0, TimeSpan.millisecond])
+    func `a cancel may arrive before the register that made it`(pause: TimeSpan) {
         let node = TestNode()
         _ = node.register("a", metadata: ids)
         let entry = Orders.Kind.maintenance.entry(Array("disk".utf8))
         _ = node.set([.init(key: key("a"), metadata: .merged([entry]))])
-        node.wait(Duration.second)
+        node.wait(TimeSpan.second)
         let time = node.now.wall + pause
         var state = Record.State(
             content: content(metadata: ids), status: .up, registered: time, upSince: time)
         state.orderVersions = OrderVersions()
         node.hear([
-            Record(key: key("a"), version: node.now.wall, kind: .cancelled),
-            Record(key: key("b"), version: time, kind: .instance(state)),
+            Record(key: key("a"), version: node.now.version, kind: .cancelled),
+            Record(key: key("b"), version: RecordVersion(at: time), kind: .instance(state)),
         ])
         // After a pause, the cancel was a deregister.
         #expect(node.held("b")?.availability.causes == (pause == 0 ? [.maintenance] : []))
@@ -246,19 +247,19 @@ import Testing
 
     @Test func `a register after a cancel by ID stays, also if its node's clock is behind`() {
         let cluster = TestCluster()
-        let nodes = [("d1", Duration.minute), ("d2", 0)].map {
+        let nodes = [("d1", TimeSpan.minute), ("d2", 0)].map {
             cluster.start($0, seeds: ["d1", "d2"], skew: $1)
         }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.cut("d1", "d2")
         var cancellation = Cancellation(key: ByteRange(start: 0, count: 0))
         cancellation.tombstones = IDTombstone.keys(
             of: query, in: nil, scopes: [IDTombstone.everyApp])
         nodes[0].send { id, _ in .requested(id, .cancel(cancellation)) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = nodes[1].register("a", metadata: ids + [(Declarations.leaseKey, "permanent")])
         cluster.cuts = []
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(nodes.map { $0.hosts() } == [["a"], ["a"]])
     }
 
@@ -274,10 +275,10 @@ import Testing
 
     @Test func `a record of release 1.1 gives and ends orders by its metadata`() throws {
         let node = TestNode()
-        func hear(_ version: Int64, _ status: InstanceStatus, _ metadata: [(String, String)]) {
+        func hear(_ lead: TimeSpan, _ status: InstanceStatus, _ metadata: [(String, String)]) {
             let content = content(metadata: metadata)
             node.hear([
-                record("a", version: node.now.wall + version, content: content, status: status)
+                record("a", version: node.now.version + lead, content: content, status: status)
             ])
         }
         let reports = ("discovery.consul.reports", #"{"a":{"output":"","status":"critical"}}"#)
@@ -297,17 +298,18 @@ import Testing
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
         _ = node.draining("a")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         go.forget()
-        _ = node.set([.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.wall)
-        cluster.wait(2 * Duration.second)
+        _ = node.set(
+            [.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.version)
+        cluster.wait(2 * TimeSpan.second)
         #expect(go.records.map { $0.state?.statusForGoNodes } == [.waiting, .waiting])
         #expect(go.records.allSatisfy { $0.state?.listeningFor != nil })
         // The Go node has missed both, and goes on renewing its own version.
-        cluster.wait(40 * Duration.second)
+        cluster.wait(40 * TimeSpan.second)
         go.forget()
         #expect(node.renew("a", sender: .ownZone, version: 1)?.code == -409)
         cluster.settle()
@@ -318,19 +320,20 @@ import Testing
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["d1", "d2", "g1"])
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
         _ = node.steering(.machine("a"), .forAnHour)
         cluster.withoutWitness = ["d2"]
         _ = cluster.record("d2")
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         go.forget()
-        _ = node.set([.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.wall)
-        cluster.wait(2 * Duration.second)
+        _ = node.set(
+            [.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.version)
+        cluster.wait(2 * TimeSpan.second)
         func isToldOut() -> Bool { go.records.contains { $0.state?.statusForGoNodes == .waiting } }
         #expect(!isToldOut())
         cluster.cut("d1", "d2")
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(isToldOut())
     }
 

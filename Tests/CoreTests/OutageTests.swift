@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -14,7 +15,7 @@ import Testing
 
     init() {
         rig = CheckRig(["sh001": ["d1", "d2"], "sh002": ["e1"]]) {
-            ($0.lease, $0.overdueAfter) = (18 * Duration.second, 12 * Duration.second)
+            ($0.lease, $0.overdueAfter) = (18 * TimeSpan.second, 12 * TimeSpan.second)
         }
         rig.allowsProbes = true
     }
@@ -87,7 +88,7 @@ import Testing
         run(seconds: 3)
         var late = Changes(isSameZone: true)
         let version = try #require(rig["d2"].held("h0")?.version)
-        late.renew(key("h0"), version: version, silence: 4 * Duration.second)
+        late.renew(key("h0"), version: version, silence: 4 * TimeSpan.second)
         rig["d2"].hear(late)
         #expect(rig["d2"].listed == Array(hosts[1...]))
         #expect(rig["d2"].renew("h0")?.instance?.status == .up)
@@ -156,7 +157,8 @@ import Testing
     @Test func `a node that starts from a store without ports is told of them`() {
         startWithLeases()
         let rows = hosts.compactMap { host -> Transaction.Row? in
-            guard var row = rig["d2"].node.records.record(of: key(host), at: rig["d2"].now.instant),
+            guard
+                var row = rig["d2"].node.records.record(of: key(host), at: rig["d2"].now.monotonic),
                 var state = row.state
             else { return nil }
             state.openPort = nil

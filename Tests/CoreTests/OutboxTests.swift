@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -80,13 +81,13 @@ struct OutboxTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d1", "d2"]) { $0.cluster.outboxMax = 10 }
         let second = cluster.start("d2", seeds: ["d1", "d2"])
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.cut("d1", "d2")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         for host in 0..<100 { _ = first.register("h\(host)") }
         #expect((overflows(first) ?? 0) > 0)
         cluster.cuts = []
-        cluster.wait(40 * Duration.second)
+        cluster.wait(40 * TimeSpan.second)
         #expect(second.hosts().count == 100)
     }
 
@@ -94,11 +95,11 @@ struct OutboxTests {
         let cluster = TestCluster()
         let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.outboxMax = 10 }
         cluster.start("d2")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.kill("d2")
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         node.hear(
-            (0..<100).map { record("h\($0)", version: node.now.wall) }, isSameZone: false)
+            (0..<100).map { record("h\($0)", version: node.now.version) }, isSameZone: false)
         #expect(overflows(node) == 1)
         #expect(node.node.peerReports(at: node.now).first?.writesQueued == 0)
     }
@@ -107,7 +108,7 @@ struct OutboxTests {
         let cluster = TestCluster()
         let silent = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.outboxMax = 20 }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         silent.answer = { _ in nil }
         let requests = (0..<22).map { node.registering("h\($0)") }
         cluster.settle()

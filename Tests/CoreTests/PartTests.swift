@@ -1,16 +1,17 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
 
 // Each part of a node, without the others.
 
-private let second = Duration.second
+private let second = TimeSpan.second
 
 private func step(at seconds: Int64) -> Step {
-    Step(at: Moment(wall: Duration.day + seconds * second, monotonic: seconds * second))
+    Step(at: Moment(wall: .epoch + TimeSpan.day + seconds * second, monotonic: instant(seconds)))
 }
 
-private func instant(_ seconds: Int64) -> Instant { Instant(seconds * second) }
+private func instant(_ seconds: Int64) -> Instant { Instant(after: seconds * second) }
 
 private func state(_ metadata: (String, String)...) -> Record.State {
     Record.State(
@@ -19,17 +20,17 @@ private func state(_ metadata: (String, String)...) -> Record.State {
 }
 
 /// A registry with these hosts in one app, from slot 0 on.
-private func registry(_ hosts: String..., upSince: [Int64] = []) -> Registry {
+private func registry(_ hosts: String..., upSince: [TimeSpan] = []) -> Registry {
     var registry = Registry(hashSeed: 1, buckets: 4)
     let packed = appKey("a.b").packed
     let app = registry.ensureApp(packed.span)
     for (index, host) in hosts.enumerated() {
         let since = index < upSince.count ? upSince[index] : 1
         let instance = Instance(
-            key: key(host), content: state().content, status: .up, registered: since,
-            upSince: since,
-            version: since)
-        _ = registry.insert(instance, app: app, renewed: WallTime(since))
+            key: key(host), content: state().content, status: .up, registered: .epoch + since,
+            upSince: .epoch + since,
+            version: RecordVersion(at: .epoch + since))
+        _ = registry.insert(instance, app: app, renewed: .epoch + since)
     }
     return registry
 }
@@ -47,7 +48,7 @@ private func leases(slots: UInt32) -> Leases {
     @Test func `an echo of a heartbeat leaves it here, and an earlier one changes nothing`() {
         var heartbeats = Heartbeats(lease: 90 * second, now: instant(0))
         heartbeats.track(0, from: instant(5), isHere: true)
-        let taken = [instant(4), instant(5) + Duration.millisecond].map {
+        let taken = [instant(4), instant(5) + TimeSpan.millisecond].map {
             heartbeats.record(0, at: $0, isHere: false)
         }
         #expect(taken == [false, true] && heartbeats[0].isHere)
@@ -66,7 +67,7 @@ private func leases(slots: UInt32) -> Leases {
     }
 
     @Test func `a newcomer at the address of an overdue instance lifts its protection`() {
-        let registry = registry("old", "new", upSince: [Duration.day, Duration.day + 65 * second])
+        let registry = registry("old", "new", upSince: [TimeSpan.day, TimeSpan.day + 65 * second])
         var (leases, now) = (leases(slots: 2), step(at: 70))
         leases.setClaim(.addressOrPlace, of: 1)
         leases.renew(1, at: now.now)

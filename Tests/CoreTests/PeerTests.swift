@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -22,7 +23,7 @@ struct PeerTests {
     }
 
     private static let own = NodeID(1)
-    private static let now = TestNode.start.instant
+    private static let now = TestNode.start.monotonic
 
     private final class Subject {
         var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: true, at: now)
@@ -32,8 +33,8 @@ struct PeerTests {
             switch event {
             case .answered(let node):
                 peer.answered(as: node.map { NodeID($0) }, own: PeerTests.own, at: now)
-            case .failed: peer.failed(nextTry: now + Int64(1))
-            case .notAdmitted: peer.refusedAll(.notAdmitted, nextTry: now + Int64(1), at: now)
+            case .failed: peer.failed(nextTry: now + .nanosecond)
+            case .notAdmitted: peer.refusedAll(.notAdmitted, nextTry: now + .nanosecond, at: now)
             }
         }
     }
@@ -129,7 +130,7 @@ struct PeerTests {
         #expect(subject.peer.syncDue == planned)
         subject.happen(.answered(2))
         subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
-        let later = Self.now + Duration.second
+        let later = Self.now + TimeSpan.second
         subject.peer.hungUp(at: later)
         #expect(subject.peer.syncDue == later)
     }
@@ -138,8 +139,8 @@ struct PeerTests {
         let subject = Subject()
         subject.happen(.answered(2))
         subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
-        for _ in 0..<3 { subject.peer.syncSoon(at: Self.now + Int64(1)) }
-        #expect(subject.peer.syncDue == Self.now + 100 * Duration.millisecond)
+        for _ in 0..<3 { subject.peer.syncSoon(at: Self.now + .nanosecond) }
+        #expect(subject.peer.syncDue == Self.now + 100 * TimeSpan.millisecond)
     }
 
     @Test func `changes are kept for those that have answered, or that nobody has called yet`() {

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// What polls may cost: memory while they wait, and the time of one step.
@@ -9,7 +10,7 @@ struct PollLimitTests {
         #expect(test.node.applicationCount == 100)
         for id in ids[..<50] { test.hangUp(id) }
         #expect(test.node.applicationCount == 50)
-        test.wait(31 * Duration.second)
+        test.wait(31 * TimeSpan.second)
         #expect(test.node.applicationCount == 0 && test.node.waiterCount == 0)
     }
 
@@ -35,7 +36,7 @@ struct PollLimitTests {
         _ = test.register("h2")
         for id in ids[4..<20] { test.hangUp(id) }
         _ = test.register("h3")
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         for id in ids[20...] { #expect(test.take(id)?.code == 0) }
         #expect(test.node.waiterCount == 0)
         #expect(test.node.statistics.wokenByHangUp + test.node.statistics.wokenByChange == 40)
@@ -81,7 +82,7 @@ struct PollLimitTests {
     @Test func `polls whose time ends together are answered in slices`() {
         let test = TestNode { $0.wakesPerStepMax = 10 }
         for _ in 0..<25 { _ = test.poll([("a.b", 0)]) }
-        test.now.monotonic += 31 * Duration.second
+        test.now.monotonic += 31 * TimeSpan.second
         test.tick()
         #expect(test.node.waiterCount == 15)
         test.wait(0)
@@ -97,7 +98,7 @@ struct PollLimitTests {
         #expect(test.node.waiterCount == 7)
         test.wait(0)
         for _ in 0..<10 { _ = test.poll(Array(manyApps.dropFirst())) }
-        test.now.monotonic += 31 * Duration.second
+        test.now.monotonic += 31 * TimeSpan.second
         test.tick()
         #expect(test.node.waiterCount == 7)
         test.wait(0)

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @Suite struct PollTests {
@@ -22,7 +23,7 @@ import Testing
         #expect(view.hosts == ["h1", "h2"])
         #expect(test.node.waiterCount == 0)
         _ = test.register("h3")
-        test.wait(Duration.minute)
+        test.wait(TimeSpan.minute)
         #expect(test.take(id) == nil)
     }
 
@@ -30,14 +31,14 @@ import Testing
         let test = TestNode()
         _ = test.register("h1")
         let long = test.poll([("a.b", test.latest())])
-        let short = test.poll([("a.b", test.latest())], hold: 1480 * Duration.millisecond)
-        test.wait(1470 * Duration.millisecond)
+        let short = test.poll([("a.b", test.latest())], hold: 1480 * TimeSpan.millisecond)
+        test.wait(1470 * TimeSpan.millisecond)
         #expect(test.take(short) == nil)
-        test.wait(30 * Duration.millisecond)
+        test.wait(30 * TimeSpan.millisecond)
         #expect(test.take(short)?.code == -304)
-        test.wait(28 * Duration.second)
+        test.wait(28 * TimeSpan.second)
         #expect(test.take(long) == nil)
-        test.wait(600 * Duration.millisecond)
+        test.wait(600 * TimeSpan.millisecond)
         #expect(test.take(long)?.code == -304)
         #expect(test.node.statistics.wokenByTimeout == 2)
     }
@@ -69,7 +70,7 @@ import Testing
         _ = test.register("h2", zone: "sh002")
         let id = test.poll([("a.b", test.latest(zone: "sh002"))], zone: "sh002")
         _ = test.register("h3", zone: "sh001")
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.take(id) == nil)
         _ = test.register("h4", zone: "sh002")
         let view = try #require(test.take(id)?.view)
@@ -83,7 +84,7 @@ import Testing
         let id = test.poll([("a.b", 0)])
         #expect(test.take(id) == nil)
         _ = test.register("h2", status: .waiting)
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.take(id) == nil, "a change it cannot see woke it")
         _ = test.set([.init(key: key("h1"), status: .up)])
         #expect(test.take(id)?.view?.hosts == ["h1"])
@@ -98,7 +99,7 @@ import Testing
         #expect(view.hosts.isEmpty && view.zoneNames == ["sh001"] && view.latest > 0)
         let next = test.poll([("a.b", view.latest)])
         let behind = test.poll([("a.b", 0)])
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.take(next) == nil && test.take(behind) == nil)
         _ = test.register("h1")
         #expect(test.take(next)?.view?.hosts == ["h1"])
@@ -119,7 +120,7 @@ import Testing
         for codes in [[-304, -304, 0], [-304]] {
             for code in codes {
                 poll = test.poll([("a.b", latest)])
-                test.wait(31 * Duration.second)
+                test.wait(31 * TimeSpan.second)
                 let answer = try #require(test.take(poll))
                 #expect(answer.code == code)
                 #expect(answer.view?.hosts ?? [] == [])
@@ -132,7 +133,7 @@ import Testing
     @Test func `an empty list is told with the news of another application`() throws {
         let test = TestNode()
         // A node that has just started may lack instances.
-        test.wait(91 * Duration.second)
+        test.wait(91 * TimeSpan.second)
         for app in ["gone", "busy"] { _ = test.register("h1", app: app) }
         let times = ["gone", "busy"].map { test.latest($0) }
         _ = test.cancel("h1", app: "gone")
@@ -149,7 +150,7 @@ import Testing
     /// Defect: a client that never had to wait was never told.
     @Test func `a poll that is answered at once also says which lists are empty`() throws {
         let test = TestNode()
-        test.wait(91 * Duration.second)
+        test.wait(91 * TimeSpan.second)
         for app in ["gone", "idle", "busy"] { _ = test.register("h1", app: app) }
         let times = ["gone", "idle"].map { test.latest($0) }
         _ = test.cancel("h1", app: "gone")
@@ -166,7 +167,7 @@ import Testing
     /// Defect: beside an empty list it counted as one of several, and never came.
     @Test func `an application of any size is told beside an empty list`() {
         let test = TestNode { $0.answerInstancesMax = 2 }
-        test.wait(91 * Duration.second)
+        test.wait(91 * TimeSpan.second)
         for host in ["h1", "h2", "h3"] { _ = test.register(host, app: "large") }
         let poll = test.poll([("gone", 7), ("large", 0)])
         guard case .apps(let views, _)? = test.take(poll) else {
@@ -201,7 +202,7 @@ import Testing
     @Test func `a burst of changes is told in two answers, the first at once`() throws {
         let test = TestNode()
         _ = test.register("h0")
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         let first = test.poll([("a.b", test.latest())])
         _ = test.register("h1")
         let told = try #require(test.take(first)?.view)
@@ -210,19 +211,19 @@ import Testing
             _ = test.register("h\(host)")
             #expect(test.take(second) == nil)
         }
-        test.wait(10 * Duration.millisecond)
+        test.wait(10 * TimeSpan.millisecond)
         #expect(test.take(second)?.view?.hosts.count == 20)
     }
 
     @Test func `a client whose clock is ahead gets the content at its deadline`() throws {
         let test = TestNode()
         _ = test.register("h1")
-        let ahead = test.poll([("a.b", test.latest() + Duration.hour)])
-        test.wait(29 * Duration.second)
+        let ahead = test.poll([("a.b", test.latest() + TimeSpan.hour.nanoseconds)])
+        test.wait(29 * TimeSpan.second)
         #expect(test.take(ahead) == nil)
-        test.wait(2 * Duration.second)
+        test.wait(2 * TimeSpan.second)
         #expect(test.take(ahead)?.view?.hosts == ["h1"])
-        let again = test.poll([("a.b", test.latest() + Duration.hour)])
+        let again = test.poll([("a.b", test.latest() + TimeSpan.hour.nanoseconds)])
         _ = test.register("h2")
         #expect(test.take(again)?.view?.hosts == ["h1", "h2"], "it missed a change")
     }
@@ -234,9 +235,9 @@ import Testing
         let elsewhere = [1, -1].map { test.latest() + $0 << 30 }
         let polls = elsewhere.map { test.poll([("a.b", $0)]) }
         let present = test.poll([("a.b", test.latest())])
-        test.wait(29 * Duration.second)
+        test.wait(29 * TimeSpan.second)
         for poll in polls + [present] { #expect(test.take(poll) == nil) }
-        test.wait(2 * Duration.second)
+        test.wait(2 * TimeSpan.second)
         #expect(test.take(present)?.code == -304)
         // Another list has the same bits once in a million times.
         for poll in polls { #expect(test.take(poll)?.view?.hosts == ["h1"]) }
@@ -253,7 +254,7 @@ import Testing
         let second = test.poll([("a.b", test.latest())])
         _ = test.register("h3")
         let newer = test.poll([("a.b", (test.latest() + 1 << 30) ^ 1)])
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.take(second)?.view?.hosts == ["h1", "h2", "h3"])
         #expect(test.take(newer) == nil)
         _ = test.register("h4")
@@ -292,13 +293,13 @@ import Testing
             #expect(test.take(next) == nil)
             _ = test.register("peer-\(env)", app: "infra.discovery")
             #expect(test.take(next)?.view?.hosts.contains("peer-\(env)") == true)
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
             _ = test.cancel("peer-\(env)", app: "infra.discovery")
         }
     }
 
     @Test func `protection at start refuses reads but not infra.discovery, writes or nodes`() {
-        let test = TestNode { $0.startupProtection = Duration.minute }
+        let test = TestNode { $0.startupProtection = TimeSpan.minute }
         test.announce("127.0.0.1:7171")
         #expect(test.register("h1")?.code == 0)
         #expect(test.fetch()?.code == -500)
@@ -306,7 +307,7 @@ import Testing
         #expect(test.fetch(app: "infra.discovery")?.code == 0)
         #expect(test.take(test.poll([("infra.discovery", 0)]))?.code == 0)
         #expect(test.take(test.send { id, _ in .requested(id, .nodes()) })?.code == 0)
-        test.wait(Duration.minute)
+        test.wait(TimeSpan.minute)
         #expect(test.fetch()?.code == 0)
         let ended = test.notes.contains {
             if case .startupProtectionEnded = $0 { true } else { false }
@@ -341,7 +342,7 @@ import Testing
         let waiting = poll { test.latest($0) }
         _ = test.register("h10", app: "x")
         #expect(counts(waiting) == [11, 10, 10])
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         let last = poll { test.latest($0) }
         _ = test.register("h11", app: "x")
         for poll in [last, poll { _ in 0 }] { #expect(test.take(poll)?.code == -400) }
@@ -379,8 +380,8 @@ import Testing
     @Test func `a poll whose time ends with the last instance is told of the empty list`() {
         let test = TestNode()
         _ = test.register("h1")
-        let id = test.poll([("a.b", test.latest())], hold: Duration.second)
-        test.now.monotonic += 2 * Duration.second
+        let id = test.poll([("a.b", test.latest())], hold: TimeSpan.second)
+        test.now.monotonic += 2 * TimeSpan.second
         _ = test.cancel("h1")
         #expect(test.take(id)?.view?.hosts == [])
     }

@@ -31,25 +31,25 @@ struct ReachabilityTests {
         if fromTheStart { cluster.notAdmitted = ["d1>d2"] }
         let first = cluster.start("d1", seeds: Self.seeds)
         let second = cluster.start("d2", seeds: Self.seeds)
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.notAdmitted = ["d1>d2"]
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         let before = news(first)
         let request = first.registering("h1")
         cluster.settle()
         #expect(first.take(request)?.code == 0, "at once")
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect(shutOuts(first) == 1)
         #expect(news(first) == before, "no coming and going")
         #expect(isReachable("d2", from: first) == false)
         #expect(first.node.peerReports(at: first.now).first?.isReachable == false)
 
         cluster.notAdmitted = []
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(isReachable("d2", from: first) == true)
         #expect(second.hosts() == ["h1"])
         cluster.notAdmitted = ["d1>d2"]
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(shutOuts(first) == 2)
     }
 
@@ -57,13 +57,13 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         let go = cluster.record("g1", isGo: true)
         let node = cluster.start("d1", seeds: ["g1"])
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.cut("d1", "g1")
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(isReachable("g1", from: node) == false)
         go.forget()
         cluster.cuts = []
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(go.exchanges.prefix(1).allSatisfy { if case .changes = $0 { true } else { false } })
         #expect(isReachable("g1", from: node) == true && go.comparisons > 0)
     }
@@ -73,11 +73,11 @@ struct ReachabilityTests {
         let first = cluster.start("d1", seeds: Self.seeds)
         cluster.start("d2", seeds: Self.seeds)
         cluster.notAdmitted = ["d1>d2"]
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(shutOuts(first) == 1)
         cluster.kill("d2")
         let other = cluster.record("d2", isGo: true)
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         #expect(isReachable("d2", from: first) == true)
         _ = first.register("h1")
         cluster.settle()
@@ -89,11 +89,11 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         cluster.aliases = ["balancer": "d1"]
         let first = cluster.start("d1", seeds: ["balancer"])
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect(first.targets == [])
         cluster.start("d2")
         cluster.aliases = ["balancer": "d2"]
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(first.targets == ["d2"], "where the node says that it is, once it has")
     }
 
@@ -101,11 +101,11 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d2"])
         let other = cluster.record("d2")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         other.forget()
         for _ in 0..<400 {
             first.hangUp(peer: "d2")
-            cluster.wait(Duration.second)
+            cluster.wait(TimeSpan.second)
         }
         #expect(other.comparisons >= 35)
     }
@@ -114,7 +114,7 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: Self.seeds)
         cluster.start("d2", seeds: Self.seeds)
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         cluster.kill("d2")
         #expect(isReachable("d2", from: first) == true)
         first.hangUp(peer: "d2")
@@ -128,35 +128,35 @@ struct ReachabilityTests {
         let first = cluster.start("d1", seeds: seeds)
         cluster.start("d2", seeds: seeds)
         cluster.start("d3", seeds: seeds)
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.kill("d3")
         // Long enough for the pauses between two attempts to be at their longest.
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(isReachable("d3", from: first) == false)
         cluster.start("d3", seeds: seeds)
-        cluster.wait(150 * Duration.millisecond)
+        cluster.wait(150 * TimeSpan.millisecond)
         #expect(isReachable("d3", from: first) == true)
     }
 
     @Test func `a seed that is dead is asked less and less often, but for ever`() {
         let cluster = TestCluster()
         cluster.start("d1", seeds: ["d2"])
-        func asked(since start: Int64) -> [Int64] {
+        func asked(since start: Instant) -> [Instant] {
             cluster.traffic.filter { $0.to == "d2" && $0.at >= start }.map(\.at)
         }
         let start = cluster.now.monotonic
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         // Before d1 was announced d2 might have been itself: it was asked twice at the start.
         let times = Array(asked(since: start).dropFirst())
         #expect((32...62).contains(times.count), "asked \(times.count) times in a minute")
         let pauses = zip(times, times.dropFirst()).map { $1 - $0 }
-        let first = [Duration.second / 2, Duration.second, 2 * Duration.second]
+        let first = [TimeSpan.second / 2, TimeSpan.second, 2 * TimeSpan.second]
         for (index, pause) in pauses.enumerated() {
-            let longest = index < first.count ? first[index] : 2 * Duration.second
+            let longest = index < first.count ? first[index] : 2 * TimeSpan.second
             #expect((longest / 2...longest).contains(pause), "pause \(index)")
         }
-        cluster.wait(Duration.hour)
-        let late = asked(since: cluster.now.monotonic - Duration.minute)
+        cluster.wait(TimeSpan.hour)
+        let late = asked(since: cluster.now.monotonic - TimeSpan.minute)
         #expect((30...61).contains(late.count), "asked \(late.count) times in the last minute")
     }
 
@@ -165,9 +165,9 @@ struct ReachabilityTests {
         let other = cluster.record("d2")
         other.answer = { _ in .notAdmitted("code -403") }
         cluster.start("d1", seeds: ["d2"])
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         other.forget()
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect((30...61).contains(other.exchanges.count))
     }
 
@@ -176,12 +176,12 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         let other = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         other.answer = { _ in .refused("version 3 only") }
         _ = node.register("h1")
         cluster.settle()
         #expect(node.node.peerReports(at: node.now).map(\.isRefusing) == [true], "at once")
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         let report = try #require(node.node.peerReports(at: node.now).first)
         #expect(report.isRefusing && !report.isReachable && report.writesQueued == 1)
         #expect(node.node.nodes.map(\.status) == [0, 1])
@@ -192,7 +192,7 @@ struct ReachabilityTests {
 
         other.forget()
         other.answer = Recorder.agree
-        cluster.wait(4 * Duration.second)
+        cluster.wait(4 * TimeSpan.second)
         #expect(other.hosts == ["h1"])
         #expect(node.node.peerReports(at: node.now).map(\.isRefusing) == [false])
     }
@@ -201,7 +201,7 @@ struct ReachabilityTests {
         let cluster = TestCluster()
         let other = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let reply = PeerReply(node: NodeID(99), outcome: .answered(.changes(ChangesReply())))
         for call in [0, 1, 1_000, .max] as [UInt64] {
             node.send { _, _ in .peerReplied(call, reply) }

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
 
 @Suite struct RecentChangesTests {
-    private let node = TestNode { $0.lease = Duration.hour }
+    private let node = TestNode { $0.lease = TimeSpan.hour }
 
     private func changes() throws -> CatalogView {
         let id = node.send { id, _ in
@@ -17,7 +18,7 @@ import Testing
         throws
     {
         for host in ["old", "gone"] { _ = node.register(host) }
-        node.wait(RecentChanges.window + Duration.second)
+        node.wait(RecentChanges.window + TimeSpan.second)
         _ = node.cancel("gone")
         _ = node.register("new", app: "c.d")
         _ = node.register("far", env: "uat")
@@ -36,7 +37,7 @@ import Testing
         let env = Array("dev".utf8)
         #expect(log.changes(in: env).all.count == RecentChanges.countMax)
         #expect(!log.changes(in: env).isComplete)
-        log.time = Instant(RecentChanges.window + 1)
+        log.time = Instant(after: RecentChanges.window + 1)
         #expect(log.changes(in: env).isComplete && log.changes(in: env).all.isEmpty)
     }
 }

@@ -9,15 +9,15 @@ private struct Rig {
     let peer: TestNode
 
     /// `lead`: by how much the clock is more than a day ahead.
-    init(lead: Int64) {
+    init(lead: TimeSpan) {
         let seeds = ["d1", "d2", "d3"]
         cluster = TestCluster()
         cluster.current = Set(seeds)
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         peer = cluster.start("d2", seeds: seeds)
         cluster.start("d3", seeds: seeds)
-        node = cluster.start("d1", seeds: seeds, skew: Duration.day + lead)
-        cluster.wait(20 * Duration.second)
+        node = cluster.start("d1", seeds: seeds, skew: TimeSpan.day + lead)
+        cluster.wait(20 * TimeSpan.second)
         for each in [peer, node] { _ = each.registering("a") }
         maintain("disk")
     }
@@ -30,7 +30,7 @@ private struct Rig {
 
     func renew(at renewing: TestNode, rounds: Int) {
         for _ in 0..<rounds {
-            cluster.wait(20 * Duration.second)
+            cluster.wait(20 * TimeSpan.second)
             _ = renewing.renew("a")
         }
     }
@@ -40,7 +40,7 @@ private struct Rig {
 
 struct RedatingTests {
     @Test func `a maintenance that is less than a day ahead by the healing can be ended`() {
-        let rig = Rig(lead: Duration.minute)
+        let rig = Rig(lead: TimeSpan.minute)
         rig.renew(at: rig.node, rounds: 6)
         _ = rig.node.registering("a")
         rig.cluster.cuts = []
@@ -52,7 +52,7 @@ struct RedatingTests {
     }
 
     @Test func `a maintenance holds although its instance has lapsed there`() {
-        let rig = Rig(lead: Duration.day)
+        let rig = Rig(lead: TimeSpan.day)
         rig.renew(at: rig.peer, rounds: 8)
         #expect(rig.statuses == [nil, .up])
         rig.cluster.cuts = []

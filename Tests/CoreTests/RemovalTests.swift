@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// What keeps the dead dead, and the living alive, where nodes have not heard the same.
@@ -18,42 +19,44 @@ struct RemovalTests {
 
     @Test func `a register is newer than what was evicted here, by whatever clock`() {
         let node = TestNode()
-        let ahead = node.now.wall + 300 * Duration.second
-        node.hear([record("h1", version: ahead)])
-        node.wait(100 * Duration.second)
+        let ahead = node.now.wall + 300 * TimeSpan.second
+        node.hear([record("h1", version: RecordVersion(at: ahead))])
+        node.wait(100 * TimeSpan.second)
         #expect(node.hosts() == [])
         #expect(node.register("h1")?.code == 0)
         // Another node, which was cut off, holds the old version still.
-        let answer = node.hear([record("h1", version: ahead, silence: Duration.minute)]).newer
+        let answer = node.hear([
+            record("h1", version: RecordVersion(at: ahead), silence: TimeSpan.minute)
+        ]).newer
         #expect(answer.map(\.key) == [key("h1")], "what is here is newer")
-        #expect(answer.allSatisfy { $0.version > ahead })
+        #expect(answer.allSatisfy { $0.version.time > ahead })
     }
 
     @Test func `what ran out comes back only if somebody has heard of its client since`() {
         let node = TestNode()
-        let version = node.now.wall
+        let version = node.now.version
         node.hear([record("h1", version: version)])
-        node.wait(100 * Duration.second)
+        node.wait(100 * TimeSpan.second)
         #expect(node.hosts() == [])
-        for silence in [20 * Duration.minute, 70 * Duration.second] {
+        for silence in [20 * TimeSpan.minute, 70 * TimeSpan.second] {
             for version in [version - 1, version, version + 1] {
                 node.hear([record("h1", version: version, silence: silence)])
-                #expect(node.hosts() == [], "silent for \(silence / Duration.second) s")
+                #expect(node.hosts() == [], "silent for \(silence / TimeSpan.second) s")
             }
         }
         // A node whose clock was set back cannot tell when it heard of the client.
-        node.hear([record("h1", version: version, silence: -Duration.hour)])
+        node.hear([record("h1", version: version, silence: -TimeSpan.hour)])
         #expect(node.hosts() == [])
-        node.hear([record("h1", version: version - 1, silence: Duration.second)])
+        node.hear([record("h1", version: version - 1, silence: TimeSpan.second)])
         #expect(node.hosts() == ["h1"], "the client has renewed elsewhere")
     }
 
     @Test func `a node that has evicted an instance tells those that hold it`() {
         let node = TestNode { $0.cluster.buckets = 1 }
         for host in ["h1", "h2"] { node.hear([record(host, version: 7)]) }
-        node.wait(89 * Duration.second)
+        node.wait(89 * TimeSpan.second)
         _ = node.renew("h2")
-        node.wait(5 * Duration.second)
+        node.wait(5 * TimeSpan.second)
         let theirs = ["h1", "h2"].map { Entries.Entry(key: key($0), version: 7, digest: 1) }
         let reply = node.answer(.entries(Entries(buckets: [0], instances: theirs)))
         guard case .entries(let told)? = reply else {
@@ -68,9 +71,9 @@ struct RemovalTests {
         let node = TestNode()
         let hosts = ["h1", "h2", "h3"]
         node.hear(hosts.map { record($0, version: 7) })
-        node.wait(50 * Duration.second)
+        node.wait(50 * TimeSpan.second)
         _ = node.renew("h1")
-        node.wait(45 * Duration.second)
+        node.wait(45 * TimeSpan.second)
         #expect(node.hosts() == hosts, "two of three are late: this node is cautious")
         let evictions = hosts.map { Record(key: key($0), version: 7, kind: .evicted) }
         #expect(node.hear(evictions).newer.map(\.key.host) == ["h1"])
@@ -82,8 +85,8 @@ struct RemovalTests {
     @Test func `whoever brings back the dead in a newer version is told that they ran out`() {
         let node = TestNode()
         node.hear([record("h1", version: 7)])
-        node.wait(100 * Duration.second)
-        let newer = record("h1", version: 8, silence: 20 * Duration.minute)
+        node.wait(100 * TimeSpan.second)
+        let newer = record("h1", version: 8, silence: 20 * TimeSpan.minute)
         let answer = node.hear([newer]).newer
         #expect(answer.map(\.kind) == [.evicted])
         #expect(answer.map(\.version) == [8])
@@ -94,7 +97,7 @@ struct RemovalTests {
     /// other one that it was there.
     @Test func `a late instance that another node has evicted is kept until its lease ends`() {
         let node = TestNode()
-        node.hear([record("h1", version: 7, silence: 75 * Duration.second)])
+        node.hear([record("h1", version: 7, silence: 75 * TimeSpan.second)])
         let eviction = Record(key: key("h1"), version: 7, kind: .evicted)
         #expect(node.hear([eviction]).newer == [])
         #expect(node.hosts() == ["h1"])
@@ -110,21 +113,21 @@ struct RemovalTests {
         for host in living { _ = nodes[0].register(host) }
         for host in ["dead1", "dead2"] { _ = nodes[1].register(host) }
         _ = nodes[2].register("cancelled")
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         cluster.stop("d3")
         // The last renewals wait in the socket of the stopped node.
         for host in ["dead1", "dead2"] { _ = nodes[1].renew(host) }
         _ = nodes[0].cancel("cancelled")
         for _ in 0..<6 {
             for host in living { _ = nodes[0].renew(host) }
-            cluster.wait(25 * Duration.second)
+            cluster.wait(25 * TimeSpan.second)
         }
         for node in nodes[..<2] { #expect(Set(node.hosts()) == Set(living)) }
         cluster.resume("d3")
         for _ in 0..<10 {
             for host in living { _ = nodes[0].renew(host) }
             for _ in 0..<25 {
-                cluster.wait(Duration.second)
+                cluster.wait(TimeSpan.second)
                 for node in nodes[..<2] { #expect(Set(node.hosts()) == Set(living)) }
             }
         }
@@ -144,19 +147,19 @@ struct RemovalTests {
         node.send { _, _ in .started }
         node.announce("d1")
         node.hear([record("h1", version: 7)])
-        node.wait(100 * Duration.second)
+        node.wait(100 * TimeSpan.second)
         #expect(node.hosts() == [])
-        node.now.monotonic += 10 * Duration.minute
+        node.now.monotonic += 10 * TimeSpan.minute
         node.tick()
         if isStoppedAgain {
             // Something is due in a second: that it comes late shows the stop.
-            _ = node.poll([("a.b", 0)], hold: Duration.second)
-            node.now.monotonic += 5 * Duration.second
+            _ = node.poll([("a.b", 0)], hold: TimeSpan.second)
+            node.now.monotonic += 5 * TimeSpan.second
             node.tick()
         }
         node.hear([record("h1", version: 7)])
         #expect(node.hosts() == [])
-        node.wait(Duration.second)
+        node.wait(TimeSpan.second)
         node.hear([record("h1", version: 7)])
         #expect(node.hosts() == ["h1"], "this has been said since")
     }
@@ -170,15 +173,15 @@ struct RemovalTests {
         for host in 0..<20 { _ = node.register("h\(host)") }
         // The last round leaves out h0.
         for first in [0, 0, 0, 0, 1] {
-            node.wait(45 * Duration.second)
+            node.wait(45 * TimeSpan.second)
             for host in first..<20 { _ = node.renew("h\(host)") }
         }
         if isStalled {
-            node.now.monotonic += 50 * Duration.second
-            node.now.wall += 50 * Duration.second
+            node.now.monotonic += 50 * TimeSpan.second
+            node.now.wall += 50 * TimeSpan.second
             node.tick()
         } else {
-            node.wait(50 * Duration.second)
+            node.wait(50 * TimeSpan.second)
         }
         #expect(evicted(node) == (isStalled ? [] : ["h0"]))
     }
@@ -188,14 +191,14 @@ struct RemovalTests {
         let cluster = TestCluster()
         let nodes = seeds.map { cluster.start($0, seeds: seeds) }
         _ = nodes[0].register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.stop("d3")
         for _ in 0..<5 {
-            cluster.wait(30 * Duration.second)
+            cluster.wait(30 * TimeSpan.second)
             _ = nodes[0].renew("h1")
         }
         cluster.resume("d3")
-        cluster.wait(100 * Duration.millisecond)
+        cluster.wait(100 * TimeSpan.millisecond)
         #expect(nodes[2].node.overdueCount == 0)
     }
 
@@ -209,10 +212,10 @@ struct RemovalTests {
         other.answer = { _ in nil }
         let node = cluster.start("d1", seeds: ["d2"])
         _ = node.register("late")
-        cluster.wait(70 * Duration.second)
+        cluster.wait(70 * TimeSpan.second)
         _ = node.register("fresh")
         other.answer = Recorder.agree
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         #expect(other.renewed.contains("late"))
         #expect(!other.renewed.contains("fresh"), "that would cost as much as all instances")
     }
@@ -225,10 +228,10 @@ struct RemovalTests {
         other.answer = { _ in nil }
         let node = cluster.start("d1", seeds: ["d2"])
         for host in ["h1", "h2"] { _ = node.register(host) }
-        cluster.wait(120 * Duration.second)
+        cluster.wait(120 * TimeSpan.second)
         #expect(node.isSelfPreserving && node.hosts() == ["h1", "h2"])
         other.answer = Recorder.agree
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         #expect(Set(other.renewed).isSuperset(of: ["h1", "h2"]))
     }
 
@@ -236,13 +239,13 @@ struct RemovalTests {
     @Test func `what lives beyond a broken way is asked for before it runs out`() {
         let cluster = TestCluster()
         let nodes = seeds.map { cluster.start($0, seeds: seeds) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in 0..<20 { _ = nodes[2].register("other\(host)") }
         _ = nodes[0].register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         cluster.cut("d1", "d2")
         for _ in 0..<20 {
-            cluster.wait(30 * Duration.second)
+            cluster.wait(30 * TimeSpan.second)
             #expect(nodes[0].renew("h1")?.code == 0)
             for host in 0..<20 { #expect(nodes[2].renew("other\(host)")?.code == 0) }
             #expect(nodes[1].hosts().contains("h1"))
@@ -250,7 +253,7 @@ struct RemovalTests {
         #expect(evicted(nodes[1]) == [])
         // Asking brings nothing back that is dead.
         for _ in 0..<4 {
-            cluster.wait(25 * Duration.second)
+            cluster.wait(25 * TimeSpan.second)
             for host in 0..<20 { #expect(nodes[2].renew("other\(host)")?.code == 0) }
         }
         for node in nodes { #expect(!node.hosts().contains("h1")) }

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// What other nodes are told of writes and renewals, and what becomes of their answers.
@@ -11,7 +12,7 @@ struct ReplicationTests {
     @Test func `a client's write reaches every node of the zone, and one of each other zone`() {
         let (cluster, node) = TestCluster.withRecorders()
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for peer in zone.map({ cluster.recorder($0) }) {
             #expect(peer.hosts == ["h1"])
             #expect(peer.changes.allSatisfy { $0.isSameZone })
@@ -25,7 +26,7 @@ struct ReplicationTests {
 
     @Test func `what came from a node of the zone is told to nobody`() {
         let (cluster, node) = TestCluster.withRecorders()
-        let version = node.now.wall
+        let version = node.now.version
         node.hear([record("h1", version: version)])
         var changes = Changes(isSameZone: true)
         changes.renew(key("h1"), version: version, silence: 0)
@@ -35,7 +36,7 @@ struct ReplicationTests {
         #expect(node.renew("h2", sender: .ownZone, version: version)?.code == 0)
         #expect(node.set([.init(key: key("h2"), status: .waiting)], sender: .ownZone)?.code == 0)
         #expect(node.cancel("h2", sender: .ownZone)?.code == 0)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for address in zone + otherZones.joined() {
             #expect(cluster.recorder(address).changes.isEmpty)
         }
@@ -43,11 +44,11 @@ struct ReplicationTests {
 
     @Test func `what came from another zone is told in this one, and does not go back`() {
         let (cluster, node) = TestCluster.withRecorders()
-        let version = node.now.wall
+        let version = node.now.version
         node.hear([record("h1", zone: "sh002", version: version)], isSameZone: false)
         let code = node.register("h2", zone: "sh002", sender: .otherZone, version: version)?.code
         #expect(code == 0)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for peer in zone { #expect(cluster.recorder(peer).hosts == ["h1", "h2"]) }
         for other in otherZones.joined() { #expect(cluster.recorder(other).changes.isEmpty) }
     }
@@ -55,9 +56,9 @@ struct ReplicationTests {
     @Test func `the zone of an instance does not decide, but that a client wrote it`() {
         let (cluster, node) = TestCluster.withRecorders()
         _ = node.register("h1", zone: "sh002")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(node.renew("h1", zone: "sh002")?.code == 0)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let there = ["x1", "x2"].map { cluster.recorder($0) }
         #expect(there.flatMap(\.hosts) == ["h1"])
         #expect(there.flatMap(\.renewed) == ["h1"])
@@ -69,14 +70,14 @@ struct ReplicationTests {
         let (cluster, node) = TestCluster.withRecorders()
         let peer = cluster.recorder("p1")
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         _ = node.set([SetRequest.Change(key: key("h1"), status: .waiting)])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let set = try #require(peer.records.last)
         #expect(set.state?.status == .waiting && set.state?.content == content())
         #expect(set.version == node.held("h1")?.version)
         _ = node.cancel("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let cancel = try #require(peer.records.last)
         #expect(cancel.kind == .cancelled && cancel.version > set.version)
         #expect(peer.records.count == 3)
@@ -85,10 +86,10 @@ struct ReplicationTests {
     @Test func `an instance that renews often is told once, and no client waits for it`() {
         let (cluster, node) = TestCluster.withRecorders()
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for peer in zone { cluster.recorder(peer).answer = { _ in nil } }
         for _ in 0..<100 { #expect(node.renew("h1")?.code == 0) }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for peer in zone { #expect(cluster.recorder(peer).renewed == ["h1"]) }
     }
 
@@ -96,14 +97,14 @@ struct ReplicationTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d2"])
         let second = cluster.start("d2", seeds: ["d1"])
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         cluster.cut("d1", "d2")
-        cluster.wait(12 * Duration.second)
+        cluster.wait(12 * TimeSpan.second)
         for version in 1...100 { _ = first.register("h1", release: "\(version)") }
         #expect(first.node.peerReports(at: first.now).map(\.writesQueued) == [1])
         let before = cluster.traffic.count
         cluster.cuts = []
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(second.fetch()?.view?.instances.map(\.content) == [content(version: "100")])
         let told = cluster.traffic[before...].flatMap { sent in
             guard case .changes(let changes) = sent.exchange else { return [Record]() }
@@ -116,7 +117,7 @@ struct ReplicationTests {
         let (cluster, node) = TestCluster.withRecorders()
         let peer = cluster.recorder("p1")
         _ = node.register("h1", release: "1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.answer = { _ in .failed("reset") }
         _ = node.set([SetRequest.Change(key: key("h1"), status: .waiting)])
         cluster.settle()
@@ -128,7 +129,7 @@ struct ReplicationTests {
         #expect(winner.status == .up, "the test needs another winner")
         peer.forget()
         peer.answer = Recorder.agree
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(peer.records.map(\.state?.content) == [winner.content])
         #expect(peer.records.map(\.state?.status) == [.up])
     }
@@ -145,7 +146,7 @@ struct ReplicationTests {
             // So that the count alone ends a message: 64 KiB hold some 700 of these writes.
             $0.cluster.batchBytesMax = 1 << 20
         }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.forget()
         peer.answer = { _ in nil }
         for host in 0..<1_000 {
@@ -164,7 +165,7 @@ struct ReplicationTests {
         let cluster = TestCluster()
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.forget()
         var answers = 0
         peer.answer = { exchange in
@@ -194,7 +195,7 @@ struct ReplicationTests {
         let cluster = TestCluster()
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.forget()
         peer.answer = { _ in nil }
         let large = String(repeating: "a", count: byteCount)
@@ -204,7 +205,7 @@ struct ReplicationTests {
         _ = node.register("small")
         peer.answer = Recorder.agree
         cluster.answerLate("d2")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let place = peer.changes.firstIndex { $0.records.contains { $0.key.host == "small" } }
         #expect((place ?? .max) <= 1, "behind the message that was under way")
         #expect(Set(peer.records.map(\.key)).count == count + 1)
@@ -216,7 +217,7 @@ struct ReplicationTests {
         let (cluster, node) = TestCluster.withRecorders()
         let peer = cluster.recorder("p1")
         _ = node.register("h1", metadata: [("a", "b")])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.forget()
         peer.answer = { exchange in
             guard case .changes(let changes) = exchange else { return Recorder.agree(exchange) }
@@ -225,16 +226,16 @@ struct ReplicationTests {
             return .answered(.changes(reply))
         }
         #expect(node.renew("h1")?.code == 0)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(peer.records.map(\.state?.content) == [content(metadata: [("a", "b")])])
     }
 
     @Test func `what another node holds newer is taken over, and wakes who waits`() throws {
         let (cluster, node) = TestCluster.withRecorders()
         _ = node.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let poll = node.poll([("a.b", node.latest())])
-        let newer = record("h1", version: node.now.wall, content: content(version: "2"))
+        let newer = record("h1", version: node.now.version, content: content(version: "2"))
         cluster.recorder("p1").answer = { exchange in
             guard case .changes = exchange else { return Recorder.agree(exchange) }
             var reply = ChangesReply()
@@ -242,7 +243,7 @@ struct ReplicationTests {
             return .answered(.changes(reply))
         }
         #expect(node.renew("h1")?.code == 0)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(node.take(poll)?.view?.instances.first?.content == content(version: "2"))
         #expect(node.node.statistics.conflicts == 1)
     }
@@ -251,8 +252,8 @@ struct ReplicationTests {
     @Test func `an answer names no more records than it was told of`() {
         let (cluster, node) = TestCluster.withRecorders()
         _ = node.register("h1")
-        cluster.wait(Duration.second)
-        let records = (2..<100).map { record("h\($0)", version: node.now.wall) }
+        cluster.wait(TimeSpan.second)
+        let records = (2..<100).map { record("h\($0)", version: node.now.version) }
         cluster.recorder("p1").answer = { exchange in
             guard case .changes = exchange else { return Recorder.agree(exchange) }
             var reply = ChangesReply()
@@ -260,7 +261,7 @@ struct ReplicationTests {
             return .answered(.changes(reply))
         }
         #expect(node.renew("h1")?.code == 0)
-        cluster.wait(300 * Duration.millisecond)
+        cluster.wait(300 * TimeSpan.millisecond)
         #expect((2..<10).contains(node.hosts().count))
     }
 
@@ -279,7 +280,7 @@ struct ReplicationTests {
         }
         let hosts = ["h1", "bad", "h2", "h3"]
         for host in hosts { _ = node.register(host) }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(peer.hosts == hosts, "each once")
         #expect(refusals(node) == [key("bad")])
         let report = node.node.peerReports(at: node.now).first { $0.address == "p1" }
@@ -291,7 +292,7 @@ struct ReplicationTests {
         let cluster = TestCluster()
         let peer = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         peer.forget()
         peer.answer = Recorder.refuseRecords
         _ = node.register("h1")
@@ -312,7 +313,7 @@ struct ReplicationTests {
         _ = node.register("h2")
         cluster.settle()
         #expect(peer.hosts == ["h1", "h2"])
-        cluster.wait(11 * Duration.second)
+        cluster.wait(11 * TimeSpan.second)
         #expect(peer.hosts.contains("h1") && peer.hosts.last == "h1")
         #expect(node.node.peerReports(at: node.now).first?.isReachable == true)
     }
@@ -336,7 +337,7 @@ struct ReplicationTests {
             let version = node.held("h\(host)")?.version ?? 0
             let isOld = host % 2 == 0
             changes.renew(
-                key("h\(host)"), version: isOld ? 1 : version, silence: 61 * Duration.second)
+                key("h\(host)"), version: isOld ? 1 : version, silence: 61 * TimeSpan.second)
         }
         let reply = node.hear(changes)
         #expect((1..<10).contains(reply.newer.count))
@@ -348,14 +349,14 @@ struct ReplicationTests {
         let node = TestNode()
         _ = node.register("h1")
         let version = try #require(node.held("h1")?.version)
-        node.wait(10 * Duration.second)
+        node.wait(10 * TimeSpan.second)
         _ = node.renew("h1")
-        func renewed() -> Int64? { node.fetch()?.view?.zones.first?.rows.first?.renewed }
+        func renewed() -> WallTime? { node.fetch()?.view?.zones.first?.rows.first?.renewed }
         let before = renewed()
         var changes = Changes(isSameZone: true)
-        changes.renew(key("h1"), version: version, silence: 5 * Duration.second)
+        changes.renew(key("h1"), version: version, silence: 5 * TimeSpan.second)
         node.hear(changes)
-        node.wait(2 * Duration.second)
+        node.wait(2 * TimeSpan.second)
         #expect(renewed() == before)
     }
 
@@ -374,9 +375,9 @@ struct ReplicationTests {
             reply.wanted = changes.renewals.indices.map(UInt32.init)
             return .answered(.changes(reply))
         }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         for host in 0..<10 { _ = node.registering("h\(host)") }
-        cluster.wait(80 * Duration.second)
+        cluster.wait(80 * TimeSpan.second)
         #expect(peer.records.count >= 20 && peer.exchanges.count < bound)
     }
 
@@ -393,7 +394,7 @@ struct ReplicationTests {
             return .answered(.changes(reply))
         }
         _ = node.registering("a")
-        cluster.wait(80 * Duration.second)
+        cluster.wait(80 * TimeSpan.second)
         #expect((2...4).contains(peer.hosts.count { $0 == "a" }))
     }
 }

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// How a node makes itself known in `infra.discovery`, and stays there.
@@ -12,7 +13,7 @@ struct SelfRegistrationTests {
         test.tick()
         #expect(test.hosts(app: infra) == ["localhost"])
         #expect(test.node.instanceCount == 1)
-        test.wait(Duration.hour)
+        test.wait(TimeSpan.hour)
         #expect(test.hosts(app: infra) == ["localhost"])
     }
 
@@ -20,23 +21,23 @@ struct SelfRegistrationTests {
         let cluster = TestCluster()
         let other = cluster.record("d2")
         cluster.start("d1", seeds: ["d2"])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         other.forget()
-        cluster.wait(300 * Duration.second)
+        cluster.wait(300 * TimeSpan.second)
         #expect(other.renewed == Array(repeating: "d1", count: 10))
     }
 
     @Test func `leases shorter than thirty seconds do not end the nodes' own`() {
         let cluster = TestCluster()
         let short: (inout NodeSettings) -> Void = {
-            $0.lease = 3 * Duration.second
+            $0.lease = 3 * TimeSpan.second
             $0.overduePercentMax = 100
             $0.evictionPercentMax = 100
         }
         let first = cluster.start("d1", seeds: ["d1", "d2"], short)
         cluster.start("d2", seeds: ["d1", "d2"], short)
         for _ in 0..<60 {
-            cluster.wait(Duration.second)
+            cluster.wait(TimeSpan.second)
             #expect(first.hosts(app: infra) == ["d1", "d2"])
         }
     }
@@ -44,7 +45,7 @@ struct SelfRegistrationTests {
     @Test func `what others say about a node that is there is contradicted`() throws {
         let test = TestNode()
         test.announce("10.0.0.1:7171")
-        let version = test.now.wall + Duration.hour
+        let version = test.now.version + TimeSpan.hour
         let claims = [
             Record(key: key("localhost", app: infra), version: version, kind: .cancelled),
             Record(key: key("localhost", app: infra), version: version, kind: .evicted),
@@ -54,7 +55,7 @@ struct SelfRegistrationTests {
             let answer = try #require(test.hear([claim]).newer.first)
             #expect(answer.state?.content.unpacked.addrs == [Array("http://10.0.0.1:7171".utf8)])
             #expect(test.hosts(app: infra) == ["localhost"])
-            test.wait(10 * Duration.second)
+            test.wait(10 * TimeSpan.second)
         }
     }
 
@@ -62,7 +63,7 @@ struct SelfRegistrationTests {
         let cluster = TestCluster()
         let seeds = ["d1", "d2"]
         let nodes = seeds.map { cluster.start($0, seeds: seeds) { $0.hostname = "same" } }
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         for node in nodes {
             let notes = node.notes.count { if case .nameContested = $0 { true } else { false } }
             #expect((1...7).contains(notes), "\(notes) in a minute")
@@ -74,7 +75,7 @@ struct SelfRegistrationTests {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: ["d3"])
         let leavers = ["d2", "d3"].map { cluster.start($0, seeds: ["d1"]) }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(first.hosts(app: infra) == ["d1", "d2", "d3"])
         for node in leavers { node.send { _, _ in .stopping } }
         cluster.settle()

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// `set` changes the status or the metadata of instances that there are.
@@ -51,25 +52,25 @@ struct SetTests {
         for host in 0..<20 { _ = test.register("h\(host)") }
         let registered = test.now.wall
         for _ in 0..<2 {
-            test.wait(44 * Duration.second)
+            test.wait(44 * TimeSpan.second)
             for host in 1..<20 { _ = test.renew("h\(host)") }
             _ = test.set([.init(key: key("h0"), status: .up)])
         }
         let row = try #require(test.fetch()?.view?.zones.first?.rows.first)
         #expect(row.instance.host == "h0" && row.renewed == registered)
-        test.wait(3 * Duration.second)
+        test.wait(3 * TimeSpan.second)
         #expect(!test.hosts().contains("h0"))
     }
 
     @Test func `a relayed set that arrives twice changes nothing the second time`() throws {
         let test = TestNode()
-        _ = test.register("h1", sender: .ownZone, version: test.now.wall)
-        test.wait(Duration.second)
+        _ = test.register("h1", sender: .ownZone, version: test.now.version)
+        test.wait(TimeSpan.second)
         let change = SetRequest.Change(key: key("h1"), status: .waiting)
-        let version = test.now.wall
+        let version = test.now.version
         #expect(test.set([change], sender: .ownZone, version: version)?.code == 0)
         let first = try #require(test.fetch(statuses: 3)?.view)
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.set([change], sender: .ownZone, version: version)?.code == 0)
         let second = try #require(test.fetch(statuses: 3)?.view)
         #expect(second === first || second.latest == first.latest)
@@ -79,7 +80,7 @@ struct SetTests {
     @Test func `a set older than the instance changes nothing`() throws {
         let test = TestNode()
         _ = test.register("h1")
-        let stale = test.now.wall - Duration.second
+        let stale = test.now.version - TimeSpan.second
         #expect(
             test.set([.init(key: key("h1"), status: .waiting)], sender: .ownZone, version: stale)?
                 .code

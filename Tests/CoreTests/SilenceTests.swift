@@ -5,7 +5,7 @@ import Testing
 /// What nodes make of silence, in a whole network and in a broken one.
 @Suite struct SilenceTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]]) {
-        $0.protectionCeiling = 2 * Duration.minute
+        $0.protectionCeiling = 2 * TimeSpan.minute
     }
     private let silent = CheckRun.Result.silent("does not answer")
     private let probe = "/ interval=2s failures=1"
@@ -238,7 +238,7 @@ import Testing
     }
 
     @Test func `a node that has forgotten its peers behind a partition is no majority`() {
-        let rig = CheckRig { $0.protectionCeiling = 2 * Duration.minute }
+        let rig = CheckRig { $0.protectionCeiling = 2 * TimeSpan.minute }
         for address in ["d2", "d3"] {
             rig.cluster.current.insert(address)
             rig.cluster.start(address, seeds: ["d1"])
@@ -253,7 +253,7 @@ import Testing
     }
 
     @Test func `a seed that is taken out of the settings counts for no majority`() {
-        let rig = CheckRig(["sh001": ["d1", "d2"]]) { $0.protectionCeiling = 2 * Duration.minute }
+        let rig = CheckRig(["sh001": ["d1", "d2"]]) { $0.protectionCeiling = 2 * TimeSpan.minute }
         rig.register("a", probe, more: removal)
         rig.run(seconds: 5)
         rig.cluster.kill("d2")

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -76,7 +77,7 @@ struct SteeringTests {
         for (subject, order, version) in [
             (.schedule(app), .end, 50), (.shares(from: "x"), .shares(["y": 1]), 1_010),
             (.shares(from: "y"), .shares(["y": 1]), 1_060),
-        ] as [(OperatorRule.Subject, OperatorRule, Int64)] {
+        ] as [(OperatorRule.Subject, OperatorRule, RecordVersion)] {
             let record = Record(key: subject.key, version: version, kind: .rule(order))
             orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
         }
@@ -131,7 +132,7 @@ struct SteeringTests {
         cluster.current = ["d1", "d2"]
         let (one, other) = (cluster.start("d1", seeds: ["d2"]), cluster.start("d2", seeds: ["d1"]))
         one.fill(["x": 1, "y": 1])
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         return (cluster, one, other)
     }
 
@@ -139,13 +140,13 @@ struct SteeringTests {
         let (cluster, one, other) = startPair()
         cluster.cut("d1", "d2")
         _ = one.steering(.shares(from: "x"), .shares(["y": 1]))
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         let end = other.steering(.schedule(app), .end)
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(other.take(end)?.trafficReport?.untold == ["d1"])
         _ = one.steering(.shares(from: "y"), .shares(["x": 1]))
         cluster.cuts = []
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         for node in [one, other] { #expect(node.orderNames == ["schedule of dev/a.b from y"]) }
         #expect(agree([one, other]))
     }
@@ -153,9 +154,9 @@ struct SteeringTests {
     @Test func `a node that starts empty learns the orders, and an older one is named`() {
         let (cluster, one, _) = startPair()
         cluster.withoutWitness = ["d2"]
-        cluster.wait(11 * Duration.second)
+        cluster.wait(11 * TimeSpan.second)
         let id = one.steering(.zone("x"), .forAnHour)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let report = one.take(id)?.trafficReport
         #expect(report?.unable == ["d2"] && report?.told == ["d1"] && report?.untold == [])
         cluster.withoutWitness = []

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// What a node writes to its store, and what the next start makes of it.
@@ -7,21 +8,21 @@ import Testing
     private final class StoredNode {
         let node: TestNode
         private(set) var rows: [InstanceKey: Transaction.Row] = [:]
-        private(set) var time: Int64 = 0
+        private(set) var time: WallTime = 0
         private(set) var missing = 0
         private var written = 0
 
         /// `before`: what the store held; nil for a new one. `missing`: how many records it
         /// lacked, if that is not what the node has written.
         init(
-            after before: StoredNode? = nil, away: Int64 = 0, clockStep: Int64 = 0,
-            missing: Int? = nil, startupProtection: Int64? = nil
+            after before: StoredNode? = nil, away: TimeSpan = 0, clockStep: TimeSpan = 0,
+            missing: Int? = nil, startupProtection: TimeSpan? = nil
         ) {
             var now = TestNode.start
             if let before {
                 now.wall = before.node.now.wall + away + clockStep
                 // The machine was restarted too.
-                now.monotonic = Duration.hour
+                now.monotonic = Instant(after: .hour)
                 rows = before.rows
                 time = before.time
             }
@@ -52,10 +53,10 @@ import Testing
             }
         }
 
-        func wait(_ duration: Int64) {
+        func wait(_ duration: TimeSpan) {
             let end = node.now.monotonic + duration
             while node.now.monotonic < end {
-                node.wait(min(Duration.second, end - node.now.monotonic))
+                node.wait(min(TimeSpan.second, end - node.now.monotonic))
                 write()
             }
         }
@@ -66,10 +67,10 @@ import Testing
         for host in 0..<10 {
             _ = first.node.register("h\(host)")
             _ = first.node.cancel("h\(host)")
-            first.wait(2 * Duration.second)
+            first.wait(2 * TimeSpan.second)
         }
-        let second = StoredNode(after: first, away: 2 * Duration.hour - 30 * Duration.second)
-        second.wait(19 * Duration.second)
+        let second = StoredNode(after: first, away: 2 * TimeSpan.hour - 30 * TimeSpan.second)
+        second.wait(19 * TimeSpan.second)
         #expect(second.node.node.tombstoneCount == 5)
     }
 
@@ -80,11 +81,11 @@ import Testing
         _ = first.node.cancel("h2")
         first.write()
 
-        let second = StoredNode(after: first, away: 5 * Duration.second)
+        let second = StoredNode(after: first, away: 5 * TimeSpan.second)
         #expect(second.node.hosts() == ["h1"])
         #expect(second.node.held("h1")?.content == first.node.held("h1")?.content)
         // Another node that was away still holds the other one.
-        let version = first.node.now.wall - Duration.second
+        let version = first.node.now.version - TimeSpan.second
         second.node.hear([record("h2", version: version)])
         #expect(second.node.hosts() == ["h1"])
     }
@@ -95,13 +96,13 @@ import Testing
         _ = stored.node.register("h2")
         stored.write()
         let count = stored.node.saves.flatMap(\.rows).count
-        stored.wait(30 * Duration.second)
+        stored.wait(30 * TimeSpan.second)
         _ = stored.node.renew("h1")
         stored.write()
         #expect(stored.node.saves.flatMap(\.rows).count == count)
 
-        let renewed = stored.node.now.wall - 30 * Duration.second
-        stored.wait(35 * Duration.second)
+        let renewed = stored.node.now.wall - 30 * TimeSpan.second
+        stored.wait(35 * TimeSpan.second)
         #expect(stored.rows[key("h2")]?.heard == renewed)
         #expect(stored.rows[key("h1")]?.heard == nil)
         _ = stored.node.renew("h2")
@@ -113,15 +114,15 @@ import Testing
         let first = StoredNode()
         for host in 1...10 { _ = first.node.register("h\(host)") }
         first.write()
-        let second = StoredNode(after: first, away: 8 * Duration.minute)
+        let second = StoredNode(after: first, away: 8 * TimeSpan.minute)
         #expect(second.node.hosts().count == 10)
         for _ in 0..<2 {
-            second.wait(30 * Duration.second)
+            second.wait(30 * TimeSpan.second)
             for host in 2...10 { _ = second.node.renew("h\(host)") }
         }
-        second.wait(25 * Duration.second)
+        second.wait(25 * TimeSpan.second)
         #expect(second.node.hosts().count == 10)
-        second.wait(10 * Duration.second)
+        second.wait(10 * TimeSpan.second)
         #expect(second.node.hosts().count == 9)
         #expect(second.rows[key("h1")]?.record?.kind == .evicted)
     }
@@ -130,10 +131,10 @@ import Testing
         let first = StoredNode()
         for host in 1...10 { _ = first.node.register("h\(host)") }
         first.write()
-        let second = StoredNode(after: first, away: 5 * Duration.minute)
-        second.wait(20 * Duration.second)
+        let second = StoredNode(after: first, away: 5 * TimeSpan.minute)
+        second.wait(20 * TimeSpan.second)
         for host in 1...10 { _ = second.node.renew("h\(host)") }
-        second.wait(Duration.minute)
+        second.wait(TimeSpan.minute)
         #expect(
             !second.node.notes.contains { if case .protectionEntered = $0 { true } else { false } })
     }
@@ -144,7 +145,7 @@ import Testing
         _ = first.node.register("h2")
         _ = first.node.cancel("h2")
         first.write()
-        let second = StoredNode(after: first, away: 11 * Duration.minute)
+        let second = StoredNode(after: first, away: 11 * TimeSpan.minute)
         #expect(second.node.hosts() == [])
         #expect(second.rows.keys.map(\.host) == ["h2"])
     }
@@ -153,13 +154,13 @@ import Testing
         let first = StoredNode()
         _ = first.node.register("h1")
         first.write()
-        let second = StoredNode(after: first, clockStep: -Duration.hour)
+        let second = StoredNode(after: first, clockStep: -TimeSpan.hour)
         #expect(second.node.hosts() == ["h1"])
         // How long the client has been silent is unknown, so a node that asks is not told that it
         // has just renewed.
         var question = Changes(isSameZone: true)
         question.renew(
-            key("h1"), version: second.node.held("h1")?.version ?? 0, silence: 80 * Duration.second)
+            key("h1"), version: second.node.held("h1")?.version ?? 0, silence: 80 * TimeSpan.second)
         #expect(second.node.hear(question).heard.isEmpty)
     }
 
@@ -167,7 +168,7 @@ import Testing
         let first = StoredNode()
         _ = first.node.register("h1")
         first.write()
-        let second = StoredNode(after: first, away: Duration.minute)
+        let second = StoredNode(after: first, away: TimeSpan.minute)
         let eviction = Record(
             key: key("h1"), version: second.node.held("h1")?.version ?? 0, kind: .evicted)
         second.node.hear([eviction])
@@ -213,11 +214,12 @@ import Testing
         var rows: [Transaction.Row] = []
         let now = TestNode.start
         for number in 10..<30 {
-            let old = now.wall - Duration.minute
+            let old = now.wall - TimeSpan.minute
             let cancelled = Record(
-                key: key("h\(number)a"), version: old, kind: .cancelled, silence: 0)
+                key: key("h\(number)a"), version: RecordVersion(at: old), kind: .cancelled,
+                silence: 0)
             rows.append(Transaction.Row(key: cancelled.key, record: cancelled, heard: old))
-            let living = record("h\(number)b", version: old - Duration.hour)
+            let living = record("h\(number)b", version: RecordVersion(at: old - TimeSpan.hour))
             rows.append(Transaction.Row(key: living.key, record: living, heard: nil))
         }
         let test = TestNode {
@@ -235,30 +237,30 @@ import Testing
         _ = last.node.register("a", metadata: [("discovery.lease", "permanent")])
         last.node.steer(.shares(from: "sh001"), .shares(["sh001": 1]))
         for days in [-2, 0, 2] as [Int64] {
-            last.wait(5 * Duration.second)
-            last = StoredNode(after: last, clockStep: days * Duration.day)
+            last.wait(5 * TimeSpan.second)
+            last = StoredNode(after: last, clockStep: days * TimeSpan.day)
             #expect(last.node.hosts() == ["a"] && last.node.orderNames.count == 1)
         }
-        last = StoredNode(after: last, clockStep: -2 * Duration.day)
+        last = StoredNode(after: last, clockStep: -2 * TimeSpan.day)
         last.node.steer(.schedule(appKey("a.b")), .end)
         #expect(last.node.orderNames == [])
     }
 
     @Test func `rows from a clock that was days ahead reach peers, and undo no later write`() {
-        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day)
+        let early = StoredNode(after: StoredNode(), away: 3 * TimeSpan.day)
         for host in ["a", "b"] {
             _ = early.node.register(host, metadata: [("discovery.lease", "permanent")])
         }
-        early.wait(5 * Duration.second)
+        early.wait(5 * TimeSpan.second)
         let cluster = TestCluster()
         let peer = cluster.start("d2", seeds: ["d1"])
         _ = peer.registering("b")
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         _ = peer.cancelling("b")
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         let stored = Transaction(time: early.time, rows: Array(early.rows.values))
         let node = cluster.start("d1", seeds: ["d2"], stored: stored)
-        cluster.wait(Duration.minute)
+        cluster.wait(TimeSpan.minute)
         #expect(node.hosts() == ["a"] && peer.hosts() == ["a"])
     }
 
@@ -267,28 +269,29 @@ import Testing
     func `what a cut-off node is told on top of such rows counts from when it was told`(
         skew: Double, isOverruled: Bool
     ) {
-        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day - Duration.hour)
+        let early = StoredNode(after: StoredNode(), away: 3 * TimeSpan.day - TimeSpan.hour)
         _ = early.node.register("a", metadata: [("discovery.lease", "permanent")])
         early.node.steer(.shares(from: "sh001"), .shares(["sh001": 1]))
-        early.wait(5 * Duration.second)
+        early.wait(5 * TimeSpan.second)
         let cluster = TestCluster()
         let peer = cluster.start("d2", seeds: ["d1", "d3"])
         cluster.start("d3", seeds: ["d1", "d2"])
         func write(at node: TestNode, isOn: Bool) {
             _ = isOn ? node.registering("a") : node.cancelling("a")
             _ = node.steering(.shares(from: "sh001"), isOn ? .shares(["sh001": 2]) : .end)
-            cluster.wait(5 * Duration.second)
+            cluster.wait(5 * TimeSpan.second)
         }
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         let node = cluster.start(
-            "d1", seeds: ["d2", "d3"], skew: Int64(skew * Double(Duration.day)),
+            "d1", seeds: ["d2", "d3"],
+            skew: TimeSpan(nanoseconds: Int64(skew * Double(TimeSpan.day.nanoseconds))),
             stored: Transaction(time: early.time, rows: Array(early.rows.values)))
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         write(at: peer, isOn: true)
         write(at: node, isOn: false)
         if isOverruled { write(at: peer, isOn: true) }
         cluster.cuts = []
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         for each in [node, peer] {
             #expect(each.hosts() == (isOverruled ? ["a"] : []))
             #expect(each.orderNames.count == (isOverruled ? 1 : 0))
@@ -301,24 +304,24 @@ import Testing
         let peer = cluster.start("d2", seeds: ["d1", "d3"])
         cluster.start("d3", seeds: ["d1", "d2"])
         for node in [early.node, peer] { _ = node.registering("a") }
-        early.wait(5 * Duration.second)
+        early.wait(5 * TimeSpan.second)
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         let node = cluster.start(
-            "d1", seeds: ["d2", "d3"], skew: -3 * Duration.day,
+            "d1", seeds: ["d2", "d3"], skew: -3 * TimeSpan.day,
             stored: Transaction(time: early.time, rows: Array(early.rows.values)))
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         _ = node.cancelling("a")
         cluster.cuts = ["d1>d3", "d3>d1"]
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         cluster.cuts = []
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(node.hosts() == [] && peer.hosts() == [])
     }
 
     @Test func `an instance that lapsed with a version from the future comes back without it`() {
-        let early = StoredNode(after: StoredNode(), away: 3 * Duration.day)
+        let early = StoredNode(after: StoredNode(), away: 3 * TimeSpan.day)
         _ = early.node.register("a")
-        early.wait(5 * Duration.second)
+        early.wait(5 * TimeSpan.second)
         let cluster = TestCluster()
         let peer = cluster.start("d2", seeds: ["d1"])
         cluster.cut("d1", "d2")
@@ -330,7 +333,7 @@ import Testing
                 #expect(node.hosts() == [])
                 cluster.cuts = []
             }
-            cluster.wait(20 * Duration.second)
+            cluster.wait(20 * TimeSpan.second)
             _ = peer.renew("a")
         }
         #expect(node.hosts() == ["a"] && node.held("a")?.version == peer.held("a")?.version)
@@ -354,22 +357,22 @@ import Testing
         for host in 1...100 { _ = first.node.register("h\(host)") }
         first.write()
         let second = StoredNode(
-            after: first, missing: missing, startupProtection: Duration.minute)
+            after: first, missing: missing, startupProtection: TimeSpan.minute)
         #expect(second.node.isProtectedAtStart == isProtected)
     }
 
     @Test func `a node that is restarted twice waits for its clients both times`() {
-        let first = StoredNode(startupProtection: Duration.minute)
+        let first = StoredNode(startupProtection: TimeSpan.minute)
         for host in 1...100 { _ = first.node.register("h\(host)") }
         first.write()
         // Not all clients have renewed yet.
-        let second = StoredNode(after: first, startupProtection: Duration.minute)
-        second.wait(30 * Duration.second)
+        let second = StoredNode(after: first, startupProtection: TimeSpan.minute)
+        second.wait(30 * TimeSpan.second)
         #expect(second.node.isProtectedAtStart)
-        let third = StoredNode(after: second, startupProtection: Duration.minute)
+        let third = StoredNode(after: second, startupProtection: TimeSpan.minute)
         #expect(third.node.isProtectedAtStart)
-        third.wait(90 * Duration.second)
-        let fourth = StoredNode(after: third, startupProtection: Duration.minute)
+        third.wait(90 * TimeSpan.second)
+        let fourth = StoredNode(after: third, startupProtection: TimeSpan.minute)
         #expect(!fourth.node.isProtectedAtStart)
     }
 
@@ -386,7 +389,7 @@ import Testing
         _ = stored.node.cancel("h1")
         stored.write()
         #expect(stored.rows.count == 1)
-        stored.wait(2 * Duration.hour + Duration.minute)
+        stored.wait(2 * TimeSpan.hour + TimeSpan.minute)
         #expect(stored.rows.isEmpty)
     }
 }

@@ -20,7 +20,7 @@ import Testing
             _ host: String, app: String = "a.b", zone: String = "sh001", at address: String? = nil,
             status: InstanceStatus = .up, behind gateway: [String] = []
         ) {
-            test.wait(Duration.millisecond)
+            test.wait(TimeSpan.millisecond)
             let addrs = ["http://\(address ?? host):80"] + gateway
             #expect(
                 test.register(host, app: app, zone: zone, status: status, addrs: addrs)?.code == 0)
@@ -31,7 +31,7 @@ import Testing
 
         func run(seconds: Int) {
             for _ in 0..<seconds / 30 {
-                test.wait(30 * Duration.second)
+                test.wait(30 * TimeSpan.second)
                 for one in alive { _ = test.renew(one.host, app: one.app, zone: one.zone) }
             }
         }
@@ -39,7 +39,7 @@ import Testing
         /// The hosts of the app a moment after the leases of the silenced ones have ended.
         func hostsAfterLease() -> [String] {
             run(seconds: 90)
-            test.wait(2 * Duration.second)
+            test.wait(2 * TimeSpan.second)
             return test.hosts()
         }
     }
@@ -61,9 +61,9 @@ import Testing
 
     @Test func `a successor may start shortly before the last renewal`() {
         let fleet = Fleet(["old1", "old2"])
-        fleet.test.wait(20 * Duration.second)
+        fleet.test.wait(20 * TimeSpan.second)
         for host in ["new1", "new2"] { fleet.start(host) }
-        fleet.test.wait(10 * Duration.second)
+        fleet.test.wait(10 * TimeSpan.second)
         for host in ["old1", "old2"] { _ = fleet.test.renew(host) }
         fleet.silence("old1", "old2")
         #expect(fleet.hostsAfterLease() == ["new1", "new2"])
@@ -114,10 +114,10 @@ import Testing
     @Test func `a renewal that another node reports late replaces nobody`() throws {
         let fleet = Fleet(["old1", "old2", "old3"])
         fleet.start("new")
-        fleet.test.wait(61 * Duration.second)
+        fleet.test.wait(61 * TimeSpan.second)
         var changes = Changes(isSameZone: true)
         let version = try #require(fleet.test.held("new")?.version)
-        changes.renew(key("new"), version: version, silence: 50 * Duration.second)
+        changes.renew(key("new"), version: version, silence: 50 * TimeSpan.second)
         fleet.test.hear(changes)
         #expect(!fleet.test.notes.contains { if case .superseded = $0 { true } else { false } })
     }
@@ -198,7 +198,7 @@ import Testing
         fleet.silence("old1")
         fleet.start("new")
         fleet.run(seconds: 60)
-        fleet.test.wait(Duration.second)
+        fleet.test.wait(TimeSpan.second)
         _ = fleet.test.renew("new")
         #expect(fleet.test.node.expectedCount == 3)
         _ = fleet.test.renew("old1")
@@ -215,15 +215,15 @@ import Testing
         }
         func run(seconds: Int) {
             for _ in 0..<seconds / 30 {
-                cluster.wait(30 * Duration.second)
+                cluster.wait(30 * TimeSpan.second)
                 for host in alive.keys.sorted() { _ = nodes[alive[host] ?? 0].renew(host) }
             }
         }
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in alive.keys.sorted() { start(host, at: alive[host] ?? 0) }
         run(seconds: 300)
         cluster.cut("d1", "d2")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for host in ["new1", "new2"] { start(host, at: 0) }
         run(seconds: 300)
         #expect(nodes[0].hosts() == ["far1", "far2", "near", "new1", "new2"])

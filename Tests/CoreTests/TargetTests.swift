@@ -13,7 +13,7 @@ struct TargetTests {
         let (first, second) = contacts(node)
         cluster.recorder(first).answer = { _ in nil }
         _ = node.register("h1")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(cluster.recorder(second).hosts == ["h1"])
         #expect(cluster.recorder(second).comparisons == 1, "the first one may have told nobody")
         #expect(node.targets.contains(second) && !node.targets.contains(first))
@@ -24,10 +24,10 @@ struct TargetTests {
         let (first, second) = contacts(node)
         cluster.recorder(first).answer = { _ in .failed("refused") }
         _ = node.register("h1")
-        cluster.wait(3 * Duration.second)
+        cluster.wait(3 * TimeSpan.second)
         #expect(node.targets.contains(second))
         cluster.recorder(first).answer = Recorder.agree
-        cluster.wait(4 * Duration.second)
+        cluster.wait(4 * TimeSpan.second)
         let report = node.node.peerReports(at: node.now).first { $0.address == first }
         #expect(report?.isReachable == true && report?.isTarget == false)
         for address in [first, second] { cluster.recorder(address).forget() }
@@ -44,21 +44,21 @@ struct TargetTests {
         let goNodes = ["go1", "go2", "go3", "go4"]
         for address in goNodes { _ = cluster.record(address, isGo: true) }
         let first = cluster.start("d1", seeds: ["d1"], zones: ["sh002": goNodes + ["e1"]])
-        cluster.wait(2 * Duration.second)
+        cluster.wait(2 * TimeSpan.second)
         #expect(first.targets.first?.hasPrefix("go") == true)
         _ = first.register("h1")
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let second = cluster.start("e1", zone: "sh002", seeds: ["e1"], zones: ["sh001": ["d1"]])
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         #expect(first.targets == ["e1"])
         #expect(second.hosts() == ["h1"])
         cluster.cut("d1", "e1")
         _ = first.cancel("h1")
-        cluster.wait(30 * Duration.second)
+        cluster.wait(30 * TimeSpan.second)
         #expect(second.hosts() == ["h1"])
         #expect(first.targets.first?.hasPrefix("go") == true)
         cluster.cuts = []
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(first.targets == ["e1"])
         #expect(second.hosts() == [])
     }
@@ -68,7 +68,7 @@ struct TargetTests {
         let first = cluster.start("d1", seeds: ["d1", "alias1", "d2", "alias2"])
         cluster.aliases = ["alias1": "d1", "alias2": "d2"]
         cluster.start("d2", seeds: ["d1"])
-        cluster.wait(10 * Duration.second)
+        cluster.wait(10 * TimeSpan.second)
         #expect(first.targets == ["d2"])
         #expect(first.node.nodes.map(\.address) == ["d1", "d2"])
     }
@@ -79,15 +79,15 @@ struct TargetTests {
         let first = cluster.start("d1", seeds: ["d1", "seed2"])
         let second = cluster.start("d2", seeds: ["d1"])
         for host in 0..<20 { _ = first.register("h\(host)") }
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(first.targets == ["d2"], "as it has announced itself")
         cluster.cuts = ["d1>seed2", "d1>d2"]
         for _ in 0..<3 {
             for host in 0..<20 { _ = first.renew("h\(host)") }
-            cluster.wait(25 * Duration.second)
+            cluster.wait(25 * TimeSpan.second)
         }
         cluster.cuts = ["d1>d2"]
-        cluster.wait(20 * Duration.second)
+        cluster.wait(20 * TimeSpan.second)
         #expect(first.targets == ["seed2"])
         #expect(second.hosts().count == 20)
         #expect(second.node.statistics.evictions == 0)

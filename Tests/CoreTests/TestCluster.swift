@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 
 /// Some nodes and recorders on one clock, with a network between them that delivers at once, or
 /// not at all.
@@ -6,7 +7,7 @@ final class TestCluster {
     private struct Pending {
         let from: String
         let call: PeerCall
-        let due: Int64
+        let due: Instant
     }
 
     struct Sent {
@@ -14,7 +15,7 @@ final class TestCluster {
         let to: String
         let exchange: Exchange
         /// Monotonic.
-        let at: Int64
+        let at: Instant
     }
 
     private(set) var nodes: [String: TestNode] = [:]
@@ -48,7 +49,7 @@ final class TestCluster {
     @discardableResult
     func start(
         _ address: String, zone: String = "sh001", seeds: [String] = [],
-        zones: [String: [String]] = [:], skew: Int64 = 0, stored: Transaction? = nil,
+        zones: [String: [String]] = [:], skew: TimeSpan = 0, stored: Transaction? = nil,
         _ change: (inout NodeSettings) -> Void = { _ in }
     ) -> TestNode {
         ids += 1
@@ -94,7 +95,7 @@ final class TestCluster {
         let node = cluster.start(
             "d1", seeds: ["d1", "p1", "p2"],
             zones: ["sh002": ["x1", "x2"], "sh003": ["y1", "y2"]])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         for address in addresses { cluster.recorder(address).forget() }
         return (cluster, node)
     }
@@ -134,7 +135,7 @@ final class TestCluster {
         }
     }
 
-    func wait(_ duration: Int64) {
+    func wait(_ duration: TimeSpan) {
         let end = now.monotonic + duration
         while true {
             settle()
@@ -165,13 +166,13 @@ final class TestCluster {
 
     private var running: [String] { order.filter { stopped[$0] == nil } }
 
-    private func move(to monotonic: Int64) {
+    private func move(to monotonic: Instant) {
         let step = monotonic - now.monotonic
         now = Moment(wall: now.wall + step, monotonic: monotonic)
         for address in order {
             guard let node = nodes[address] else { continue }
             node.now = Moment(
-                wall: node.now.wall + monotonic - node.now.monotonic, monotonic: monotonic)
+                wall: node.now.wall + (monotonic - node.now.monotonic), monotonic: monotonic)
         }
     }
 
@@ -218,10 +219,10 @@ final class TestCluster {
 
     /// `wall`: the clock of whoever answers, who tells whole seconds.
     private func reply(
-        _ outcome: PeerReply.Outcome, from id: NodeID?, at wall: Int64, to call: PeerCall,
+        _ outcome: PeerReply.Outcome, from id: NodeID?, at wall: WallTime, to call: PeerCall,
         _ caller: TestNode, in version: ExchangeVersion = .v1
     ) {
-        let seconds = wall / Duration.second * Duration.second
+        let seconds = WallTime.epoch + wall.milliseconds / 1_000 * TimeSpan.second
         var reply = PeerReply(node: id, wall: seconds, version: version, outcome: outcome)
         reply.capabilities = withoutWitness.contains(call.address) ? [] : .all
         feed(caller, .peerReplied(call.id, reply))

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 
 extension OperatorRule.Subject {
     static func zone(_ name: String) -> Self { .zone(Array(name.utf8)) }
@@ -11,7 +12,7 @@ extension OperatorRule.Subject {
 }
 
 extension OperatorRule {
-    static let forAnHour = OperatorRule(length: Duration.hour)
+    static let forAnHour = OperatorRule(length: TimeSpan.hour)
     static let end = OperatorRule(length: 0)
 
     static func shares(_ weights: KeyValuePairs<String, Int64>) -> OperatorRule {
@@ -47,7 +48,7 @@ extension TestNode {
         isForced: Bool = false
     ) -> Outcome? {
         let id = steering(subject, order, isDryRun: isDryRun, isForced: isForced)
-        wait(10 * Duration.millisecond)
+        wait(10 * TimeSpan.millisecond)
         return take(id)
     }
 

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 
 /// A node with its own clock, driven one input at a time. Checks its invariants after every step.
 final class TestNode {
@@ -9,7 +10,8 @@ final class TestNode {
     private(set) var answers: [RequestID: Outcome] = [:]
     private var nextID: UInt64 = 1
 
-    static let start = Moment(wall: 1_700_000_000_000_000_000, monotonic: 5 * Duration.hour)
+    static let start = Moment(
+        wall: 1_700_000_000_000_000_000, monotonic: Instant(after: 5 * TimeSpan.hour))
 
     /// Calls that nobody has carried out yet.
     private var calls: [PeerCall] = []
@@ -88,7 +90,7 @@ final class TestNode {
     }
 
     /// Lets time pass, calling the node at each of its deadlines on the way.
-    func wait(_ duration: Int64) {
+    func wait(_ duration: TimeSpan) {
         let end = now.monotonic + duration
         while let due = node.nextDeadline, due <= end {
             let to = max(due, now.monotonic)
@@ -111,7 +113,7 @@ final class TestNode {
         _ host: String, app: String = "a.b", env: String = "dev", zone: String = "sh001",
         status: InstanceStatus = .up, addrs: [String] = ["http://1.1.1.1:80"],
         release: String = "1", metadata: [(String, String)] = [], sender: Sender = .client,
-        version: Int64 = 0, author: String = ""
+        version: RecordVersion = 0, author: String = ""
     ) -> Outcome? {
         var registration = Registration(
             key: key(host, app: app, env: env, zone: zone),
@@ -136,7 +138,7 @@ final class TestNode {
 
     func renew(
         _ host: String, app: String = "a.b", env: String = "dev", zone: String = "sh001",
-        sender: Sender = .client, version: Int64 = 0
+        sender: Sender = .client, version: RecordVersion = 0
     ) -> Outcome? {
         let packed = key(host, app: app, env: env, zone: zone).packed
         return take(
@@ -148,7 +150,7 @@ final class TestNode {
 
     func cancel(
         _ host: String, app: String = "a.b", env: String = "dev", zone: String = "sh001",
-        sender: Sender = .client, version: Int64 = 0
+        sender: Sender = .client, version: RecordVersion = 0
     ) -> Outcome? {
         let packed = key(host, app: app, env: env, zone: zone).packed
         return take(
@@ -159,7 +161,7 @@ final class TestNode {
             })
     }
 
-    func set(_ changes: [SetRequest.Change], sender: Sender = .client, version: Int64 = 0)
+    func set(_ changes: [SetRequest.Change], sender: Sender = .client, version: RecordVersion = 0)
         -> Outcome?
     {
         let setting = SetRequest(changes: changes, sender: sender, version: version)
@@ -195,13 +197,13 @@ final class TestNode {
         batch.inputs.append(
             .scheduled([Scheduled(app: appKey(app, env: env), schedule: schedule)]))
         step(batch)
-        wait(10 * Duration.millisecond)
+        wait(10 * TimeSpan.millisecond)
     }
 
     /// Polls and returns the request; its answer is there at once, or later.
     func poll(
         _ apps: [(String, Int64)], env: String = "dev", zone: String = "",
-        hold: Int64 = 30 * Duration.second, statuses: UInt8 = 1, hidden: [Int] = [],
+        hold: TimeSpan = 30 * TimeSpan.second, statuses: UInt8 = 1, hidden: [Int] = [],
         _ options: Query.Wait.Options = []
     ) -> RequestID {
         send { id, batch in
@@ -318,8 +320,8 @@ func content(
 
 /// A record of an instance as another node may tell it.
 func record(
-    _ host: String, app: String = "a.b", zone: String = "sh001", version: Int64,
-    content: InstanceContent = content(), status: InstanceStatus = .up, silence: Int64 = 0
+    _ host: String, app: String = "a.b", zone: String = "sh001", version: RecordVersion,
+    content: InstanceContent = content(), status: InstanceStatus = .up, silence: TimeSpan = 0
 ) -> Record {
     let state = Record.State(content: content, status: status, registered: 1, upSince: 1)
     return Record(
@@ -328,7 +330,7 @@ func record(
 }
 
 extension Changes {
-    mutating func renew(_ key: InstanceKey, version: Int64, silence: Int64) {
+    mutating func renew(_ key: InstanceKey, version: RecordVersion, silence: TimeSpan) {
         let range = ByteRange(start: bytes.count, count: key.packed.count)
         bytes += key.packed
         renewals.append(Renewal(key: range, version: version, silence: silence))

@@ -14,7 +14,7 @@ import Testing
             cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]]),
             cluster.start("d3", zone: "sh002", zones: ["sh001": ["d1", "d2"]]),
         ]
-        cluster.wait(5 * Duration.second)
+        cluster.wait(5 * TimeSpan.second)
         for node in nodes { node.allowProbes() }
         nodes[0].register("a", on: 1)
         run(.open)
@@ -23,7 +23,7 @@ import Testing
     /// One second in which all probes have this result.
     private func run(_ result: Probe.Result) {
         for _ in 0..<40 {
-            cluster.wait(25 * Duration.millisecond)
+            cluster.wait(25 * TimeSpan.millisecond)
             for node in nodes { node.answerProbes { _ in result } }
         }
     }
@@ -76,7 +76,7 @@ import Testing
         crash()
         cluster.kill("d2")
         let restarted = cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]])
-        cluster.wait(11 * Duration.second)
+        cluster.wait(11 * TimeSpan.second)
         #expect(restarted.held("a")?.isCritical == true)
     }
 
@@ -84,10 +84,10 @@ import Testing
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         crash()
         nodes[1].renew("a", on: 2)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         #expect(critical == [true, false, false])
         cluster.cuts = []
-        cluster.wait(15 * Duration.second)
+        cluster.wait(15 * TimeSpan.second)
         #expect(critical == [false, false, false])
         #expect(!nodes[1].notes.contains { if case .critical = $0 { true } else { false } })
     }
@@ -95,7 +95,7 @@ import Testing
     @Test func `a late verdict does not hit the next process`() throws {
         let version = try #require(nodes[1].held("a")?.version)
         nodes[1].register("a", on: 2)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let late = Record(key: key("a").health, version: version, kind: .critical(reason: .none))
         #expect(nodes[1].hear([late]).newer.map(\.key) == [key("a")])
         #expect(critical == [false, false, false])

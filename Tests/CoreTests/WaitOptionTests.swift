@@ -5,7 +5,7 @@ import Testing
 @Suite struct WaitOptionTests {
     private let test = TestNode()
 
-    private func settle() { test.wait(2 * Duration.minute) }
+    private func settle() { test.wait(2 * TimeSpan.minute) }
 
     @Test(arguments: [true, false])
     func `a list that emptied between two waits is a change only if the wait says so`(

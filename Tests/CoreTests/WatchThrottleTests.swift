@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// Whole lists of large apps go out at the pace of their cost.
@@ -6,7 +7,7 @@ import Testing
     private let test = TestNode()
     private var polls: [RequestID] = []
     private var changes = 0
-    private let millisecond = Duration.millisecond
+    private let millisecond = TimeSpan.millisecond
 
     /// Instances of 10 KB, so that few of them make a large list.
     private func fill(_ count: Int, consumers: Int, _ options: Query.Wait.Options = []) {
@@ -25,9 +26,9 @@ import Testing
 
     /// Changes the app every 50 ms for 5 s, while the consumers poll again at once. Returns the
     /// lists that each has got, and how long a change has waited for one at most.
-    private func deploy(_ options: Query.Wait.Options = []) -> (lists: Int, delay: Int64) {
-        var (lists, delay) = (0, Int64(0))
-        var behindSince = [Int64?](repeating: nil, count: polls.count)
+    private func deploy(_ options: Query.Wait.Options = []) -> (lists: Int, delay: TimeSpan) {
+        var (lists, delay) = (0, TimeSpan.zero)
+        var behindSince = [Instant?](repeating: nil, count: polls.count)
         for step in 0..<120 {
             if step < 100 {
                 change()
@@ -58,7 +59,7 @@ import Testing
     ) {
         fill(200, consumers: 40, options)
         let result = deploy(options)
-        #expect(lists.contains(result.lists) && result.delay < Duration.second)
+        #expect(lists.contains(result.lists) && result.delay < TimeSpan.second)
     }
 
     @Test func `a step makes a bounded number of deltas, and unused histories go`() {
@@ -100,7 +101,7 @@ import Testing
         #expect(counted > 400_000)
         for _ in 0..<5 {
             for app in apps { _ = test.renew("h", app: app) }
-            test.wait(30 * Duration.second)
+            test.wait(30 * TimeSpan.second)
         }
         let left = test.node.byteCount - before
         #expect(left < 1_000)
@@ -113,7 +114,7 @@ import Testing
             let views = polls.compactMap { test.take($0)?.view }
             #expect(views.count == 40)
             polls = views.map { test.poll([("a.b", $0.latest)]) }
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
         }
     }
 

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -5,7 +6,7 @@ import Testing
 /// The sentences and annotations that released nodes exchange. None may change.
 @Suite struct WireFormTests {
     private static let http = Check(kind: .http, host: "h", port: 80, path: "/up?key=secret")
-    private static let ttl = Check(kind: .ttl, interval: 90 * Duration.second)
+    private static let ttl = Check(kind: .ttl, interval: 90 * TimeSpan.second)
 
     private static let sentences: [(Reason, String)] = [
         (.awaitingFirstPass, "its checks have not passed yet"),
@@ -59,7 +60,7 @@ import Testing
         #expect(decoded.record.state?.status == .up)
         let drain = decoded.lostDrain(origin: [], in: Step(at: Moment(wall: 130, monotonic: 0)))
         #expect(
-            drain?.version == 99 && drain?.silence == 30 && drain?.drain?.length == Duration.minute)
+            drain?.version == 99 && drain?.silence == 30 && drain?.drain?.length == TimeSpan.minute)
     }
 
     @Test(arguments: ["", "5 100", "5 100 0", "a b c", "5 100 7 8"])

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 /// What drains and evacuations have in common.
@@ -10,7 +11,7 @@ struct WithdrawalTests {
     /// Takes x0 out for an hour.
     private func withdraw(by way: Way, at node: TestNode) {
         _ = way == .drain ? node.draining("x0") : node.steering(.zone("x"), .forAnHour)
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
     }
 
     @Test(arguments: Way.allCases, [120, 20, -20] as [Int64])
@@ -25,12 +26,12 @@ struct WithdrawalTests {
         for _ in 0..<4 { first.send { _, _ in .saved(isEmpty: false) } }
         let stored = try #require(first.saves.last { $0.rows.contains { $0.record?.state == nil } })
         cluster.kill("d1")
-        cluster.wait(30 * Duration.minute)
+        cluster.wait(30 * TimeSpan.minute)
         let next = cluster.start(
-            "d1", seeds: ["d2"], skew: minutes * Duration.minute, stored: stored)
+            "d1", seeds: ["d2"], skew: minutes * TimeSpan.minute, stored: stored)
         for _ in 0..<30 {
             #expect([next, peer].map { $0.hostsInTraffic() } == [["y0"], ["y0"]])
-            cluster.wait(Duration.minute)
+            cluster.wait(TimeSpan.minute)
         }
         #expect([next, peer].map { $0.hostsInTraffic().count } == [2, 2])
     }
@@ -43,11 +44,11 @@ struct WithdrawalTests {
         let right = cluster.start("d1", seeds: ["d2", "d3"])
         right.hear([order])
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
-        order.silence = 2 * Duration.hour
+        order.silence = 2 * TimeSpan.hour
         cluster.start("d2").hear([order])
         let learner = cluster.start("d3", seeds: ["d2"])
         cluster.cuts = []
-        cluster.wait(2 * Duration.minute)
+        cluster.wait(2 * TimeSpan.minute)
         #expect(right.orderNames.count == 1 && learner.orderNames.isEmpty)
     }
 
@@ -56,20 +57,20 @@ struct WithdrawalTests {
         let go = cluster.record("go", isGo: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])
-        cluster.wait(Duration.second)
+        cluster.wait(TimeSpan.second)
         let other = TestNode(id: 9, at: node.now)
         other.hear(go.records)
-        cluster.wait(70 * Duration.second)
-        other.wait(70 * Duration.second)
+        cluster.wait(70 * TimeSpan.second)
+        other.wait(70 * TimeSpan.second)
         withdraw(by: way, at: node)
         let sent = try #require(go.records.last { $0.key == key("x0", zone: "x") })
         let state = try #require(sent.state)
-        #expect(state.withdrawnFor == 0 && sent.silence > Duration.minute)
+        #expect(state.withdrawnFor == 0 && sent.silence > TimeSpan.minute)
         let echo = Registration(
             key: sent.key, content: state.contentForGoNodes, status: state.statusForGoNodes,
             sender: .ownZone, version: sent.version)
         other.send { id, _ in .requested(id, .register(echo)) }
-        other.wait(30 * Duration.second)
+        other.wait(30 * TimeSpan.second)
         #expect(other.node.held(sent.key)?.liveness == .unknown)
     }
 }

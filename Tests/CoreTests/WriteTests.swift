@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @Suite struct WriteTests {
@@ -25,18 +26,18 @@ import Testing
         _ = test.register("h1")
         let first = try #require(test.fetch()?.view?.instances.first)
         let latest = test.latest()
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         _ = test.register("h1", addrs: ["http://2.2.2.2:80"])
         let second = try #require(test.fetch()?.view?.instances.first)
         #expect(second.upSince == first.upSince)
-        #expect(second.registered == first.registered + Duration.second)
+        #expect(second.registered == first.registered + TimeSpan.second)
         #expect(second.version > first.version && test.latest() > latest)
         #expect(second.content.unpacked.addrs == [Array("http://2.2.2.2:80".utf8)])
     }
 
     @Test func `a source write takes effect although the stored version is in the future`() throws {
         let test = TestNode()
-        let future = test.now.wall + Duration.hour
+        let future = test.now.version + TimeSpan.hour
         _ = test.register("h1", release: "old", sender: .ownZone, version: future)
         #expect(test.register("h1", release: "new")?.code == 0)
         let instance = try #require(test.fetch()?.view?.instances.first)
@@ -46,7 +47,7 @@ import Testing
 
     @Test func `a version more than a day ahead is refused: it would win for ever`() {
         let test = TestNode()
-        for version in [Int64.max, test.now.wall + 25 * Duration.hour] {
+        for version in [RecordVersion(.max), test.now.version + 25 * TimeSpan.hour] {
             #expect(test.register("h1", sender: .ownZone, version: version)?.code == -400)
             #expect(test.cancel("h1", sender: .ownZone, version: version)?.code == -400)
             #expect(
@@ -59,7 +60,7 @@ import Testing
         let test = TestNode()
         _ = test.register("h1")
         let before = try #require(test.fetch()?.view)
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         _ = test.register("h1")
         let after = try #require(test.fetch()?.view)
         #expect(after.latest == before.latest)
@@ -109,20 +110,20 @@ import Testing
             last = latest
             _ = test.cancel("h1")
             #expect(test.fetch()?.code == -404)
-            test.now.wall -= Duration.hour
+            test.now.wall -= TimeSpan.hour
         }
     }
 
     @Test func `a cancelled instance stays gone for older writes and renewals`() throws {
         let test = TestNode()
-        _ = test.register("h1", sender: .ownZone, version: test.now.wall)
-        let version = test.now.wall
+        _ = test.register("h1", sender: .ownZone, version: test.now.version)
+        let version = test.now.version
         #expect(test.cancel("h1")?.code == 0)
         #expect(test.cancel("h1")?.code == -404)
         #expect(test.register("h1", sender: .ownZone, version: version)?.code == 0)
         #expect(test.hosts() == [])
         #expect(test.renew("h1")?.code == -404)
-        test.wait(Duration.second)
+        test.wait(TimeSpan.second)
         #expect(test.register("h1")?.code == 0)
         #expect(test.hosts() == ["h1"])
     }
@@ -130,13 +131,13 @@ import Testing
     @Test func `a tombstone lasts two hours`() {
         let test = TestNode()
         _ = test.register("h1")
-        let version = test.now.wall
+        let version = test.now.version
         _ = test.cancel("h1")
-        test.wait(2 * Duration.hour - Duration.second)
+        test.wait(2 * TimeSpan.hour - TimeSpan.second)
         #expect(test.node.tombstoneCount == 1)
         _ = test.register("h1", sender: .ownZone, version: version)
         #expect(test.hosts() == [])
-        test.wait(2 * Duration.second)
+        test.wait(2 * TimeSpan.second)
         #expect(test.node.tombstoneCount == 0)
     }
 
@@ -148,15 +149,15 @@ import Testing
         }
         #expect(test.node.tombstoneCount == 10)
         #expect(test.node.tombstonesDropped == 5)
-        _ = test.register("h4", sender: .ownZone, version: test.now.wall - Duration.second)
-        _ = test.register("h5", sender: .ownZone, version: test.now.wall - Duration.second)
+        _ = test.register("h4", sender: .ownZone, version: test.now.version - TimeSpan.second)
+        _ = test.register("h5", sender: .ownZone, version: test.now.version - TimeSpan.second)
         #expect(test.hosts() == ["h4"])
     }
 
     /// Defect: who registered and cancelled without end made a node forget everybody's cancels.
     @Test func `an application that comes and goes displaces its own tombstones`() {
         let test = TestNode { $0.tombstonesMax = 100 }
-        let version = test.now.wall
+        let version = test.now.version
         for app in 0..<20 {
             _ = test.register("gone", app: "app\(app)")
             _ = test.cancel("gone", app: "app\(app)")
@@ -174,15 +175,15 @@ import Testing
 
     @Test func `what may have been cancelled comes back only if it has renewed since`() {
         let test = TestNode { $0.tombstonesMax = 10 }
-        let version = test.now.wall
+        let version = test.now.version
         for app in 0..<20 {
             _ = test.register("gone", app: "app\(app)")
             _ = test.cancel("gone", app: "app\(app)")
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
         }
-        test.hear([record("gone", app: "app0", version: version, silence: Duration.minute)])
+        test.hear([record("gone", app: "app0", version: version, silence: TimeSpan.minute)])
         #expect(test.hosts(app: "app0") == [])
-        test.hear([record("gone", app: "app0", version: version, silence: Duration.second)])
+        test.hear([record("gone", app: "app0", version: version, silence: TimeSpan.second)])
         #expect(test.hosts(app: "app0") == ["gone"])
     }
 
@@ -204,11 +205,11 @@ import Testing
     /// Defect: each cancel counted, also of the same instance, and pushed out those of others.
     @Test func `one instance that comes and goes does not make a node forget other cancels`() {
         let test = TestNode { $0.tombstonesMax = 10 }
-        let version = test.now.wall
+        let version = test.now.version
         _ = test.register("gone")
         _ = test.cancel("gone")
         for _ in 0..<100 {
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
             _ = test.register("h1")
             _ = test.cancel("h1")
         }
@@ -220,29 +221,29 @@ import Testing
     /// Defect: only dropped cancels were thought of.
     @Test func `what may have been evicted comes back only if it has renewed since`() {
         let test = TestNode { $0.tombstonesMax = 10 }
-        let version = test.now.wall
+        let version = test.now.version
         for app in 0..<20 {
             _ = test.register("dead", app: "app\(app)")
-            test.wait(2 * Duration.minute)
+            test.wait(2 * TimeSpan.minute)
         }
         #expect(test.node.tombstonesDropped > 0)
         for app in 0..<10 {
-            let silence = Duration.hour
+            let silence = TimeSpan.hour
             test.hear([record("dead", app: "app\(app)", version: version, silence: silence)])
             #expect(test.hosts(app: "app\(app)") == [])
         }
-        test.hear([record("dead", app: "app0", version: version, silence: Duration.second)])
+        test.hear([record("dead", app: "app0", version: version, silence: TimeSpan.second)])
         #expect(test.hosts(app: "app0") == ["dead"])
     }
 
     /// Defect: it was the time of the last register, if that came by a Go node.
     @Test func `a register that another node passes on keeps up_timestamp`() {
         let test = TestNode()
-        _ = test.register("h1", sender: .ownZone, version: test.now.wall)
+        _ = test.register("h1", sender: .ownZone, version: test.now.version)
         let upSince = test.held("h1")?.upSince
-        test.wait(Duration.second)
-        _ = test.register("h1", release: "2", sender: .ownZone, version: test.now.wall)
-        #expect(test.held("h1")?.registered.nanoseconds == test.now.wall)
+        test.wait(TimeSpan.second)
+        _ = test.register("h1", release: "2", sender: .ownZone, version: test.now.version)
+        #expect(test.held("h1")?.registered == test.now.wall)
         #expect(test.held("h1")?.upSince == upSince)
     }
 
@@ -250,7 +251,8 @@ import Testing
         let test = TestNode()
         _ = test.register("h1")
         #expect(
-            test.cancel("h1", sender: .ownZone, version: test.now.wall - Duration.second)?.code == 0
+            test.cancel("h1", sender: .ownZone, version: test.now.version - TimeSpan.second)?.code
+                == 0
         )
         #expect(test.hosts() == ["h1"])
     }
@@ -264,22 +266,22 @@ import Testing
 
     @Test func `a cancel that overtakes its registration wins`() {
         let test = TestNode()
-        #expect(test.cancel("h1", sender: .ownZone, version: test.now.wall)?.code == -404)
-        _ = test.register("h1", sender: .ownZone, version: test.now.wall - 1)
+        #expect(test.cancel("h1", sender: .ownZone, version: test.now.version)?.code == -404)
+        _ = test.register("h1", sender: .ownZone, version: test.now.version - 1)
         #expect(test.hosts() == [])
     }
 
     @Test func `a node's renewal is compared before the lease is touched`() throws {
         let test = TestNode()
-        _ = test.register("h1", sender: .ownZone, version: test.now.wall)
-        let version = test.now.wall
-        test.wait(Duration.second)
+        _ = test.register("h1", sender: .ownZone, version: test.now.version)
+        let version = test.now.version
+        test.wait(TimeSpan.second)
         let older = try #require(test.renew("h1", sender: .ownZone, version: version - 1))
         #expect(older.code == -409 && older.instance?.version == version)
         let newer = try #require(test.renew("h1", sender: .ownZone, version: version + 1))
         #expect(newer.code == -404 && newer.instance?.version == version)
         guard case .senderIsNewer(_, let renewed) = newer else { return }
-        #expect(renewed == version, "a stale renewal moved renew_timestamp")
+        #expect(renewed == version.time, "a stale renewal moved renew_timestamp")
         #expect(test.renew("h1", sender: .ownZone, version: version)?.code == 0)
         #expect(test.renew("h1", sender: .ownZone, version: 0)?.code == -409)
         #expect(test.renew("h1", sender: .otherZone, version: 0)?.code == 0)
@@ -328,7 +330,7 @@ import Testing
         let change = SetRequest.Change(
             key: key("localhost", app: app, env: "prod"), status: .waiting)
         #expect(test.set([change])?.code == -400)
-        test.wait(2 * Duration.hour)
+        test.wait(2 * TimeSpan.hour)
         #expect(test.hosts(app: app) == ["localhost"], "its lease is the node's life")
     }
 
@@ -346,10 +348,10 @@ import Testing
         let test = TestNode()
         _ = test.register("h1")
         let first = try #require(test.fetch()?.view)
-        test.wait(500 * Duration.millisecond)
+        test.wait(500 * TimeSpan.millisecond)
         _ = test.renew("h1")
         #expect(test.fetch()?.view === first)
-        test.wait(600 * Duration.millisecond)
+        test.wait(600 * TimeSpan.millisecond)
         let second = try #require(test.fetch()?.view)
         #expect(second.zones[0].rows[0].renewed > first.zones[0].rows[0].renewed)
     }
@@ -359,7 +361,7 @@ import Testing
         for _ in 0..<5 {
             _ = test.register("h0")
             _ = test.cancel("h0")
-            test.wait(Duration.second)
+            test.wait(TimeSpan.second)
         }
         for host in 1...10 {
             _ = test.register("h\(host)")

@@ -44,9 +44,11 @@ import Testing
     @Test func `a view keeps its instances and their renewals while the zone changes`() {
         var group = group(of: 600)
         group.replace(instance(0), by: instance(0, .waiting))
-        let zone = AppView.Zone(group, statuses: InstanceStatus.up.mask) { Int64($0.index) }
+        let zone = AppView.Zone(group, statuses: InstanceStatus.up.mask) {
+            WallTime(Int64($0.index))
+        }
         group.remove(instance(300))
-        #expect(zone.rows.map(\.renewed) == Array(1..<600))
+        #expect(zone.rows.map(\.renewed.nanoseconds) == Array(1..<600))
         #expect(zone.rows.map(\.instance.key) == (1..<600).map { instance($0).key })
     }
 

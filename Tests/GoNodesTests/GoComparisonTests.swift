@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryGoNodes
+import TestSupport
 import Testing
 
 /// How a Go node, which can only tell everything at once, is compared with.
@@ -56,7 +57,7 @@ struct GoComparisonTests {
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
         for isThere in [true, false] {
-            line.now += 10 * Duration.second
+            line.now += 10 * TimeSpan.second
             let call = line.call(.compare(digest: 5))
             #expect(line.contents == [.nodes])
             line.answer(isThere ? alive : .noAnswer("refused"))
@@ -65,10 +66,10 @@ struct GoComparisonTests {
     }
 
     /// Asks every ten seconds for an hour, and says when everything was fetched.
-    private func fetches(seed: UInt64, _ answer: PeerAnswer.Outcome) -> [Int64] {
+    private func fetches(seed: UInt64, _ answer: PeerAnswer.Outcome) -> [Instant] {
         let line = TestLine.toGoNode(seed: seed)
-        var times: [Int64] = []
-        while line.now < Duration.hour {
+        var times: [Instant] = []
+        while line.now < Instant(after: .hour) {
             let call = line.call(.compare(digest: 5))
             if line.contents == [.fetchAll] {
                 times.append(line.now)
@@ -76,7 +77,7 @@ struct GoComparisonTests {
             }
             line.answerAll(alive)
             if case .answered? = outcome(line, call) {} else { Issue.record("the node is there") }
-            line.now += 10 * Duration.second
+            line.now += 10 * TimeSpan.second
         }
         return times
     }
@@ -84,13 +85,13 @@ struct GoComparisonTests {
     @Test func `full comparisons are four to five minutes apart, and at each node at other times`()
     {
         let nodes = [1, 2].map { fetches(seed: $0, .all(holdings())) }
-        #expect(Set(nodes[0].dropFirst()) != Set(nodes[1].dropFirst()))
+        #expect(nodes[0].dropFirst() != nodes[1].dropFirst())
         for times in nodes {
             let pauses = zip(times, times.dropFirst()).map { $1 - $0 }
             #expect((11...15).contains(pauses.count))
             for pause in pauses {
-                let longest = settings.fetchAllInterval + 10 * Duration.second
-                #expect((4 * Duration.minute...longest).contains(pause))
+                let longest = settings.fetchAllInterval + 10 * TimeSpan.second
+                #expect((4 * TimeSpan.minute...longest).contains(pause))
             }
             #expect(Set(pauses).count > 2, "spread in time")
         }
@@ -114,7 +115,7 @@ struct GoComparisonTests {
         let line = TestLine.toGoNode()
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
-        line.now += 10 * Duration.second
+        line.now += 10 * TimeSpan.second
         _ = line.call(.compare(digest: 5))
         line.answer(.noAnswer("refused"))
         line.now += settings.fetchAllPause
@@ -127,8 +128,8 @@ struct GoComparisonTests {
         let ours = record("h1")
         let entry = Entries.Entry(key: ours.key, version: ours.version, digest: ours.digest)
         let entries = Entries(buckets: Array(0..<8), instances: [entry])
-        var times: [Int64] = []
-        while line.now < 6 * Duration.minute {
+        var times: [Instant] = []
+        while line.now < Instant(after: 6 * TimeSpan.minute) {
             _ = line.call(.compare(digest: 5))
             if line.contents == [.fetchAll] {
                 times.append(line.now)
@@ -136,11 +137,11 @@ struct GoComparisonTests {
                 _ = line.call(.entries(entries))
             }
             line.answerAll(alive)
-            line.now += 10 * Duration.second
+            line.now += 10 * TimeSpan.second
         }
         #expect(times.count == 3)
         #expect(times[1] - times[0] == settings.fetchAllPause)
-        #expect(times[2] - times[1] >= 4 * Duration.minute)
+        #expect(times[2] - times[1] >= 4 * TimeSpan.minute)
     }
 
     @Test func `a question about parts without a comparison is answered later`() {

@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryGoNodes
+import TestSupport
 import Testing
 
 /// What a Go node is told of changes, and what its answers mean.
@@ -15,11 +16,11 @@ struct GoDeliveryTests {
     func `writes and renewals are told one by one, as Go nodes tell each other`(isSameZone: Bool) {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: isSameZone)
-        let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, silence: Duration.hour)
+        let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, silence: TimeSpan.hour)
         changes.records = [record("h1"), cancel]
         changes.renew("h3", version: 9)
         let call = line.call(.changes(changes))
-        func write(_ host: String, _ version: Int64, _ action: GoWrite.Action) -> GoWrite {
+        func write(_ host: String, _ version: RecordVersion, _ action: GoWrite.Action) -> GoWrite {
             GoWrite(
                 key: key(host), region: Array("sh".utf8), version: version, action: action,
                 isSameZone: isSameZone)
@@ -55,13 +56,13 @@ struct GoDeliveryTests {
     @Test func `what has grown too old while others were told is not told`() {
         let line = TestLine.toGoNode { $0.writesMax = 1 }
         var changes = Changes(isSameZone: true)
-        changes.records = [record("h1"), record("h2", silence: 20 * Duration.second)]
+        changes.records = [record("h1"), record("h2", silence: 20 * TimeSpan.second)]
         for host in ["h3", "h4"] { changes.renew(host) }
         let call = line.call(.changes(changes))
-        line.now += 15 * Duration.second
+        line.now += 15 * TimeSpan.second
         line.answer(done)
         #expect(line.writes.map(\.key) == [key("h3")])
-        line.now += 15 * Duration.second
+        line.now += 15 * TimeSpan.second
         line.answer(done)
         #expect(reply(line, call) == ChangesReply())
     }
@@ -88,7 +89,7 @@ struct GoDeliveryTests {
         var changes = Changes(isSameZone: true)
         changes.records = [
             record("early", silence: silenceMax - 1), record("late", silence: silenceMax),
-            Record(key: key("cancelled"), version: 7, kind: .cancelled, silence: Duration.hour),
+            Record(key: key("cancelled"), version: 7, kind: .cancelled, silence: TimeSpan.hour),
             Record(key: key("evicted"), version: 7, kind: .evicted),
         ]
         changes.renew("early renewal", silence: silenceMax - 1)
@@ -100,8 +101,8 @@ struct GoDeliveryTests {
     @Test func `a drain is told although a start has kept the client from being heard`() throws {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
-        for (host, listening) in [("started", Duration.second), ("running", Duration.hour)] {
-            var drained = record(host, silence: Duration.minute)
+        for (host, listening) in [("started", TimeSpan.second), ("running", TimeSpan.hour)] {
+            var drained = record(host, silence: TimeSpan.minute)
             var state = try #require(drained.state)
             state.listeningFor = listening
             drained.kind = .instance(state)
@@ -114,8 +115,8 @@ struct GoDeliveryTests {
     @Test func `a silent instance is told just after an order has taken it out`() throws {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
-        for (host, age) in [("new", Duration.second), ("old", GoSettings().withdrawalWindow)] {
-            var silent = record(host, silence: Duration.hour)
+        for (host, age) in [("new", TimeSpan.second), ("old", GoSettings().withdrawalWindow)] {
+            var silent = record(host, silence: TimeSpan.hour)
             var state = try #require(silent.state)
             state.withdrawnFor = age
             silent.kind = .instance(state)
@@ -138,7 +139,7 @@ struct GoDeliveryTests {
     @Test func `where nothing is left to tell the node is asked whether it is there`() {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
-        changes.renew("late", silence: Duration.hour)
+        changes.renew("late", silence: TimeSpan.hour)
         for isThere in [true, false] {
             let call = line.call(.changes(changes))
             #expect(line.contents == [.nodes])

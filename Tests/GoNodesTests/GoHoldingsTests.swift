@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import DiscoveryGoNodes
@@ -27,7 +28,9 @@ struct GoHoldingsTests {
     @Test func `a Go node that holds the same has the same sums as a node of this project`() {
         var settings = NodeSettings()
         settings.cluster.buckets = 8
-        let now = Moment(wall: 1_700_000_000 * Duration.second, monotonic: Duration.hour)
+        let now = Moment(
+            wall: .epoch + 1_700_000_000 * TimeSpan.second, monotonic: Instant(after: TimeSpan.hour)
+        )
         var node = Node(settings: settings, id: NodeID(1), seed: 5, now: now)
         let records = hosts.map { record($0) }
         var changes = Changes(isSameZone: true)

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 
 func key(_ host: String) -> InstanceKey {
     let fields = ["dev", "a.b", "sh001", host].map { Array($0.utf8) }
@@ -9,7 +10,7 @@ func key(_ host: String) -> InstanceKey {
     return key
 }
 
-func record(_ host: String, version: Int64 = 7, silence: Int64 = 0) -> Record {
+func record(_ host: String, version: RecordVersion = 7, silence: TimeSpan = 0) -> Record {
     let content = InstanceContent(
         region: Array("sh".utf8), version: [], addrs: [Array("http://\(host):80".utf8)],
         metadata: [])
@@ -19,7 +20,7 @@ func record(_ host: String, version: Int64 = 7, silence: Int64 = 0) -> Record {
 }
 
 extension Changes {
-    mutating func renew(_ host: String, version: Int64 = 7, silence: Int64 = 0) {
+    mutating func renew(_ host: String, version: RecordVersion = 7, silence: TimeSpan = 0) {
         let packed = GoNodesTests.key(host).packed
         let range = ByteRange(start: bytes.count, count: packed.count)
         bytes += packed

@@ -1,10 +1,11 @@
 import DiscoveryCore
 import DiscoveryGoNodes
+import TestSupport
 
 /// A translator between a caller and one node, which a test plays both.
 final class TestLine {
     private var translator: Translator
-    var now: Int64 = 0
+    var now: Instant = 0
     /// Requests to the node that it has not answered yet.
     private(set) var requests: [PeerRequest] = []
     private var replies: [UInt64: PeerReply] = [:]
@@ -32,7 +33,7 @@ final class TestLine {
     func call(_ exchange: Exchange, at address: String = address) -> UInt64 {
         lastCall += 1
         let call = PeerCall(
-            id: lastCall, address: address, exchange: exchange, timeout: 3 * Duration.second)
+            id: lastCall, address: address, exchange: exchange, timeout: 3 * TimeSpan.second)
         carryOut(translator.start(call, at: now))
         return lastCall
     }

@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryGoNodes
+import TestSupport
 import Testing
 
 /// How the kind of a node is found out, and what a node of this project is sent.
@@ -20,7 +21,7 @@ struct TranslatorTests {
         #expect(line.contents == [.nodes])
         line.answer(alive, by: 2)
         #expect(line.contents == [.exchange(question)])
-        #expect(line.requests.map(\.timeout) == [3 * Duration.second], "as the caller said")
+        #expect(line.requests.map(\.timeout) == [3 * TimeSpan.second], "as the caller said")
         line.answer(.exchanged(same), by: 2)
         #expect(
             line.take(first) == PeerReply(node: NodeID(2), wall: 99, outcome: .answered(same)))
@@ -165,7 +166,7 @@ struct TranslatorTests {
                         to: Int.random(in: 0..<line.requests.count, using: &random))
                 }
                 for call in calls { #expect(line.take(call) != nil, "seed \(seed)") }
-                line.now += Duration.minute
+                line.now += TimeSpan.minute
             }
         }
     }

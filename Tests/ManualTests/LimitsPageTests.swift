@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    private func times(_ unit: Int64, in length: Int64) -> Int { Int(length / unit) }
+    private func times(_ unit: TimeSpan, in length: TimeSpan) -> Int { Int(length / unit) }
 
     @Test func requests() throws {
         let (wire, zones) = (settings.wire.limits, OperatorRule.zonesMax)
@@ -47,7 +47,7 @@ import Testing
                 "instances in": [settings.node.answerInstancesMax],
                 "one `set`": [wire.hostsMax, Node.setCostMax >> 20],
                 "a drain": [
-                    times(Duration.day, in: OperatorRule.drainLengthMax),
+                    times(TimeSpan.day, in: OperatorRule.drainLengthMax),
                     OperatorRule.reasonBytesMax,
                 ],
                 "a schedule": [zones, zones, Int(OperatorRule.weightMax), zones],
@@ -82,8 +82,8 @@ import Testing
                 ],
                 "tombstones": [
                     settings.node.tombstonesMax,
-                    times(Duration.hour, in: settings.node.tombstoneLifetime),
-                    times(Duration.day, in: Tombstones.lastingLifetime),
+                    times(TimeSpan.hour, in: settings.node.tombstoneLifetime),
+                    times(TimeSpan.day, in: Tombstones.lastingLifetime),
                 ],
                 "zones with": [ZoneNumbers.countMax], "overdue": [Vacancies.countMax],
                 "pairs": [Census.placesMax], "unwritten log lines": [LogQueue.bytesMax >> 20],
@@ -93,14 +93,16 @@ import Testing
 
     @Test func probes() throws {
         let limits = ProbeLimits.crashDetection
-        let windows = times(ProbeLimits.window, in: Duration.second)
+        let windows = times(ProbeLimits.window, in: TimeSpan.second)
         try check(
             "Probes",
             [
                 "connections at once": limits.sockets,
                 "probes a second": limits.budgets.map { $0 * windows }
                     + limits.sockets.map { $0 * 1_000 / Prober.timeoutMilliseconds },
-                "connections to one": [times(Int64(Prober.reuseNanoseconds), in: Duration.second)],
+                "connections to one": [
+                    times(Prober.reuseNanoseconds * TimeSpan.nanosecond, in: TimeSpan.second)
+                ],
                 "time to connect": [Prober.timeoutMilliseconds],
                 "addresses": [ProbeLimits.addressesMax],
             ])
@@ -121,12 +123,12 @@ import Testing
                 ],
                 "runs a second": [
                     ProbeLimits.checks(socketsMax: 1).budgets[0]
-                        * times(ProbeLimits.window, in: Duration.second),
+                        * times(ProbeLimits.window, in: TimeSpan.second),
                     ProbeLimits.tlsCost,
                 ],
                 "runs for one host": [
                     ProbeLimits.perTargetMax,
-                    ProbeLimits.perTargetMax * times(ProbeLimits.targetWindow, in: Duration.second),
+                    ProbeLimits.perTargetMax * times(ProbeLimits.targetWindow, in: TimeSpan.second),
                 ],
                 "redirects": [
                     CheckHop.redirectsMax, RedirectBudget.totalMax, RedirectBudget.tlsCost,

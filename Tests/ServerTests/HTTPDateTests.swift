@@ -1,3 +1,5 @@
+import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import DiscoveryServer
@@ -10,7 +12,7 @@ import Testing
         ("Fri, 11 Apr 2262 23:47:16 GMT", 9_223_372_036),
     ])
     func `a date is read to the second`(text: String, seconds: Int64) {
-        #expect(HTTPDate.read(text) == seconds * 1_000_000_000)
+        #expect(HTTPDate.read(text)?.nanoseconds == seconds * 1_000_000_000)
     }
 
     @Test(arguments: [

@@ -1,6 +1,7 @@
 import DiscoveryProtocolKit
 import DiscoveryWire
 import Logging
+import TestSupport
 import Testing
 
 @testable import DiscoveryBilibili
@@ -35,7 +36,7 @@ struct Sample {
     var addrs = ["http://1.1.1.1:80", "grpc://1.1.1.1:90"]
     var metadata: [(String, String)] = []
 
-    func instance(version number: Int64 = 1) throws -> Instance {
+    func instance(version number: RecordVersion = 1) throws -> Instance {
         let key = try #require(
             InstanceKey(
                 env: bytes(env), appid: bytes(appid), zone: bytes(zone), hostname: bytes(hostname)))

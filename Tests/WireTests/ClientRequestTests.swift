@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -14,7 +15,7 @@ import Testing
         var release = "1"
         var metadata = ["weight=10"]
         var sender = Sender.client
-        var version: Int64 = 0
+        var version: RecordVersion = 0
     }
 
     static let registers = [

@@ -15,13 +15,15 @@ private final class WiredNode {
 
     init(id: UInt64) {
         var settings = NodeSettings()
-        (settings.lease, settings.fetchAge) = (Duration.day, -1)
-        now = Moment(wall: 1_700_000_000 * Duration.second, monotonic: Duration.hour)
+        (settings.lease, settings.fetchAge) = (TimeSpan.day, -1)
+        now = Moment(
+            wall: .epoch + 1_700_000_000 * TimeSpan.second, monotonic: Instant(after: TimeSpan.hour)
+        )
         node = Node(settings: settings, id: NodeID(id), seed: id, now: now)
-        now.monotonic += Duration.day
+        now.monotonic += TimeSpan.day
     }
 
-    func step(_ batch: Batch = Batch(), after time: Int64 = 10 * Duration.millisecond) {
+    func step(_ batch: Batch = Batch(), after time: TimeSpan = 10 * TimeSpan.millisecond) {
         now = Moment(wall: now.wall + time, monotonic: now.monotonic + time)
         var effects: [Effect] = []
         node.step(batch, at: now, effects: &effects)
@@ -95,7 +97,7 @@ private final class WiredNode {
         case 6: try node.send(.drain, "\(key)&seconds=2&reason=r&force=true")
         case 7: try node.send(.renew, key)
         case 8: try node.schedule(weight: Int64(random.next() % 3))
-        case 9: node.step(after: 700 * Duration.millisecond)
+        case 9: node.step(after: 700 * TimeSpan.millisecond)
         case 10 where random.next() % 8 == 0:
             for version in 0..<40 { try node.register(host, zone: zone, "version=\(version)") }
         default: try node.register(host, zone: zone)

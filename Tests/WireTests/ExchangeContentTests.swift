@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -111,7 +112,8 @@ import Testing
                 metadata: [])
             let state = Record.State(
                 content: try #require(content), status: .up, registered: 1, upSince: 1)
-            return Record(key: Self.key, version: Int64(index), kind: .instance(state))
+            return Record(
+                key: Self.key, version: RecordVersion(Int64(index)), kind: .instance(state))
         }
         var differences = Differences()
         differences.wanted = [Self.key]

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -62,7 +63,7 @@ import Testing
         changes.bytes = bytes("--") + Self.hex(Self.key)
         changes.renewals = [
             Changes.Renewal(
-                key: ByteRange(start: 2, count: 10), version: 5, silence: 2 * Duration.millisecond)
+                key: ByteRange(start: 2, count: 10), version: 5, silence: 2 * TimeSpan.millisecond)
         ]
         changes.records = [try Self.held(), Self.cancelled, Self.evicted]
         let entries = Entries(
@@ -92,7 +93,7 @@ import Testing
     @Test func `answers have these bytes`() throws {
         var changes = ChangesReply()
         changes.wanted = [2]
-        changes.heard = [ChangesReply.Heard(renewal: 3, silence: 4 * Duration.millisecond)]
+        changes.heard = [ChangesReply.Heard(renewal: 3, silence: 4 * TimeSpan.millisecond)]
         changes.newer = [try Self.held()]
         changes.refused = [Self.instanceKey]
         var differences = Differences()
@@ -164,7 +165,7 @@ import Testing
     // MARK: Durations
 
     @Test func `renewals are rounded up to milliseconds, so that no lease is lengthened`() throws {
-        let table: [(Int64, Int64)] = [
+        let table: [(TimeSpan, Int64)] = [
             (0, 0), (1, 1), (999_999, 1), (1_000_000, 1), (1_000_001, 2), (-5, 0),
             (.max, 4_294_967_295),
         ]
@@ -176,13 +177,13 @@ import Testing
                     key: ByteRange(start: 0, count: 10), version: 1, silence: silence)
             ]
             let read = try ExchangeReader.exchange(Self.written(.changes(changes)).span)
-            changes.renewals[0].silence = milliseconds * Duration.millisecond
+            changes.renewals[0].silence = milliseconds * TimeSpan.millisecond
             #expect(read == .changes(changes))
 
             var reply = ChangesReply()
             reply.heard = [ChangesReply.Heard(renewal: 0, silence: silence)]
             let answer = try ExchangeReader.reply(Self.written(.changes(reply)).span)
-            reply.heard[0].silence = milliseconds * Duration.millisecond
+            reply.heard[0].silence = milliseconds * TimeSpan.millisecond
             #expect(answer == .changes(reply))
         }
     }

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -25,13 +26,13 @@ import Testing
     @Test func `a renew answers with the whole instance`() throws {
         let instance = try Sample().instance()
         #expect(
-            answerText(.renewed(instance, renewed: instance.upSince.nanoseconds))
+            answerText(.renewed(instance, renewed: instance.upSince))
                 == #"{"code":0,"message":"0","ttl":1,"data":\#(Self.instance)}"#)
         #expect(
-            answerText(.senderIsOlder(instance, renewed: instance.upSince.nanoseconds))
+            answerText(.senderIsOlder(instance, renewed: instance.upSince))
                 == #"{"code":-409,"message":"-409","ttl":1,"data":\#(Self.instance)}"#)
         #expect(
-            answerText(.senderIsNewer(instance, renewed: instance.upSince.nanoseconds))
+            answerText(.senderIsNewer(instance, renewed: instance.upSince))
                 == #"{"code":-404,"message":"-404","ttl":1,"data":\#(Self.instance)}"#)
     }
 

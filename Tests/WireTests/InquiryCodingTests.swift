@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import DiscoveryWire
@@ -97,7 +98,7 @@ import Testing
         var health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
         health.setResults([.passing, CheckResult(.critical, health.reason)])
         (state.health, state.heartbeatAges) = (health, [0, 7])
-        for version: Int64 in [0, 5] {
+        for version: RecordVersion in [0, 5] {
             state.orderVersions = OrderVersions(all: version)
             state.orderVersions?.isClientWaiting = version > 0
             let record = Record(key: key, version: 3, kind: .instance(state), silence: 9)

@@ -103,7 +103,7 @@ import Testing
             for question in PeerReplyReader.Question.allCases {
                 let reading = PeerReplyReader.read(
                     question, status: 200, contentType: type.span, body: body.span,
-                    now: values.number(Int64.self))
+                    now: WallTime(values.number(Int64.self)))
                 switch reading {
                 case .noAnswer(let sentence), .unable(let sentence), .refused(let sentence),
                     .notAdmitted(let sentence):

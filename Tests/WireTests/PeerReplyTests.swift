@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -6,8 +7,8 @@ import Testing
 
 /// Answers of other nodes: what Go nodes were recorded to answer, and what no node should.
 @Suite struct PeerReplyTests {
-    private static let stamp: Int64 = 1_700_000_000_123_456_789
-    private static let second: Int64 = 1_000_000_000
+    private static let stamp: WallTime = 1_700_000_000_123_456_789
+    private static let second: TimeSpan = 1_000_000_000
 
     /// As a Go node writes an instance.
     static func instance(
@@ -27,7 +28,7 @@ import Testing
         + #""dirty_timestamp":0,"latest_timestamp":0}"#
 
     private func record(
-        hostname: String = "h1", silence: Int64 = 0, metadata: [InstanceContent.Entry]? = nil,
+        hostname: String = "h1", silence: TimeSpan = 0, metadata: [InstanceContent.Entry]? = nil,
         env: String = "dev"
     ) throws -> Record {
         let key = InstanceKey(
@@ -44,7 +45,7 @@ import Testing
 
     private func reading(
         _ question: PeerReplyReader.Question, _ body: [UInt8], status: Int = 200,
-        type: String = "application/json; charset=utf-8", now: Int64 = stamp,
+        type: String = "application/json; charset=utf-8", now: WallTime = stamp,
         limits: WireLimits = WireLimits()
     ) -> PeerAnswer.Outcome {
         PeerReplyReader.read(
@@ -63,7 +64,7 @@ import Testing
     }
 
     @Test(arguments: [("1", Record.noHeartbeat), ("2", 7)])
-    func `the register of a withdrawn instance is no heartbeat`(renewed: String, silence: Int64)
+    func `the register of a withdrawn instance is no heartbeat`(renewed: String, silence: TimeSpan)
         throws
     {
         let text = Self.instance(metadata: #"{"discovery.drain":"17 1 1"}"#, renewed: renewed)
@@ -175,7 +176,7 @@ import Testing
 
     // MARK: fetch/all
 
-    private func all(_ apps: String, now: Int64 = stamp) -> PeerAnswer.Outcome {
+    private func all(_ apps: String, now: WallTime = stamp) -> PeerAnswer.Outcome {
         reading(.fetchAll, bytes(#"{"code":0,"message":"0","ttl":1,"data":\#(apps)}"#), now: now)
     }
 
@@ -205,7 +206,7 @@ import Testing
     @Test func `silence is counted from the other node's now, and is unknown if that was set back`()
         throws
     {
-        let table: [(String, Int64, Int64)] = [
+        let table: [(String, WallTime, TimeSpan)] = [
             ("1700000000123456789", Self.stamp, 0),
             ("1700000000123456789", Self.stamp + 30 * Self.second, 30 * Self.second),
             ("1700000000123456789", Self.stamp - Self.second, 0),

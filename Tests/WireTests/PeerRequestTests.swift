@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -7,7 +8,7 @@ import Testing
 /// What this node sends to others: the bytes that Go nodes were recorded to send each other. Our
 /// own reader takes each for what it was.
 @Suite struct PeerRequestTests {
-    private static let stamp: Int64 = 1_700_000_000_123_456_789
+    private static let stamp: RecordVersion = 1_700_000_000_123_456_789
 
     private func write(_ action: GoWrite.Action, isSameZone: Bool = true) throws -> GoWrite {
         let key = try #require(

@@ -1,3 +1,5 @@
+import TestSupport
+
 @testable import DiscoveryCore
 @testable import DiscoveryGoNodes
 @testable import DiscoveryWire
@@ -31,7 +33,13 @@ struct RandomValues {
         }
     }
 
-    mutating func duration() -> Int64 { Int64.random(in: 0 ... .max, using: &random) }
+    mutating func duration(upTo limit: TimeSpan = .max) -> TimeSpan {
+        TimeSpan(nanoseconds: .random(in: 0...limit.nanoseconds, using: &random))
+    }
+
+    mutating func version() -> RecordVersion { RecordVersion(number(Int64.self)) }
+
+    mutating func time() -> WallTime { WallTime(number(Int64.self)) }
 
     mutating func list<Value>(
         _ countMax: Int, _ value: (inout RandomValues) -> Value
@@ -78,14 +86,14 @@ struct RandomValues {
     mutating func state() -> Record.State {
         Record.State(
             content: content(), status: chance(50) ? .up : .waiting,
-            registered: number(Int64.self), upSince: number(Int64.self))
+            registered: time(), upSince: time())
     }
 
     private mutating func drain() -> OperatorRule {
         OperatorRule.drain(
             length: chance(30)
-                ? 0 : Int64.random(in: 0...OperatorRule.drainLengthMax, using: &random),
-            lifetime: Int64.random(in: 0...OperatorRule.drainLengthMax, using: &random),
+                ? 0 : duration(upTo: OperatorRule.drainLengthMax),
+            lifetime: duration(upTo: OperatorRule.drainLengthMax),
             reason: chance(20) ? [] : name(), author: chance(20) ? [] : name())
     }
 
@@ -99,12 +107,12 @@ struct RandomValues {
             default: .instance(state())
             }
         return Record(
-            key: key, version: number(Int64.self), kind: kind, origin: chance(20) ? [] : name(),
+            key: key, version: version(), kind: kind, origin: chance(20) ? [] : name(),
             silence: duration())
     }
 
-    private mutating func milliseconds() -> Int64 {
-        Int64(number(UInt32.self)) * Duration.millisecond
+    private mutating func milliseconds() -> TimeSpan {
+        Int64(number(UInt32.self)) * TimeSpan.millisecond
     }
 
     mutating func changes() -> Changes {
@@ -114,7 +122,7 @@ struct RandomValues {
             let range = ByteRange(start: changes.bytes.count, count: packed.count)
             changes.bytes += packed
             changes.renewals.append(
-                Changes.Renewal(key: range, version: number(Int64.self), silence: milliseconds()))
+                Changes.Renewal(key: range, version: version(), silence: milliseconds()))
         }
         changes.records = list(4) { $0.record() }
         return changes
@@ -128,14 +136,14 @@ struct RandomValues {
             .events(
                 EventQuery(
                     app: AppKey(packed: packedKey(2)), hostname: chance(50) ? [] : name(),
-                    since: number(Int64.self)))
+                    since: time()))
         default:
             .entries(
                 Entries(
                     buckets: Array(Set(list(5) { $0.number(UInt16.self) })),
                     instances: list(4) {
                         Entries.Entry(
-                            key: $0.key(), version: $0.number(Int64.self),
+                            key: $0.key(), version: $0.version(),
                             digest: $0.number(UInt64.self))
                     }))
         }
@@ -165,7 +173,7 @@ struct RandomValues {
             kind: Event.Kind.allCases.filter(\.isInVersion1).randomElement(using: &random)
                 ?? .changed,
             key: key().instance,
-            version: number(Int64.self), time: number(Int64.self), origin: chance(50) ? [] : name(),
+            version: version(), time: time(), origin: chance(50) ? [] : name(),
             author: chance(50) ? [] : name(), silence: duration(), text: chance(50) ? [] : name())
     }
 
@@ -189,7 +197,8 @@ struct RandomValues {
             default: .cancel
             }
         return GoWrite(
-            key: key().instance, region: name(), version: duration(), action: action,
+            key: key().instance, region: name(), version: RecordVersion(duration().nanoseconds),
+            action: action,
             isSameZone: chance(50))
     }
 }

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -111,7 +112,7 @@ import Testing
         let query = "env=e&appid=a&latest_timestamp=0"
         for route in [Route.poll, .polls] {
             let poll = try read(Request(route, query: query, hold: header)).query?.wait
-            #expect(poll?.hold == hold * 1_000_000)
+            #expect(poll?.hold == hold * TimeSpan.millisecond)
         }
     }
 

@@ -96,7 +96,7 @@ import Testing
         var random = SplitMix64(seed: 42)
         for _ in 0..<500 {
             let sample = sample(&random)
-            let answer = Outcome.renewed(try sample.instance(), renewed: sample.stamp)
+            let answer = Outcome.renewed(try sample.instance(), renewed: WallTime(sample.stamp))
             let renewed = try JSONDecoder().decode(Renewed.self, from: body(answer))
             #expect(renewed.code == 0)
             #expect(renewed.data == read(sample))

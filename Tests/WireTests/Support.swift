@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -126,12 +127,13 @@ struct Sample {
                 region: bytes(region), version: bytes(version), addrs: addrs.map { bytes($0) },
                 metadata: metadata.map { entry($0.0, $0.1) }))
         return Instance(
-            key: key, content: content, status: status, registered: stamp, upSince: stamp,
-            version: stamp)
+            key: key, content: content, status: status, registered: WallTime(stamp),
+            upSince: WallTime(stamp),
+            version: RecordVersion(stamp))
     }
 
     func row() throws -> RegistryView.Row {
-        RegistryView.Row(instance: try instance(), renewed: stamp)
+        RegistryView.Row(instance: try instance(), renewed: WallTime(stamp))
     }
 }
 

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import DiscoveryWire

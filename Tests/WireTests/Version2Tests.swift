@@ -1,4 +1,5 @@
 import Simulator
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -24,7 +25,7 @@ import Testing
         var changes = Changes(isSameZone: true)
         changes.bytes = Self.key.packed
         changes.renewals = [
-            .init(key: ByteRange(start: 0, count: 10), version: 7, silence: Duration.second)
+            .init(key: ByteRange(start: 0, count: 10), version: 7, silence: TimeSpan.second)
         ]
         changes.records = [
             .instance(.init(content: content, status: .waiting, registered: 7, upSince: 7)),
@@ -61,7 +62,7 @@ import Testing
     @Test func `responses have the bytes of the manual`() throws {
         var reply = ChangesReply()
         (reply.wanted, reply.refused) = ([1, 2], [Self.key])
-        reply.heard = [.init(renewal: 3, silence: Duration.millisecond)]
+        reply.heard = [.init(renewal: 3, silence: TimeSpan.millisecond)]
         reply.newer = [Self.record(.cancelled)]
         var differences = Differences()
         (differences.bucketCount, differences.wanted) = (2, [Self.key])

@@ -12,10 +12,10 @@ extension Registration {
     }
 
     /// The longest time between two renewals that the declarations allow.
-    var renewIntervalMax: Swift.Duration? {
+    var renewIntervalMax: Duration? {
         let declared = Declarations(
             metadata: declaredMetadata.map { .init(key: Array($0.utf8), value: Array($1.utf8)) },
             addresses: addresses.map { Array($0.utf8) })
-        return declared.renewalInterval.map { .nanoseconds($0) }
+        return declared.renewalInterval.map { .nanoseconds($0.nanoseconds) }
     }
 }

@@ -11,13 +11,13 @@ struct GoDelivery {
     private let changes: Changes
     private let settings: GoSettings
     /// When the changes left Core, monotonic. Their `silence` has grown since.
-    private let start: Int64
+    private let start: Instant
     private var items: [Item] = []
     private var next = 0
     private var underWay: [UInt64: Item] = [:]
     private(set) var reply = ChangesReply()
 
-    init(_ changes: Changes, _ settings: GoSettings, at now: Int64) {
+    init(_ changes: Changes, _ settings: GoSettings, at now: Instant) {
         self.changes = changes
         self.settings = settings
         start = now
@@ -38,8 +38,8 @@ struct GoDelivery {
 
     /// Whether the Go node is told of the item; see `GoSettings.silenceMax`. An eviction is not
     /// told, because a Go node finds out by itself.
-    private func isTold(_ item: Item, at now: Int64) -> Bool {
-        let silence: Int64
+    private func isTold(_ item: Item, at now: Instant) -> Bool {
+        let silence: TimeSpan
         switch item {
         case .renewal(let index): silence = changes.renewals[Int(index)].silence
         case .record(let record):
@@ -58,7 +58,7 @@ struct GoDelivery {
     var underWayCount: Int { underWay.count }
 
     /// The next write to send, which is known as `id` from now on; nil if all have been sent.
-    mutating func write(sentAs id: UInt64, at now: Int64) -> GoWrite? {
+    mutating func write(sentAs id: UInt64, at now: Instant) -> GoWrite? {
         while next < items.count, !isTold(items[next], at: now) { next += 1 }
         guard next < items.count else { return nil }
         let item = items[next]

@@ -1,16 +1,16 @@
-import DiscoveryCore
+package import DiscoveryCore
 
 /// Settings for calls to Go nodes. Durations are nanoseconds.
 package struct GoSettings: Sendable, Equatable {
     /// How long a Go node may take to answer a write, or the question whether it is reachable.
-    package var callTimeout = 2 * Duration.second
+    package var callTimeout = 2 * TimeSpan.second
     /// How long a Go node may take to tell everything.
-    package var fetchAllTimeout = 40 * Duration.second
+    package var fetchAllTimeout = 40 * TimeSpan.second
     /// How often everything is compared with a Go node. The cost grows with the size of the
     /// registry.
-    package var fetchAllInterval = 5 * Duration.minute
+    package var fetchAllInterval = 5 * TimeSpan.minute
     /// After a failure everything is compared sooner, but not more often than this.
-    package var fetchAllPause = 30 * Duration.second
+    package var fetchAllPause = 30 * TimeSpan.second
     /// How many writes may be under way to one Go node, which takes one per request. That allows
     /// 800 a second to a zone that is 40 ms away.
     package var writesMax = 32
@@ -20,10 +20,10 @@ package struct GoSettings: Sendable, Equatable {
     /// Go nodes cannot be told how old a renewal is: each renewal starts a whole lease. So two Go
     /// nodes could keep a dead instance alive through this node. To prevent that, they are not told
     /// of an instance that has been silent for longer than this. Clients renew every 30 s.
-    package var silenceMax = 30 * Duration.second
+    package var silenceMax = 30 * TimeSpan.second
     /// For so long after an order, what it takes out is sent however silent: a Go node's
     /// self-preservation would serve a dead zone for an hour. That is time for 100,000 writes.
-    package var withdrawalWindow = 2 * Duration.minute
+    package var withdrawalWindow = 2 * TimeSpan.minute
     /// This node's region, which Go nodes send along with every renewal and cancel.
     package var region: [UInt8] = []
 

@@ -19,9 +19,9 @@ package struct PeerRequest: Equatable, Sendable {
     package let address: String
     package let content: Content
     /// How long the answer may take, nanoseconds.
-    package let timeout: Int64
+    package let timeout: TimeSpan
 
-    package init(id: UInt64, address: String, content: Content, timeout: Int64) {
+    package init(id: UInt64, address: String, content: Content, timeout: TimeSpan) {
         self.id = id
         self.address = address
         self.content = content
@@ -42,14 +42,15 @@ package struct GoWrite: Equatable, Sendable {
     package var region: [UInt8]
     /// `dirty_timestamp`. Go nodes send a cancel without one, and ignore it in a cancel that they
     /// receive.
-    package var version: Int64
+    package var version: RecordVersion
     package var action: Action
     /// `replication`: whether the receiver is in the sender's zone, so that it passes the write on
     /// to no other node.
     package var isSameZone: Bool
 
     package init(
-        key: InstanceKey, region: [UInt8] = [], version: Int64, action: Action, isSameZone: Bool
+        key: InstanceKey, region: [UInt8] = [], version: RecordVersion, action: Action,
+        isSameZone: Bool
     ) {
         self.key = key
         self.region = region
@@ -81,14 +82,14 @@ package struct PeerAnswer: Equatable, Sendable {
     /// nor do refusals.
     package var node: NodeID?
     /// The wall time that the answer tells, nanoseconds.
-    package var wall: Int64?
+    package var wall: WallTime?
     /// The highest version that both nodes speak. Means nothing without `node`.
     package var version: ExchangeVersion
     package var capabilities: Capabilities = []
     package var outcome: Outcome
 
     package init(
-        node: NodeID? = nil, wall: Int64? = nil, version: ExchangeVersion = .v1, outcome: Outcome
+        node: NodeID? = nil, wall: WallTime? = nil, version: ExchangeVersion = .v1, outcome: Outcome
     ) {
         self.version = version
         self.node = node

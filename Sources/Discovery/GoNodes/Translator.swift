@@ -24,14 +24,14 @@ package struct Translator {
         /// The highest version that both nodes speak, by the last response.
         var version = ExchangeVersion.v1
         /// When everything was last fetched from the Go node, monotonic.
-        var fetched: Int64?
-        var nextFetch = Int64.min
+        var fetched: Instant?
+        var nextFetch = Instant.min
         /// What the Go node held at that time; kept until the next comparison.
         var holdings: GoHoldings?
         /// When `holdings` came, or a comparison last needed them.
-        var holdingsUsed = Int64.min
+        var holdingsUsed = Instant.min
         /// The value of `fetched` when `verifySoon` last brought a fetch forward.
-        var lastEarlyFetchAfter = Int64.min / 2
+        var lastEarlyFetchAfter = Instant.longAgo
     }
 
     /// A call of Core that has not been answered yet.
@@ -71,7 +71,7 @@ package struct Translator {
         random = SplitMix64(seed: seed)
     }
 
-    package mutating func start(_ call: PeerCall, at now: Int64) -> [Output] {
+    package mutating func start(_ call: PeerCall, at now: Instant) -> [Output] {
         if nodes.count >= Translator.nodesMax, nodes[call.address] == nil { nodes = [:] }
         jobs[call.id] = Job(call: call, stage: .identifying)
         begin(call, at: now)
@@ -79,7 +79,7 @@ package struct Translator {
     }
 
     package mutating func answered(
-        _ request: UInt64, _ answer: PeerAnswer, at now: Int64
+        _ request: UInt64, _ answer: PeerAnswer, at now: Instant
     ) -> [Output] {
         guard let id = calls.removeValue(forKey: request), let job = jobs[id] else { return [] }
         if case .noAnswer(let reason) = answer.outcome {
@@ -97,7 +97,7 @@ package struct Translator {
 
     // MARK: Steps
 
-    private mutating func begin(_ call: PeerCall, at now: Int64) {
+    private mutating func begin(_ call: PeerCall, at now: Instant) {
         switch nodes[call.address]?.kind ?? .unknown {
         case .unknown: send(.nodes, for: call, .identifying, settings.callTimeout)
         case .own:
@@ -107,7 +107,7 @@ package struct Translator {
         }
     }
 
-    private mutating func translate(_ call: PeerCall, at now: Int64) {
+    private mutating func translate(_ call: PeerCall, at now: Instant) {
         let node = nodes[call.address] ?? KnownNode()
         switch call.exchange {
         case .changes(let changes):
@@ -149,7 +149,7 @@ package struct Translator {
     }
 
     private mutating func proceed(
-        _ job: Job, _ request: UInt64, _ answer: PeerAnswer, at now: Int64
+        _ job: Job, _ request: UInt64, _ answer: PeerAnswer, at now: Instant
     ) {
         let call = job.call
         let isOwn = answer.node != nil
@@ -203,7 +203,7 @@ package struct Translator {
         }
     }
 
-    private mutating func fetched(_ answer: PeerAnswer, _ job: Job, at now: Int64) {
+    private mutating func fetched(_ answer: PeerAnswer, _ job: Job, at now: Instant) {
         let call = job.call
         guard case .all(let holdings) = answer.outcome else {
             // The Go node has just started, and does not tell what it holds yet.
@@ -225,7 +225,7 @@ package struct Translator {
 
     /// What a Go node holds may take an eighth of the memory. A node that has left begins no other
     /// comparison, which would free it.
-    private mutating func dropOldHoldings(at now: Int64) {
+    private mutating func dropOldHoldings(at now: Instant) {
         let held = nodes.filter { $0.value.holdings != nil }
             .sorted { ($0.value.holdingsUsed, $0.key) > ($1.value.holdingsUsed, $1.key) }
         for (place, node) in held.enumerated()
@@ -241,7 +241,7 @@ package struct Translator {
     /// Sends the next writes, or answers the call if all have been answered. `wall`: the time of
     /// the Go node, if it has just told it.
     private mutating func deliver(
-        _ delivery: GoDelivery, for call: PeerCall, wall: Int64? = nil, at now: Int64
+        _ delivery: GoDelivery, for call: PeerCall, wall: WallTime? = nil, at now: Instant
     ) {
         var delivery = delivery
         while delivery.underWayCount < settings.writesMax {
@@ -256,7 +256,7 @@ package struct Translator {
     }
 
     /// Begins the call again, because a node of another kind answers at the address than before.
-    private mutating func identifyAgain(_ job: Job, at now: Int64) {
+    private mutating func identifyAgain(_ job: Job, at now: Instant) {
         nodes[job.call.address] = nil
         if job.isSecondAttempt {
             return fail(job, "two different kinds of nodes answer at this address", at: now)
@@ -268,14 +268,14 @@ package struct Translator {
     // MARK: Outputs
 
     private mutating func send(
-        _ content: PeerRequest.Content, for call: PeerCall, _ stage: Job.Stage, _ timeout: Int64
+        _ content: PeerRequest.Content, for call: PeerCall, _ stage: Job.Stage, _ timeout: TimeSpan
     ) {
         jobs[call.id]?.stage = stage
         request(content, for: call, timeout)
     }
 
     private mutating func request(
-        _ content: PeerRequest.Content, for call: PeerCall, _ timeout: Int64
+        _ content: PeerRequest.Content, for call: PeerCall, _ timeout: TimeSpan
     ) {
         lastRequest += 1
         calls[lastRequest] = call.id
@@ -285,7 +285,7 @@ package struct Translator {
                     id: lastRequest, address: call.address, content: content, timeout: timeout)))
     }
 
-    private mutating func fail(_ job: Job, _ reason: String, at now: Int64) {
+    private mutating func fail(_ job: Job, _ reason: String, at now: Instant) {
         let address = job.call.address
         if case .fetching = job.stage {
             // Perhaps the answer was only too large. So the node is asked whether it is reachable.

@@ -21,14 +21,14 @@ package struct ListVersion: Sendable {
 /// The gateway reads the view at once, and then as often as this asks for.
 package protocol BlockingQuery {
     /// `waited`: nanoseconds since the request arrived.
-    mutating func next(after head: ResponseHead, waited: Int64) -> BlockingStep
+    mutating func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep
 }
 
 package enum BlockingStep {
     /// Sends the body that was read last. Nil: with its own head.
     case respond(ResponseHead? = nil)
     /// Reads again when the view differs from this timestamp, or after `hold` nanoseconds.
-    case wait(latest: Int64, hold: Int64)
+    case wait(latest: Int64, hold: TimeSpan)
 }
 
 /// What a blocking query reads.
@@ -37,7 +37,7 @@ package enum Watched: Hashable, Sendable {
     case catalog(env: [UInt8])
 
     /// With a timestamp of 0 the wait ends at once, so even an unknown app has a version.
-    package func query(latest: Int64 = 0, hold: Int64, in batch: inout Batch) -> Query {
+    package func query(latest: Int64 = 0, hold: TimeSpan, in batch: inout Batch) -> Query {
         let wait = Query.Wait(hold: hold, options: [.emptyIsChange, .endsWithList])
         switch self {
         case .app(let app):

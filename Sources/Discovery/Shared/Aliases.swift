@@ -33,7 +33,7 @@ package enum Aliases {
         RetiredKey(
             key: "cluster.renewal_delay_milliseconds", range: 0...5000,
             remedy: "remove it for the default, 200"
-        ) { $0.cluster.renewalDelay = Int64($1) * Duration.millisecond },
+        ) { $0.cluster.renewalDelay = Int64($1) * TimeSpan.millisecond },
         RetiredKey(
             key: "registry.instances_max", range: 1...10_000_000,
             remedy: "use limits.memory_megabytes"

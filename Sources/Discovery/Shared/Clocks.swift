@@ -7,7 +7,8 @@ package enum Clocks {
     package static var monotonic: UInt64 { nanoseconds(steadyClock) }
     package static var wall: UInt64 { nanoseconds(CLOCK_REALTIME) }
     package static var now: Moment {
-        Moment(wall: Int64(clamping: wall), monotonic: Int64(clamping: monotonic))
+        Moment(
+            wall: WallTime(Int64(clamping: wall)), monotonic: Instant(Int64(clamping: monotonic)))
     }
 
     package static var processorTimeOfProcess: Int64 {

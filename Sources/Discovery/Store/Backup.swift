@@ -34,7 +34,7 @@ package enum Backup {
         try Files.refuseSpecial(path)
         var kept: String?
         if let earlier = backup(at: path), hasOrder(earlier.stored, unknownTo: stored) {
-            let name = "\(path).\(stored.time / Duration.second)"
+            let name = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
             try StoreFile.create(name, earlier, in: .current)
             kept = name
         }
@@ -49,12 +49,12 @@ package enum Backup {
 
     /// A node remembers the end of a drain or an order for a while, so that is known too.
     private static func hasOrder(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
-        func length(_ row: Transaction.Row) -> Int64? { row.record?.rule?.length }
+        func length(_ row: Transaction.Row) -> TimeSpan? { row.record?.rule?.length }
         let known = Set(stored.rows.lazy.filter { length($0) != nil }.map(\.key))
         return (earlier?.rows ?? []).contains { row in
             guard let length = length(row), let begin = row.heard else { return false }
             let wholeSchedule = OperatorRule.Subject.schedule(row.key.app).key
-            return begin.addingSaturated(length) > stored.time && !known.contains(row.key)
+            return begin + length > stored.time && !known.contains(row.key)
                 && !(row.key.isTrafficRule && known.contains(wholeSchedule))
         }
     }

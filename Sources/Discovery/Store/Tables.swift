@@ -11,7 +11,7 @@ struct Contents {
 /// A row that is damaged, or over the limits of this node. Kept in the table `unreadable`.
 struct UnreadableRow {
     enum Place {
-        case record(key: [UInt8], heard: Int64?)
+        case record(key: [UInt8], heard: WallTime?)
         case event(id: Int64)
     }
 
@@ -90,14 +90,14 @@ struct Tables {
     func read(_ limits: WireLimits, forCopy: Bool = false) throws(StoreError) -> Contents {
         var contents = Contents()
         // Without a time the instances count as old, but drains and tombstones are not lost.
-        var stored = Transaction(time: 0)
+        var stored = Transaction(time: .epoch)
         let last =
             try database.hasTable("last_write")
             ? database.prepare("SELECT time, missing FROM last_write") : nil
         let isWritten = try last?.step() == true
         if isWritten, let last {
             (stored.time, stored.missing) = (
-                last.integer(at: 0) ?? 0, Int(last.integer(at: 1) ?? 0)
+                WallTime(last.integer(at: 0) ?? 0), Int(last.integer(at: 1) ?? 0)
             )
         }
         stored.rows = try records(
@@ -113,7 +113,7 @@ struct Tables {
         var rows: [Transaction.Row] = []
         let query = try database.prepare("SELECT key, heard, record FROM \(source)")
         while try query.step() {
-            let (heard, bytes) = (query.integer(at: 1), query.bytes(at: 2))
+            let (heard, bytes) = (query.integer(at: 1).map(WallTime.init), query.bytes(at: 2))
             do throws(Rejection) {
                 let record = try StoredRecord.record(bytes, in: format, limits)
                 rows.append(Transaction.Row(key: record.key, record: record, heard: heard))
@@ -159,7 +159,7 @@ struct Tables {
             try write(transaction.rows)
             try write(transaction.events)
             let (time, missing) = (transaction.time, transaction.missing)
-            try database.run("REPLACE INTO last_write VALUES (1, \(time), \(missing))")
+            try database.run("REPLACE INTO last_write VALUES (1, \(time.nanoseconds), \(missing))")
         }
     }
 
@@ -177,7 +177,7 @@ struct Tables {
                 continue
             }
             insertion.bind(row.key.packed, at: 1)
-            insertion.bind(row.heard, at: 2)
+            insertion.bind(row.heard?.nanoseconds, at: 2)
             insertion.bind(StoredRecord.bytes(of: record, in: format), at: 3)
             if format != .v1 { insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4) }
             try insertion.run()
@@ -213,7 +213,7 @@ struct Tables {
         switch row.place {
         case .record(let key, let heard):
             insertion.bind(key, at: 1)
-            insertion.bind(heard, at: 2)
+            insertion.bind(heard?.nanoseconds, at: 2)
             let deletion = try database.prepare(Self.recordDeletion)
             deletion.bind(key, at: 1)
             try deletion.run()

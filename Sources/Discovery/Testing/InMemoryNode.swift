@@ -22,7 +22,7 @@ actor InMemoryNode: Transport {
     private var timer: Task<Void, Never>?
     private static let start = ContinuousClock.now
     /// Any time works that is not near 0.
-    private static let startWall: Int64 = 1_700_000_000_000_000_000
+    private static let startWall = WallTime(1_700_000_000_000_000_000)
 
     init() {
         var settings = NodeSettings()
@@ -30,12 +30,12 @@ actor InMemoryNode: Transport {
         settings.zone = Self.zone
         settings.hostname = "in-memory"
         // Instances that a test registers are not renewed, so their lease is longer than any test.
-        settings.lease = 365 * DiscoveryCore.Duration.day
+        settings.lease = 365 * TimeSpan.day
         settings.overdueAfter = settings.lease
         settings.protectionCeiling = settings.lease
         // A node says that an app has no instances left only when it has run for a lease.
         var began = Self.now
-        began.monotonic -= settings.lease
+        began.monotonic = began.monotonic - settings.lease
         node = Node(settings: settings, id: NodeID(1), seed: 1, now: began)
     }
 
@@ -43,7 +43,7 @@ actor InMemoryNode: Transport {
 
     private static var now: Moment {
         let passed = Int64((ContinuousClock.now - start) / .nanoseconds(1))
-        return Moment(wall: startWall + passed, monotonic: passed)
+        return Moment(wall: startWall + TimeSpan(nanoseconds: passed), monotonic: Instant(passed))
     }
 
     func setReachable(_ isReachable: Bool) {
@@ -55,7 +55,7 @@ actor InMemoryNode: Transport {
     // MARK: Requests
 
     func send(
-        _ request: RegistryRequest, to node: String, within time: Swift.Duration
+        _ request: RegistryRequest, to node: String, within time: Duration
     ) async throws -> [UInt8] {
         guard isReachable else { throw Unreachable() }
         return try await answer(request)
@@ -117,7 +117,8 @@ actor InMemoryNode: Transport {
         }
         timer?.cancel()
         guard let due = node.nextDeadline else { return }
-        let pause = Swift.Duration.nanoseconds(max(0, due.subtractingSaturated(Self.now.monotonic)))
+        let pause = Duration.nanoseconds(
+            max(0, due.nanoseconds.subtractingSaturated(Self.now.monotonic.nanoseconds)))
         timer = Task { [weak self] in
             do { try await Task.sleep(for: pause) } catch { return }
             await self?.tick()

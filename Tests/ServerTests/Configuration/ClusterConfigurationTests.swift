@@ -46,11 +46,11 @@ import Testing
                 ClusterSettings.ConfiguredNode(address: "10.2.0.2:2", zone: "z2"),
                 ClusterSettings.ConfiguredNode(address: "node3:1", zone: "z3"),
             ])
-        #expect(settings.comparisonInterval == 11 * Duration.second)
-        #expect(settings.acknowledgementWait == 101 * Duration.millisecond)
+        #expect(settings.comparisonInterval == 11 * TimeSpan.second)
+        #expect(settings.acknowledgementWait == 101 * TimeSpan.millisecond)
         #expect(settings.outboxMax == 100_001)
-        #expect(settings.joinTimeout == 16 * Duration.second)
-        #expect(configuration.goNodes.fetchAllInterval == 301 * Duration.second)
+        #expect(settings.joinTimeout == 16 * TimeSpan.second)
+        #expect(configuration.goNodes.fetchAllInterval == 301 * TimeSpan.second)
     }
 
     @Test func `room is left for all configured nodes`() {
@@ -62,11 +62,11 @@ import Testing
         let text = Samples.least + "[httpClient]\ntimeout = \"\(row.0)\""
         let configuration = try Samples.load(text).configuration
         let settings = configuration.node.cluster
-        #expect(settings.entriesTimeout == row.1 * Duration.millisecond)
-        #expect(settings.callTimeout == row.2 * Duration.millisecond)
+        #expect(settings.entriesTimeout == row.1 * TimeSpan.millisecond)
+        #expect(settings.callTimeout == row.2 * TimeSpan.millisecond)
         let whole = ["40s": 40_000, "5s": 5000, "100ms": 100][row.0, default: 0]
-        #expect(configuration.goNodes.fetchAllTimeout == Int64(whole) * Duration.millisecond)
-        #expect(configuration.goNodes.callTimeout == row.2 * Duration.millisecond)
+        #expect(configuration.goNodes.fetchAllTimeout == whole * TimeSpan.millisecond)
+        #expect(configuration.goNodes.callTimeout == row.2 * TimeSpan.millisecond)
     }
 
     @Test(arguments: [

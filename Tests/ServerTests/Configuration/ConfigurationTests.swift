@@ -21,12 +21,12 @@ import Testing
         #expect(configuration.nodes.map(\.description) == ["10.1.0.10:7171", "10.1.0.11:7171"])
         #expect(configuration.zones.map(\.name) == ["bj002", "bj003"])
         #expect(configuration.zones.map(\.nodes.count) == [2, 1])
-        #expect(configuration.node.startupProtection == Duration.minute)
+        #expect(configuration.node.startupProtection == TimeSpan.minute)
         #expect(configuration.listen == Endpoint(host: "10.1.0.10", port: 7171))
         #expect(configuration.advertise == configuration.listen)
         #expect(configuration.http.dialMilliseconds == 250)
         #expect(configuration.http.callIdleSeconds == 120)
-        #expect(configuration.goNodes.fetchAllTimeout == 30 * Duration.second)
+        #expect(configuration.goNodes.fetchAllTimeout == 30 * TimeSpan.second)
         #expect(
             loaded.ignoredKeys
                 == ["httpServer.readTimeout", "httpClient.breaker", "log.stdout", "log.dir"])
@@ -146,12 +146,12 @@ import Testing
                 timeout = "5s"
                 """
         let configuration = try Samples.load(text).configuration
-        #expect(configuration.node.pollHold == 5 * Duration.second)
+        #expect(configuration.node.pollHold == 5 * TimeSpan.second)
     }
 
     @Test func `a short lease is allowed with a warning`() throws {
         let short = try Samples.load(Samples.least + "[registry]\nlease_seconds = 40")
-        #expect(short.configuration.node.lease == 40 * Duration.second)
+        #expect(short.configuration.node.lease == 40 * TimeSpan.second)
         #expect(short.configuration.advice.count == 1)
         #expect(try Samples.load(Samples.least).configuration.advice.isEmpty)
     }

@@ -17,8 +17,8 @@ import Testing
 
     @Test func `a renamed key sets what its successor sets`() throws {
         let loaded = try load("[cluster]\nDigest_Seconds = 7\ncomparison_seconds = 70")
-        #expect(loaded.configuration.node.cluster.comparisonInterval == 7 * Duration.second)
-        #expect(loaded.configuration.goNodes.fetchAllInterval == 70 * Duration.second)
+        #expect(loaded.configuration.node.cluster.comparisonInterval == 7 * TimeSpan.second)
+        #expect(loaded.configuration.goNodes.fetchAllInterval == 70 * TimeSpan.second)
         #expect(
             loaded.deprecations == [
                 "cluster.digest_seconds is deprecated; use cluster.compare_seconds",
@@ -28,7 +28,7 @@ import Testing
 
     @Test func `the new key wins over the old one`() throws {
         let loaded = try load("[cluster]\ncompare_seconds = 5\ndigest_seconds = 7")
-        #expect(loaded.configuration.node.cluster.comparisonInterval == 5 * Duration.second)
+        #expect(loaded.configuration.node.cluster.comparisonInterval == 5 * TimeSpan.second)
         #expect(
             loaded.deprecations == [
                 "cluster.digest_seconds is deprecated, and ignored because "
@@ -45,7 +45,7 @@ import Testing
             polls.waiters_max = 6
             """)
         let node = loaded.configuration.node
-        #expect(node.cluster.renewalDelay == 30 * Duration.millisecond)
+        #expect(node.cluster.renewalDelay == 30 * TimeSpan.millisecond)
         #expect([node.instancesMax, node.appsMax, node.waitersMax] == [4, 5, 6])
         #expect(loaded.deprecations.count == 4)
         #expect(

@@ -76,7 +76,7 @@ import Testing
     private func accepts(_ decode: () throws -> Decoded) throws -> Bool {
         var batch = Batch()
         let registration: Registration
-        let now = Moment(wall: Duration.day, monotonic: 0)
+        let now = Moment(wall: .epoch + TimeSpan.day, monotonic: 0)
         var node = Node(settings: context.node, id: context.id, seed: 1, now: now)
         do {
             var first = try decode()

@@ -45,7 +45,7 @@ final class CatalogRig {
     let lists: ListCache
     let context: ProtocolContext
     var node: Node
-    private(set) var now = Moment(wall: 1_800_000_000 * Duration.second, monotonic: 0)
+    private(set) var now = Moment(wall: .epoch + 1_800_000_000 * TimeSpan.second, monotonic: 0)
 
     init(bytesMax: Int = .max) {
         let memory = MemoryBudget(bytesMax: bytesMax)
@@ -58,7 +58,7 @@ final class CatalogRig {
             BodyCache(rowCount: $0, in: memory, lists: lists)
         }
         // In its first minute a node may refuse deltas.
-        pass(2 * Duration.minute)
+        pass(2 * TimeSpan.minute)
     }
 
     // MARK: Writing
@@ -68,13 +68,13 @@ final class CatalogRig {
         var (batch, effects) = (Batch(), [Effect]())
         let operation = try make(&batch)
         batch.inputs.append(.requested(RequestID(1), operation))
-        pass(Duration.millisecond)
+        pass(TimeSpan.millisecond)
         node.step(batch, at: now, effects: &effects)
         for case .answer(_, let outcome) in effects { return outcome }
         throw Failure("no outcome")
     }
 
-    func pass(_ time: Int64) {
+    func pass(_ time: TimeSpan) {
         now.wall += time
         now.monotonic += time
     }

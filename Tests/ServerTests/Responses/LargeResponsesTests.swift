@@ -137,7 +137,7 @@ import Testing
         for version: Int64 in 1...100 {
             let next = Instance(
                 key: instance.key, content: content, status: .up, registered: 1, upSince: 1,
-                version: version)
+                version: RecordVersion(version))
             _ = ask(.renewed(next, renewed: 1))
         }
         // Forty wait, in a sixteenth of the memory.

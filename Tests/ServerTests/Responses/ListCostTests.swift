@@ -90,7 +90,7 @@ import Testing
         let rig = try makeRig(3)
         let reader = rig.consul(.services)
         let first = try rig.read(reader).head.version
-        rig.pass(Duration.second)
+        rig.pass(TimeSpan.second)
         try rig.register(sample(4))
         let second = try rig.read(reader).head.version
         #expect(first != nil && second?.index == first?.index && second?.latest != first?.latest)
@@ -263,7 +263,7 @@ import Testing
     {
         let rig = try makeRig(300)
         let reader = rig.eureka(.delta, refills: refills)
-        rig.pass(RecentChanges.window + Duration.second)
+        rig.pass(RecentChanges.window + TimeSpan.second)
         // The leases end in the step of the first read, which is no change for the delta.
         for _ in 0..<2 { #expect(try rig.read(reader).body.count < 1_000) }
         try rig.register(sample(1, value: 1))

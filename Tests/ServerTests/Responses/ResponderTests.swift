@@ -132,7 +132,7 @@ import Testing
     }
 
     @Test mutating func `cached responses go when memory is tight`() throws {
-        let now = Moment(wall: 1 << 60, monotonic: 1 << 40)
+        let now = Moment(wall: WallTime(1 << 60), monotonic: Instant(1 << 40))
         let queue = NodeQueue(
             node: Node(
                 settings: NodeSettings(), id: NodeID(1), seed: 1, now: now,

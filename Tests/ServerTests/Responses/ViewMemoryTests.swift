@@ -1,6 +1,7 @@
 import DiscoveryHTTP
 import DiscoveryProtocolKit
 import DiscoveryWire
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore

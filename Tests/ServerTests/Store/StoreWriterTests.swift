@@ -21,7 +21,9 @@ import Testing
             guard case .saved = input else { return }
             depths.withLock { $0.append(Thread.callStackReturnAddresses.count) }
         }
-        for time in 1...30 { writer.write(Transaction(time: Int64(time), startsOver: time == 1)) }
+        for time in 1...30 {
+            writer.write(Transaction(time: WallTime(Int64(time)), startsOver: time == 1))
+        }
         #expect(eventually(within: 60) { depths.withLock(\.count) == 30 })
         writer.close()
         let all = depths.withLock { $0 }

@@ -4,9 +4,9 @@ import DiscoveryCore
 final class AnswerChecker: Checker {
     let name = "answers"
     /// One tick of the node's timers, and the time for polls that a step leaves to the next one.
-    private static let slack = 50 * Duration.millisecond
+    private static let slack = 50 * TimeSpan.millisecond
     /// Longer than any answer waits for other nodes.
-    private static let writeWait = 15 * Duration.second
+    private static let writeWait = 15 * TimeSpan.second
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {

@@ -20,12 +20,12 @@ final class CrashChecker: Checker {
 
     private struct Death {
         let provider: Int
-        let started: Int64
-        let due: Int64
+        let started: TimeSpan
+        let due: TimeSpan
     }
 
     /// When the provider sent the last register that the node has taken.
-    private var registers: [Place: Int64] = [:]
+    private var registers: [Place: TimeSpan] = [:]
     /// By provider: the host that heard it last, and those that have found its port open since its
     /// last register.
     private var hearers: [Int: Int] = [:]
@@ -72,7 +72,7 @@ final class CrashChecker: Checker {
         _ key: InstanceKey, _ host: Host, _ verdict: Health, _ world: World
     ) -> String? {
         guard let provider = world.providers.first(where: { $0.key == key }),
-            provider.state == .alive, verdict.since == host.clock.moment(at: world.now).wall
+            provider.state == .alive, verdict.since.time == host.clock.moment(at: world.now).wall
         else { return nil }
         let place = Place(host: host.index, incarnation: host.incarnation, provider: provider.index)
         let isKnown = registers[place] ?? .min >= provider.process.started
@@ -86,7 +86,7 @@ final class CrashChecker: Checker {
         where provider.state == .alive && provider.lastRenewal > world.healedAt {
             for host in world.hosts
             where world.instance(provider.key, on: host)?.isCritical == true
-                && world.now - provider.lastRenewal > Duration.second
+                && world.now - provider.lastRenewal > TimeSpan.second
             {
                 return "\(host.name) shows \(Names.text(provider.key)) as critical, which renews"
             }
@@ -97,9 +97,9 @@ final class CrashChecker: Checker {
     // MARK: Dead instances
 
     private func killed(_ provider: Provider, _ world: World) {
-        guard world.options.faults.isSubset(of: Self.healthy), world.now > 15 * Duration.second,
+        guard world.options.faults.isSubset(of: Self.healthy), world.now > 15 * TimeSpan.second,
             provider.firewall == .absent, provider.operation == nil,
-            world.now - provider.lastSign > Duration.second / 2,
+            world.now - provider.lastSign > TimeSpan.second / 2,
             let hearer = hearers[provider.index],
             witnesses[provider.index]?.contains(hearer) == true
         else { return }
@@ -107,7 +107,7 @@ final class CrashChecker: Checker {
             provider.process.connection.map { $0.id == channels[provider.index] } == true
         let late = provider.lastSign + world.options.lease * 40 / 90
         let due =
-            isWatched ? world.now + Duration.second : max(late, world.now + world.options.lease / 6)
+            isWatched ? world.now + TimeSpan.second : max(late, world.now + world.options.lease / 6)
         deaths.append(Death(provider: provider.index, started: provider.process.started, due: due))
     }
 

@@ -29,18 +29,18 @@ final class DrainChecker: Checker {
     private var orders: [InstanceKey: Order] = [:]
     private var last: [InstanceKey: Action] = [:]
     /// The action that a node is about to accept or to refuse.
-    private var asked: (key: InstanceKey, time: Int64, length: Int64)?
+    private var asked: (key: InstanceKey, time: TimeSpan, length: TimeSpan)?
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .ordered(let key, let length):
             orders[key, default: Order()].count += 1
-            orders[key]?.isLasting = length == Duration.hour
-            asked = (key, world.now, length ?? 0)
+            orders[key]?.isLasting = length == TimeSpan.hour
+            asked = (key, world.now, length ?? .zero)
         case .noted(_, .ruleChanged(.drain(let key), let drain)):
             guard let asked, asked == (key, world.now, drain.length) else { break }
             last[key] = Action(
-                isLasting: drain.length == Duration.hour,
+                isLasting: drain.length == TimeSpan.hour,
                 unanswered: (last[key]?.unanswered ?? 0) + 1)
             self.asked = nil
         case .drained(_, let report):
@@ -58,12 +58,12 @@ final class DrainChecker: Checker {
     }
 
     /// The drains in effect, with their lengths.
-    private func drains(of host: Host, _ world: World) -> [InstanceKey: Int64] {
+    private func drains(of host: Host, _ world: World) -> [InstanceKey: TimeSpan] {
         guard let own = host.own else { return [:] }
         // A drain in a store begins again if the clock was set back, so nodes differ on its end.
         let mayEndLate = world.options.faults.isSuperset(of: [.stores, .wallSteps])
         let entries = own.node.drains(at: host.clock.moment(at: world.now))
-            .filter { !mayEndLate || $0.drain.length == Duration.hour }
+            .filter { !mayEndLate || $0.drain.length == TimeSpan.hour }
         return Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.drain.length) })
     }
 
@@ -72,7 +72,7 @@ final class DrainChecker: Checker {
         guard options.isGuaranteed, options.faults.isDisjoint(with: NewestWriteChecker.reordering)
         else { return nil }
         let known = drains(of: world.hosts[0], world)
-        let lost = last.filter { $1.isSafe && $1.isLasting != (known[$0] == Duration.hour) }
+        let lost = last.filter { $1.isSafe && $1.isLasting != (known[$0] == TimeSpan.hour) }
         return lost.keys.map(Names.text).min().map {
             "the last action on the drain of \($0) is lost"
         }

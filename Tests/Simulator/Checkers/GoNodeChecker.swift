@@ -6,16 +6,16 @@ import DiscoveryGoNodes
 final class GoNodeChecker: Checker {
     let name = "go-nodes"
     let seesSteps = true
-    private static let bound = 5 * Duration.second
+    private static let bound = 5 * TimeSpan.second
 
     private struct Debt {
         let host: Host
         let incarnation: Int
         let target: Host
         let key: InstanceKey
-        let due: Int64
+        let due: TimeSpan
         /// The version that the Go node has; nil if it lacks the instance.
-        var newer: Int64?
+        var newer: RecordVersion?
     }
 
     private var debts: [Debt] = []

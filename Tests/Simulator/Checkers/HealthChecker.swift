@@ -10,10 +10,10 @@ final class HealthChecker: Checker {
     let name = "health"
 
     /// How long after the healing witnesses may still be making checks.
-    private static let aftermath = 45 * Duration.second
+    private static let aftermath = 45 * TimeSpan.second
 
     /// By provider: the hosts that have checked it since the nodes had to agree, and when last.
-    private var checkers: [Int: [Int: Int64]] = [:]
+    private var checkers: [Int: [Int: TimeSpan]] = [:]
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {

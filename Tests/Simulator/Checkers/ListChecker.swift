@@ -4,12 +4,12 @@ import DiscoveryCore
 final class ListChecker: Checker {
     let name = "lists"
     /// How long it takes until a write is on all nodes, also on one that has just found the others.
-    private static let spreading = 2 * Duration.second
+    private static let spreading = 2 * TimeSpan.second
 
     /// When a client last changed something that consumers see of an instance.
-    private var changed: [InstanceKey: Int64] = [:]
+    private var changed: [InstanceKey: TimeSpan] = [:]
     /// When there was last no node running, so that everything was forgotten.
-    private var forgotten = Int64.min
+    private var forgotten = TimeSpan.min
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {

@@ -8,7 +8,7 @@ final class WatcherChecker: Checker {
         // Behind a balancer a list may come from a node that is ahead. Then the next poll is told
         // of the present list only at its deadline.
         let isBalanced = world.options.faults.contains(.balancer)
-        let patience = Duration.second + (isBalanced ? 2 * world.options.pollHold : 0)
+        let patience = TimeSpan.second + (isBalanced ? 2 * world.options.pollHold : .zero)
         guard case .ended = observation, world.now - world.lastChange > patience else { return nil }
         for watcher in world.watchers {
             let host = world.hosts[watcher.host]

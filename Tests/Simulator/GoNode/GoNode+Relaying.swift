@@ -64,7 +64,7 @@ extension GoNode {
 
     func replicate(
         _ id: RequestID?, _ key: InstanceKey, _ action: Action, isOnlyOwnZone: Bool,
-        _ content: InstanceContent, _ status: InstanceStatus, _ version: Int64,
+        _ content: InstanceContent, _ status: InstanceStatus, _ version: RecordVersion,
         to neighbours: Neighbours
     ) {
         if let id { waiting[id] = Waiting(calls: 1) }
@@ -78,14 +78,15 @@ extension GoNode {
 
     private func send(
         _ id: RequestID?, _ key: InstanceKey, _ action: Action, _ content: InstanceContent,
-        _ status: InstanceStatus, _ version: Int64, to address: String, isSameZone: Bool
+        _ status: InstanceStatus, _ version: RecordVersion, to address: String, isSameZone: Bool
     ) {
         let write: GoWrite.Action =
             switch action {
             case .register:
                 .register(
                     Record.State(
-                        content: GoNode.joined(content), status: status, registered: 0, upSince: 0))
+                        content: GoNode.joined(content), status: status, registered: .epoch,
+                        upSince: .epoch))
             case .renew: .renew
             case .cancel: .cancel
             }

@@ -31,7 +31,8 @@ extension GoNode {
         switch request {
         case .register(let registration):
             register(
-                id, registration.key, registration.content, registration.status, version: now.wall,
+                id, registration.key, registration.content, registration.status,
+                version: RecordVersion(at: now.wall),
                 replicates: true, isOnlyOwnZone: false, at: now)
         case .renew(let key):
             guard renew(key, at: now) != nil else { return answer(id, Reply(code: -404)) }
@@ -39,7 +40,8 @@ extension GoNode {
         case .cancel(let key): cancel(id, key, replicates: true)
         case .set(let change):
             set(
-                id, [change], version: now.wall, replicates: true, isOnlyOwnZone: false, at: now)
+                id, [change], version: RecordVersion(at: now.wall), replicates: true,
+                isOnlyOwnZone: false, at: now)
         case .poll: answer(id, Reply(code: -304))
         }
     }
@@ -49,7 +51,7 @@ extension GoNode {
         case .register(let state):
             register(
                 id, write.key, state.contentForGoNodes, state.statusForGoNodes,
-                version: write.version > 0 ? write.version : now.wall,
+                version: write.version > .zero ? write.version : RecordVersion(at: now.wall),
                 replicates: !write.isSameZone, isOnlyOwnZone: true, at: now)
         case .renew:
             guard let stored = renew(write.key, at: now) else {
@@ -80,7 +82,7 @@ extension GoNode {
 
     private func register(
         _ id: RequestID, _ key: InstanceKey, _ content: InstanceContent, _ status: InstanceStatus,
-        version: Int64, replicates: Bool, isOnlyOwnZone: Bool, at now: Moment
+        version: RecordVersion, replicates: Bool, isOnlyOwnZone: Bool, at now: Moment
     ) {
         _ = store(key, content, status, version: version, at: now)
         guard replicates else { return answer(id, Reply(code: 0)) }
@@ -95,12 +97,12 @@ extension GoNode {
         guard replicates else { return answer(id, Reply(code: 0)) }
         // A Go node gives no version with a cancel.
         replicate(
-            id, key, .cancel, isOnlyOwnZone: isForeign(key), stored.content, stored.status, 0,
+            id, key, .cancel, isOnlyOwnZone: isForeign(key), stored.content, stored.status, .zero,
             to: neighbours)
     }
 
     private func set(
-        _ id: RequestID, _ changes: [SetRequest.Change], version: Int64, replicates: Bool,
+        _ id: RequestID, _ changes: [SetRequest.Change], version: RecordVersion, replicates: Bool,
         isOnlyOwnZone: Bool, at now: Moment
     ) {
         var code = 0
@@ -111,7 +113,7 @@ extension GoNode {
             }
             if let status = change.status { stored.status = status }
             stored.content = change.metadata.laid(over: stored.content) ?? stored.content
-            stored.version = version > 0 ? version : now.wall
+            stored.version = version > .zero ? version : RecordVersion(at: now.wall)
             instances[change.key] = stored
         }
         guard replicates else { return answer(id, Reply(code: code)) }

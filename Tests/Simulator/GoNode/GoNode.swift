@@ -11,11 +11,11 @@ final class GoNode {
     struct Stored {
         var content: InstanceContent
         var status: InstanceStatus
-        var version: Int64
-        var registered: Int64
-        var up: Int64
+        var version: RecordVersion
+        var registered: WallTime
+        var up: WallTime
         /// Wall time, so it is wrong after the clock has been stepped.
-        var renewed: Int64
+        var renewed: WallTime
     }
 
     enum Act {
@@ -46,17 +46,17 @@ final class GoNode {
     var waiting: [RequestID: Waiting] = [:]
     private(set) var isAnnounced = false
     /// Until when reads are refused, also those of other nodes, monotonic; 0 if they are not.
-    private(set) var protectedUntil: Int64
+    private(set) var protectedUntil: Instant
     private var pulling = 0
     private var ticks = 0
     /// Renewals in this minute, and how many there should be: two for each instance.
     private var renewals = 0
     private var expectation = 0
 
-    static let lease = 90 * Duration.second
-    static let renewalInterval = 30 * Duration.second
-    static let callTimeout = 5 * Duration.second
-    static let startupProtection = Duration.minute
+    static let lease = 90 * TimeSpan.second
+    static let renewalInterval = 30 * TimeSpan.second
+    static let callTimeout = 5 * TimeSpan.second
+    static let startupProtection = TimeSpan.minute
     static let nodesAppID = Array("infra.discovery".utf8)
 
     /// What a call is for: a write that is passed on, or a fetch/all at the start.
@@ -78,7 +78,7 @@ final class GoNode {
 
     init(
         zone: String, address: String, hostname: String, seeds: [ClusterSettings.ConfiguredNode],
-        protectedUntil: Int64, seed: UInt64
+        protectedUntil: Instant, seed: UInt64
     ) {
         self.zone = zone
         self.address = address
@@ -113,8 +113,10 @@ final class GoNode {
                 metadata: [])
         else { return }
         let others = neighboursBeforeAnnouncing
-        _ = store(key, content, .up, version: now.wall, at: now)
-        replicate(nil, key, .register, isOnlyOwnZone: false, content, .up, now.wall, to: others)
+        _ = store(key, content, .up, version: RecordVersion(at: now.wall), at: now)
+        replicate(
+            nil, key, .register, isOnlyOwnZone: false, content, .up, RecordVersion(at: now.wall),
+            to: others)
     }
 
     /// Called every 30 s.
@@ -134,7 +136,7 @@ final class GoNode {
         guard let key = selfKey, let stored = instances[key] else { return }
         instances[key] = nil
         replicate(
-            nil, key, .cancel, isOnlyOwnZone: false, stored.content, stored.status, 0,
+            nil, key, .cancel, isOnlyOwnZone: false, stored.content, stored.status, .zero,
             to: neighbours)
     }
 
@@ -145,7 +147,7 @@ final class GoNode {
         var expired = sortedKeys.filter { key in
             guard let stored = instances[key] else { return false }
             let silence = now.wall - stored.renewed
-            return silence > Duration.hour || (!isProtected && silence > GoNode.lease)
+            return silence > TimeSpan.hour || (!isProtected && silence > GoNode.lease)
         }
         let limit = instances.count - instances.count * 85 / 100
         while expired.count > limit {
@@ -164,8 +166,9 @@ final class GoNode {
 
     /// Drops an older version and returns false. An equal version replaces what is there.
     func store(
-        _ key: InstanceKey, _ content: InstanceContent, _ status: InstanceStatus, version: Int64,
-        renewed: Int64? = nil, at now: Moment
+        _ key: InstanceKey, _ content: InstanceContent, _ status: InstanceStatus,
+        version: RecordVersion,
+        renewed: WallTime? = nil, at now: Moment
     ) -> Bool {
         let old = instances[key]
         if let old, version < old.version { return false }
@@ -202,14 +205,14 @@ final class GoNode {
 
     /// The silence as it is read from a fetch/all. Negative if the clock was set back since,
     /// because the true one is unknown then.
-    private static func silence(_ silence: Int64) -> Int64 {
-        silence > -2 * Duration.second ? max(0, silence) : silence
+    private static func silence(_ silence: TimeSpan) -> TimeSpan {
+        silence > -2 * TimeSpan.second ? max(.zero, silence) : silence
     }
 
     /// One fetch/all of the start is over. `records`: nil if the answer did not tell what there is.
     /// Any other answer ends the protection, even that of a node that holds nothing.
     func pulled(_ records: [Record]?, at now: Moment) {
-        if records != nil { protectedUntil = 0 }
+        if records != nil { protectedUntil = .min }
         let records = records ?? []
         for record in records {
             guard let state = record.state else { continue }

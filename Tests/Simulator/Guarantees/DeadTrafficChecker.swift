@@ -9,15 +9,15 @@ final class DeadTrafficChecker: Checker {
     let name = "dead-traffic"
     let seesSteps = true
 
-    private static let bound = 15 * Duration.second
+    private static let bound = 15 * TimeSpan.second
     /// The 30 s, and the time that all nodes take to find and tell that they miss the zone.
-    private static let zoneLoss = 55 * Duration.second
+    private static let zoneLoss = 55 * TimeSpan.second
     private let facts: Facts
-    private var nextLook: Int64 = 0
+    private var nextLook: TimeSpan = .zero
     /// By provider: when a node in a whole network first found its port open after its last write.
-    private var accepted: [Int: Int64] = [:]
+    private var accepted: [Int: TimeSpan] = [:]
     /// By provider: when it last began a write.
-    private var written: [Int: Int64] = [:]
+    private var written: [Int: TimeSpan] = [:]
     private var drained: Set<InstanceKey> = []
 
     init(_ facts: Facts) { self.facts = facts }
@@ -35,7 +35,7 @@ final class DeadTrafficChecker: Checker {
             let isOpen = !world.network.isCut(machine: index, from: host)
             if isOpen, world.providers[index].state == .alive { noteOpen(index, at: host, world) }
         case .stepped where world.phase == .faults && world.now >= nextLook:
-            nextLook = world.now + Duration.second
+            nextLook = world.now + TimeSpan.second
             guard world.providers.contains(where: \.isOff) else { break }
             for host in world.hosts where host.isServing {
                 for app in 0..<world.options.apps {
@@ -67,7 +67,7 @@ final class DeadTrafficChecker: Checker {
             let gone = dead.first(where: { isUnreachable($0, at: host, world) })
         {
             return "lists \(Names.text(gone.key)), whose machine has had no power for "
-                + "\(Trace.text(world.now - (gone.offSince ?? 0))) s"
+                + "\(Trace.text(world.now - (gone.offSince ?? .zero))) s"
         }
         guard healthy.contains(where: { facts.listings[host.index][$0.index] == .up }),
             let schedule = world.look(at: Names.app(app), on: host)?.schedule
@@ -85,7 +85,7 @@ final class DeadTrafficChecker: Checker {
 
     /// Whether the provider has deserved traffic for long, and the host can know that.
     private func isHealthy(_ provider: Provider, at host: Host, _ world: World) -> Bool {
-        let settled = world.now - 45 * Duration.second
+        let settled = world.now - 45 * TimeSpan.second
         return provider.state == .alive && provider.status == .up
             && provider.profile.service == .healthy && !drained.contains(provider.key)
             && facts.failingSince[provider.index] == nil
@@ -99,29 +99,29 @@ final class DeadTrafficChecker: Checker {
         guard provider.isOff else { return false }
         let (profile, calm) = (provider.profile, world.now - facts.lastRewiring)
         if world.hosts.allSatisfy({ $0.zone != provider.zone || !$0.isRunning }) {
-            return calm > Self.zoneLoss + (profile.patience(usual: world.options.lease) ?? 0)
+            return calm > Self.zoneLoss + (profile.patience(usual: world.options.lease) ?? .zero)
         }
         if profile.hasChecks || profile.isPermanent {
-            return isUnreachable(provider, at: host, world, after: Duration.minute)
+            return isUnreachable(provider, at: host, world, after: TimeSpan.minute)
         }
-        return calm > (profile.patience(usual: world.options.lease) ?? 0) + Self.bound
+        return calm > (profile.patience(usual: world.options.lease) ?? .zero) + Self.bound
     }
 
     /// Whether the nodes of its zone can probe the provider, and the time for that has passed.
     private func isUnreachable(
-        _ provider: Provider, at host: Host, _ world: World, after more: Int64 = 0
+        _ provider: Provider, at host: Host, _ world: World, after more: TimeSpan = .zero
     ) -> Bool {
         let (profile, lease) = (provider.profile, world.options.lease)
         let near = world.hosts.filter { $0.zone == provider.zone && $0.isServing }
         guard let offSince = provider.offSince, facts.hasWitness(host, of: provider, world),
             near.allSatisfy({ facts.holds(provider, at: $0) }), facts.holds(provider, at: host),
-            profile.hasChecks || accepted[provider.index] ?? .max < offSince - 3 * Duration.second
+            profile.hasChecks || accepted[provider.index] ?? .max < offSince - 3 * TimeSpan.second
         else { return false }
-        var time = max(profile.patience(usual: lease) ?? 0, world.detection(of: provider))
-        if profile.hasChecks { time = max(profile.detection, (profile.ttl ?? 0) * Duration.second) }
+        var time = max(profile.patience(usual: lease) ?? .zero, world.detection(of: provider))
+        if profile.hasChecks { time = max(profile.detection, (profile.ttl ?? 0) * TimeSpan.second) }
         // The app fails open until the heartbeats of its other instances have come, and the
         // instance is then checked anew.
-        if time < lease { time += lease / 3 + (profile.ttl ?? 0) * Duration.second }
+        if time < lease { time += lease / 3 + TimeSpan.second * Int(profile.ttl ?? 0) }
         return world.now - facts.lastRewiring > time + Self.bound + more
     }
 }

@@ -19,8 +19,8 @@ final class Facts: Checker {
 
     /// An unbroken run of renewals at one node.
     private struct Hearing {
-        let since: Int64
-        let last: Int64
+        let since: TimeSpan
+        let last: TimeSpan
     }
 
     /// What the last step has changed at its node.
@@ -28,25 +28,25 @@ final class Facts: Checker {
     /// By host and provider.
     private(set) var listings: [[Listing]] = []
     /// By provider: since when it deserves traffic, and since when its probes must fail.
-    private(set) var wellSince: [Int64?] = []
-    private(set) var failingSince: [Int64?] = []
+    private(set) var wellSince: [TimeSpan?] = []
+    private(set) var failingSince: [TimeSpan?] = []
     /// By host: since when it serves without a break.
-    private(set) var servingSince: [Int64?] = []
+    private(set) var servingSince: [TimeSpan?] = []
     /// When a way between nodes, or to a machine, last opened or closed.
-    private(set) var lastRewiring: Int64 = 0
+    private(set) var lastRewiring: TimeSpan = .zero
     /// By provider: when a node first took its renewal or register after the healing.
-    private(set) var firstHeardAfterHealing: [Int64?] = []
-    private var talksSince: [[Int64?]] = []
-    private var reachesSince: [[Int64?]] = []
+    private(set) var firstHeardAfterHealing: [TimeSpan?] = []
+    private var talksSince: [[TimeSpan?]] = []
+    private var reachesSince: [[TimeSpan?]] = []
     /// Since when a node has had the last register, without which it cannot reach the instance.
-    private var holdsSince: [[Int64?]] = []
+    private var holdsSince: [[TimeSpan?]] = []
     /// By provider: the version of its last register.
-    private var registers: [Int64] = []
+    private var registers: [RecordVersion] = []
     private var hearings: [[Hearing?]] = []
     private var drained: Set<InstanceKey> = []
     /// The highest version of each instance, and those whose last write has another: a clock was
     /// behind, so that write may not count.
-    private var versions: [InstanceKey: Int64] = [:]
+    private var versions: [InstanceKey: RecordVersion] = [:]
     private var misdated: Set<InstanceKey> = []
 
     func see(_ observation: Observation, _ world: World) -> String? {
@@ -85,15 +85,15 @@ final class Facts: Checker {
     /// Since when the host talks to a node of the instance's zone that hears it, and to one that
     /// reaches it, as far as the instance needs either. Nil if it does not now, or if the instance
     /// needs neither.
-    func pathSince(from host: Host, to provider: Provider, _ world: World) -> Int64? {
-        func earliest(_ since: (Int) -> Int64?) -> Int64? {
+    func pathSince(from host: Host, to provider: Provider, _ world: World) -> TimeSpan? {
+        func earliest(_ since: (Int) -> TimeSpan?) -> TimeSpan? {
             world.hosts.filter { $0.zone == provider.zone }.compactMap { witness in
                 talksSince[host.index][witness.index].flatMap { talks in
                     since(witness.index).map { max($0, talks) }
                 }
             }.min()
         }
-        var ways: [Int64?] = []
+        var ways: [TimeSpan?] = []
         if provider.profile.probe != nil {
             ways.append(
                 earliest { witness in
@@ -126,7 +126,7 @@ final class Facts: Checker {
     func isMisdated(_ key: InstanceKey) -> Bool { misdated.contains(key) }
 
     /// A node hears a provider while no two renewals are further apart.
-    private func gapMax(of provider: Provider, _ world: World) -> Int64? {
+    private func gapMax(of provider: Provider, _ world: World) -> TimeSpan? {
         provider.profile.patience(usual: world.options.lease).map { $0 / 2 }
     }
 
@@ -144,7 +144,7 @@ final class Facts: Checker {
     }
 
     private func rewire(_ world: World) {
-        func update(_ since: inout Int64?, _ holds: Bool) {
+        func update(_ since: inout TimeSpan?, _ holds: Bool) {
             if holds == (since != nil) { return }
             (since, lastRewiring) = (holds ? world.now : nil, world.now)
         }
@@ -168,7 +168,7 @@ final class Facts: Checker {
         guard case .provider(let index, _) = request.sender,
             case .client(let client) = request.request,
             // Right after a pause, a request counts as being as old as the pause.
-            request.arrived >= host.resumed + Duration.second,
+            request.arrived >= host.resumed + TimeSpan.second,
             let gap = gapMax(of: world.providers[index], world)
         else { return }
         switch client {
@@ -222,7 +222,7 @@ extension Options {
         goNodes.isEmpty && faults.isDisjoint(with: [.releases, .wildClocks, .stalls])
             && (faults.contains(.stores)
                 || faults.isDisjoint(with: [.crashes, .stops, .blackouts]))
-            && Int64(seconds) * Duration.second < ceiling
+            && seconds * TimeSpan.second < ceiling
     }
 
     /// Whether a link either works or does not, and all nodes know each other. Only then can a

@@ -7,16 +7,16 @@ final class HealingChecker: Checker {
     let seesSteps = true
 
     /// Room for the calls between nodes, and for the wait after one has come or gone.
-    private static let slack = 12 * Duration.second
+    private static let slack = 12 * TimeSpan.second
     private let facts: Facts
     /// By host: the providers that it has to go on listing.
     private var owed: [Set<Int>] = []
     /// By host: when a mass time-out last ended there. From then on it decides about unreachable
     /// instances anew.
-    private var reprieveEnds: [Int: Int64] = [:]
+    private var reprieveEnds: [Int: TimeSpan] = [:]
     /// By app: when one of its instances last came or went at any node. That may end its failing
     /// open.
-    private var lastChanges: [Int: Int64] = [:]
+    private var lastChanges: [Int: TimeSpan] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
@@ -69,7 +69,8 @@ final class HealingChecker: Checker {
             return facts.lastRewiring < settled
         }
         return facts.lastRewiring < settled - profile.decision
-            && reprieveEnds[host.index] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
-            && lastChanges[provider.app] ?? 0 < settled - (profile.ttl ?? 0) * Duration.second
+            && reprieveEnds[host.index] ?? .zero < settled - (profile.ttl ?? 0) * TimeSpan.second
+            && lastChanges[provider.app] ?? .zero < settled - (profile.ttl ?? .zero)
+                * TimeSpan.second
     }
 }

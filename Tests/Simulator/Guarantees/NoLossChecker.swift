@@ -6,7 +6,7 @@ final class NoLossChecker: Checker {
     let name = "no-loss"
     let seesSteps = true
 
-    private static let bound = 5 * Duration.second
+    private static let bound = 5 * TimeSpan.second
     private let facts: Facts
 
     init(_ facts: Facts) { self.facts = facts }
@@ -34,7 +34,7 @@ final class NoLossChecker: Checker {
     }
 
     /// Nil while the instance need not be listed.
-    private func due(_ provider: Provider, _ world: World) -> Int64? {
+    private func due(_ provider: Provider, _ world: World) -> TimeSpan? {
         var starts = facts.servingSince + [facts.wellSince[provider.index], world.healedAt]
         // Nobody can know of the life of an instance whose client is not heard.
         if provider.profile.patience(usual: world.options.lease) != nil,
@@ -51,17 +51,17 @@ final class NoLossChecker: Checker {
 
 extension World {
     /// How long the probes of all nodes may take to find that the provider times out.
-    func detection(of provider: Provider) -> Int64 {
+    func detection(of provider: Provider) -> TimeSpan {
         let profile = provider.profile
         let isImplicit = hasPorts && profile.isPermanent && !profile.hasChecks
-        return isImplicit ? 37 * Duration.second : profile.detection
+        return isImplicit ? 37 * TimeSpan.second : profile.detection
     }
 
     /// How long the nodes may take to find that the provider's service is well again.
-    func recovery(of provider: Provider) -> Int64 {
+    func recovery(of provider: Provider) -> TimeSpan {
         let profile = provider.profile
         if profile.probe != nil || !hasPorts { return profile.recovery }
         // The port of a permanent instance is probed, and any other ends a verdict by a renewal.
-        return profile.patience(usual: options.lease).map { $0 / 3 } ?? 30 * Duration.second
+        return profile.patience(usual: options.lease).map { $0 / 3 } ?? 30 * TimeSpan.second
     }
 }

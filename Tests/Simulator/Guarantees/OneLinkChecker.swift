@@ -7,13 +7,13 @@ final class OneLinkChecker: Checker {
     let seesSteps = true
 
     /// How long a node takes to find that a peer answers again, and to ask it.
-    private static let reconnection = 6 * Duration.second
+    private static let reconnection = 6 * TimeSpan.second
     /// How long a path may take to bring back what was out or unknown: two rounds of anti-entropy.
-    private static let comeback = 30 * Duration.second
+    private static let comeback = 30 * TimeSpan.second
     /// How often the other nodes probe a hidden instance.
-    private static let slowProbes = Duration.minute
+    private static let slowProbes = TimeSpan.minute
     private let facts: Facts
-    private var nextLook: Int64 = 0
+    private var nextLook: TimeSpan = .zero
 
     init(_ facts: Facts) { self.facts = facts }
 
@@ -27,11 +27,11 @@ final class OneLinkChecker: Checker {
             }
         }
         guard world.now >= nextLook else { return nil }
-        nextLook = world.now + Duration.second
+        nextLook = world.now + TimeSpan.second
         for host in world.hosts {
             for provider in world.providers where facts.listings[host.index][provider.index] != .up
             {
-                let wait = provider.profile.removeAfter == nil ? 0 : Self.slowProbes
+                let wait = provider.profile.removeAfter == nil ? .zero : Self.slowProbes
                 if let age = age(from: host, to: provider, world),
                     age > Self.comeback + world.recovery(of: provider) + wait
                 {
@@ -43,14 +43,15 @@ final class OneLinkChecker: Checker {
     }
 
     /// For how long the instance has been healthy, with a path from the host.
-    private func age(from host: Host, to provider: Provider, _ world: World) -> Int64? {
+    private func age(from host: Host, to provider: Provider, _ world: World) -> TimeSpan? {
         guard let well = facts.wellSince[provider.index],
             let path = facts.pathSince(from: host, to: provider, world)
         else { return nil }
         return world.now - max(well, path)
     }
 
-    private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: Int64) -> String {
+    private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: TimeSpan) -> String
+    {
         "\(host.name) \(verb) \(Names.text(provider.key)), though for \(Trace.text(age)) s it has "
             + "talked to a node that hears or reaches it"
     }

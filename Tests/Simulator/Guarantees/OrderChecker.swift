@@ -8,10 +8,10 @@ final class OrderChecker: Checker {
     let seesSteps = true
 
     /// How long a write may be in one node's memory alone.
-    private static let syncTime = 3 * Duration.second
+    private static let syncTime = 3 * TimeSpan.second
 
     /// How far the clocks of two nodes may be apart.
-    private static let clockMargin = 3 * Duration.second
+    private static let clockMargin = 3 * TimeSpan.second
 
     private enum Order: Equatable {
         /// `nil`: none is in effect. An order's value is the time at which it was given.
@@ -24,13 +24,13 @@ final class OrderChecker: Checker {
         var isRegistered = false
         var isMachineOut = false
         /// When a check was last left on the machine, and when the service last registered.
-        var checkLeft: Int64?
-        var lastRegister = Int64.min
+        var checkLeft: TimeSpan?
+        var lastRegister = TimeSpan.min
         var orders: [Orders.Kind: Order] = [:]
         /// The last deregister, by the wall clock of its node.
-        var deregistered = Int64.min
+        var deregistered = WallTime.min
         /// When each host last took a write.
-        var writes: [Int: Int64] = [:]
+        var writes: [Int: TimeSpan] = [:]
         var mayBeLost = false
         /// The hosts that have shown the last order of a kind.
         var shown: [Orders.Kind: Set<Int>] = [:]
@@ -65,10 +65,10 @@ final class OrderChecker: Checker {
         _ world: World
     ) {
         tenant.writes[host.index] = world.now
-        let isStale = held.map { $0.registered.nanoseconds < tenant.deregistered } == true
+        let isStale = held.map { $0.registered < tenant.deregistered } == true
         func give(_ kind: Orders.Kind, isOn: Bool) {
             tenant.orders[kind] =
-                isStale ? .unknown : .known(isOn ? Array("\(world.now)".utf8) : nil)
+                isStale ? .unknown : .known(isOn ? Array("\(world.now.nanoseconds)".utf8) : nil)
             tenant.shown[kind] = []
         }
         switch action {

@@ -85,7 +85,7 @@ final class TrafficChecker: Checker {
         let lost = last.filter { subject, given in
             let reason = held.first { $0.subject == subject }?.rule.reason
             if !given.isSafe || reason == given.order.reason { return false }
-            return reason != nil || given.order.length >= Duration.day
+            return reason != nil || given.order.length >= TimeSpan.day
         }
         return lost.keys.map(\.name).min().map { "the last order is not in force: \($0)" }
     }

@@ -8,14 +8,14 @@ final class UnearnedChecker: Checker {
 
     private struct Evidence: Hashable {
         let key: InstanceKey
-        let version: Int64
+        let version: RecordVersion
     }
 
     private let facts: Facts
     /// When the first node had the evidence, by the world's time.
-    private var times: [Evidence: Int64] = [:]
+    private var times: [Evidence: TimeSpan] = [:]
     /// By host and instance: the time of the evidence that the node has shown last.
-    private var shown: [Int: [InstanceKey: Int64]] = [:]
+    private var shown: [Int: [InstanceKey: TimeSpan]] = [:]
     /// By host and instance: the registration that the node held then.
     private var registrations: [Int: [InstanceKey: WallTime]] = [:]
 
@@ -59,7 +59,7 @@ final class UnearnedChecker: Checker {
         }
         guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
             // A result that was under way when the failure began says nothing of it.
-            facts.failingSince[provider.index] ?? .max < seen - 5 * Duration.millisecond
+            facts.failingSince[provider.index] ?? .max < seen - 5 * TimeSpan.millisecond
         else { return nil }
         return "\(what) has failed ever since the evidence against it"
     }

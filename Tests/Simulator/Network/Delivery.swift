@@ -84,7 +84,7 @@ enum Delivery {
 
     /// What the calling node reads from the answer. `wall`: the time of the answering node, which
     /// comes with every answer.
-    static func reply(_ answer: Outcome, to request: NodeRequest, from node: NodeID, wall: Int64)
+    static func reply(_ answer: Outcome, to request: NodeRequest, from node: NodeID, wall: WallTime)
         -> PeerAnswer
     {
         // Only answers to nodes and exchange name the node, and refusals never do.
@@ -99,7 +99,7 @@ enum Delivery {
     }
 
     private static func outcome(
-        _ answer: Outcome, _ request: NodeRequest, _ wall: Int64
+        _ answer: Outcome, _ request: NodeRequest, _ wall: WallTime
     ) -> PeerAnswer.Outcome {
         switch answer {
         case .exchanged(let reply, _): return .exchanged(reply)
@@ -121,14 +121,15 @@ enum Delivery {
         .all(GoHoldings(records, skipped: 0, buckets: World.bucketCount))
     }
 
-    private static func record(_ instance: Instance, renewed: Int64, _ wall: Int64) -> Record {
+    private static func record(_ instance: Instance, renewed: WallTime, _ wall: WallTime) -> Record
+    {
         Record(
             key: instance.key, version: instance.version,
             kind: .instance(
                 Record.State(
                     content: instance.shown, status: instance.status,
                     registered: instance.registered, upSince: instance.upSince)),
-            silence: max(0, wall - renewed))
+            silence: max(.zero, wall - renewed))
     }
 
     /// The `code` that the answer has in JSON.
@@ -136,7 +137,7 @@ enum Delivery {
 
     /// The answer of a Go node tells the time, but does not name the node.
     static func reply(
-        _ reply: GoNode.Reply, to request: NodeRequest, isToGo: Bool, wall: Int64
+        _ reply: GoNode.Reply, to request: NodeRequest, isToGo: Bool, wall: WallTime
     ) -> PeerAnswer {
         if case .exchange = request {
             return PeerAnswer(node: nil, outcome: .refused("404 page not found"))

@@ -14,7 +14,7 @@ struct Network {
     private var duplication: Int
     private var slowness: Int
     private var garbage: Int
-    private let slowestDelay: Int64
+    private let slowestDelay: TimeSpan
     private static let zonesMax = 4
 
     init(_ options: Options, hostCount: Int) {
@@ -78,21 +78,21 @@ struct Network {
     }
 
     /// How long a message takes, nil if it never arrives.
-    mutating func delay(from: Host, to: Host) -> Int64? {
+    mutating func delay(from: Host, to: Host) -> TimeSpan? {
         let base =
             from.zone == to.zone
-            ? random.time(50_000...Duration.millisecond)
-            : random.time(Duration.millisecond...20 * Duration.millisecond)
+            ? random.time(TimeSpan.millisecond / 20...TimeSpan.millisecond)
+            : random.time(TimeSpan.millisecond...20 * TimeSpan.millisecond)
         let isLost = random.chance(loss)
         let isSlow = random.chance(slowness)
-        let extra = isSlow ? random.time(0...slowestDelay) : 0
+        let extra = isSlow ? random.time(.zero...slowestDelay) : .zero
         if isLost || isCut(from: from, to: to) { return nil }
         return base + extra + from.extraDelay + to.extraDelay
     }
 
     /// When a second copy of the same message arrives, if the network makes one.
-    mutating func secondDelay(after delay: Int64) -> Int64? {
-        random.chance(duplication) ? delay + random.time(0...3 * Duration.second) : nil
+    mutating func secondDelay(after delay: TimeSpan) -> TimeSpan? {
+        random.chance(duplication) ? delay + random.time(.zero...3 * TimeSpan.second) : nil
     }
 
     /// The answer that arrives if something between the nodes answers instead of the host. It does
@@ -111,8 +111,8 @@ struct Network {
     }
 
     /// How long a message between a client and a host takes; nil if it never arrives.
-    mutating func clientDelay(_ host: Host) -> Int64? {
-        let base = random.time(20_000...2 * Duration.millisecond)
+    mutating func clientDelay(_ host: Host) -> TimeSpan? {
+        let base = random.time(TimeSpan.millisecond / 50...2 * TimeSpan.millisecond)
         return random.chance(clientLoss) ? nil : base + host.extraDelay
     }
 }

@@ -8,7 +8,7 @@ enum NodeRequest: Equatable {
     case exchange(Exchange)
     case write(GoWrite)
     /// Only Go nodes send this one.
-    case set([SetRequest.Change], version: Int64, isSameZone: Bool)
+    case set([SetRequest.Change], version: RecordVersion, isSameZone: Bool)
 
     init(_ content: PeerRequest.Content) {
         switch content {
@@ -24,7 +24,7 @@ struct NodeCall {
     var id: UInt64
     var address: String
     var request: NodeRequest
-    var timeout: Int64
+    var timeout: TimeSpan
     /// The version of an exchange.
     var version = ExchangeVersion.v1
 }

@@ -8,21 +8,21 @@ struct SourceWrite {
     let kind: Kind
     let key: InstanceKey
     /// The version that the node gave the write; `.min` if the write had no effect.
-    let version: Int64
+    let version: RecordVersion
     /// The signature of content and status; 0 for a cancel.
     let signature: UInt64
     let host: Int
     let incarnation: Int
-    let time: Int64
+    let time: TimeSpan
     /// The peers that the node could reach when it took the write.
     var healthy: [PeerReport] = []
     /// The hosts that held the instance then. If one of them has removed it since, it knows of the
     /// cancel.
     var holders: [Int] = []
     /// When the instance that the node held before was registered.
-    var registered: Int64?
+    var registered: WallTime?
     /// The time of its node. A cancel without effect may be kept by name in this version.
-    var wall = Int64.min
+    var wall = WallTime.min
     var isAcknowledged = false
     /// The processes that had the write when it was acknowledged.
     var witnesses: [(host: Int, incarnation: Int)] = []
@@ -51,7 +51,9 @@ struct Oracle {
     /// Whether the write is a `set` of a register that a cancel may have ended.
     func mayBeCancelled(_ write: SourceWrite) -> Bool {
         guard write.kind == .set, let registered = write.registered else { return false }
-        return writes(of: write.key).contains { $0.kind == .cancel && $0.version >= registered }
+        return writes(of: write.key).contains {
+            $0.kind == .cancel && $0.version.time >= registered
+        }
     }
 
     func writes(of key: InstanceKey) -> [SourceWrite] {

@@ -84,23 +84,23 @@ struct Profile {
     }
 
     /// How long the instance stays up without a renewal, nanoseconds; nil if it needs none.
-    func patience(usual: Int64) -> Int64? {
-        let lease = isPermanent ? nil : lease.map { $0 * Duration.second } ?? usual
-        return [lease, ttl.map { $0 * Duration.second }].compactMap(\.self).min()
+    func patience(usual: TimeSpan) -> TimeSpan? {
+        let lease = isPermanent ? nil : lease.map { $0 * TimeSpan.second } ?? usual
+        return [lease, ttl.map { $0 * TimeSpan.second }].compactMap(\.self).min()
     }
 
     /// How long the probes may take to find that the service is well again, nanoseconds.
-    var recovery: Int64 { probe.map { $0.interval * $0.successes * Duration.second } ?? 0 }
+    var recovery: TimeSpan { probe.map { $0.interval * $0.successes * TimeSpan.second } ?? .zero }
 
     /// How much longer than `detection` a node may take to decide: a TTL has to run out, and the
     /// node may hesitate for two periods. Nanoseconds.
-    var decision: Int64 {
+    var decision: TimeSpan {
         let period = max(ttl ?? 0, probe.map { $0.interval + $0.timeout } ?? 0)
-        return ((ttl ?? 0) + min(2 * period, 60)) * Duration.second
+        return ((ttl ?? 0) + min(2 * period, 60)) * TimeSpan.second
     }
 
     /// How long the probes of all nodes may take to find the service silent, nanoseconds.
-    var detection: Int64 {
-        probe.map { ($0.interval * $0.failures + 2 * $0.timeout) * Duration.second } ?? 0
+    var detection: TimeSpan {
+        probe.map { ($0.interval * $0.failures + 2 * $0.timeout) * TimeSpan.second } ?? .zero
     }
 }

@@ -25,7 +25,7 @@ struct Tenant {
     static let count = 3
     static let app = Names.app(appNumber)
     static let ids = (service: "service/web", check: "ttl/web")
-    static let leftCheckTTL = Duration.second
+    static let leftCheckTTL = TimeSpan.second
     private static let appNumber = 99
 
     let index: Int
@@ -64,7 +64,7 @@ struct Tenant {
     var record: InstanceContent { content(at: address, [(ExternalIDs.idsKey, "check/machine")]) }
 
     var leftCheck: InstanceContent {
-        let ttl = "ttl=\(Self.leftCheckTTL / Duration.second)s"
+        let ttl = "ttl=\(Self.leftCheckTTL / TimeSpan.second)s"
         return content(
             at: address, [(ExternalIDs.idsKey, "check/watchdog"), (Declarations.checkKey, ttl)])
     }
@@ -134,7 +134,7 @@ extension World {
             setting.check = check
             return .set(setting)
         }
-        let mark = Array("\(now)".utf8)
+        let mark = Array("\(now.nanoseconds)".utf8)
         switch action {
         case .register:
             var registration = Registration(key: tenant.key, content: tenant.content, status: .up)

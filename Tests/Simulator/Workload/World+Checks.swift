@@ -2,7 +2,7 @@ import DiscoveryCore
 
 /// Services that fail and recover, and the checks that find it out.
 extension World {
-    private static let sicknessPeriod = 12 * Duration.second
+    private static let sicknessPeriod = 12 * TimeSpan.second
 
     var hasChecks: Bool { options.faults.contains(.checks) }
 
@@ -43,7 +43,7 @@ extension World {
             }
         trace.add(now, host.name, "checks", "p\(index): \(result)")
         see(.checked(host, provider: index))
-        let delay = if case .silent = result { run.check.timeout } else { Duration.millisecond }
+        let delay = if case .silent = result { run.check.timeout } else { TimeSpan.millisecond }
         queue.push(
             .input(host: host.index, incarnation: host.incarnation, .checked(run.id, result)),
             at: now + delay)

@@ -6,15 +6,15 @@ extension FaultPlan {
 
     /// Most outages begin early and last to the end of the faults, so that leases end in them.
     func drawOutage(_ options: Options, _ hosts: [Host], _ random: inout SplitMix64)
-        -> [(Int64, Fault)]
+        -> [(TimeSpan, Fault)]
     {
-        let end = Int64(options.seconds) * Duration.second
-        let from = random.time(min(end, 20 * Duration.second)...max(20 * Duration.second, end / 3))
+        let end = options.seconds * TimeSpan.second
+        let from = random.time(min(end, 20 * TimeSpan.second)...max(20 * TimeSpan.second, end / 3))
         let until = random.chance(700) ? .max : random.time(from...max(from, end))
         let zone = random.number(0...options.nodes.count - 1)
         let outage = Outage.allCases[random.number(0...Outage.allCases.count - 1)]
         var loss = PowerLoss(seed: random.next())
-        var faults: [(Int64, Fault)] = []
+        var faults: [(TimeSpan, Fault)] = []
         switch outage {
         case .rack: (loss.zone, loss.permille) = (zone, 500)
         case .scaleDown: (loss.app, loss.permille) = (random.number(0...options.apps - 1), 700)

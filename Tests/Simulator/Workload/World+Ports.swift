@@ -9,8 +9,8 @@ struct ProviderProcess {
     }
 
     /// When the process started, and the time in which it listens.
-    var started = Int64.max
-    var listening: Range<Int64> = 0..<0
+    var started = TimeSpan.max
+    var listening = TimeSpan.zero..<TimeSpan.zero
     var hasEverEnded = false
     var connection: Connection?
 }
@@ -37,16 +37,16 @@ extension World {
     func startProcess(of index: Int) {
         guard hasPorts else { return }
         let isSlow = portRandom.chance(300)
-        let delay = isSlow ? portRandom.time(0...40 * Duration.second) : 0
+        let delay = isSlow ? portRandom.time(.zero...40 * TimeSpan.second) : .zero
         providers[index].process.started = now
-        providers[index].process.listening = now + delay..<Int64.max
+        providers[index].process.listening = now + delay..<TimeSpan.max
     }
 
     /// The listener may outlive the connection.
     func endProcess(of index: Int) {
         guard hasPorts else { return }
         see(.killed(provider: index))
-        let end = now + portRandom.time(0...200 * Duration.millisecond)
+        let end = now + portRandom.time(.zero...200 * TimeSpan.millisecond)
         let start = min(providers[index].process.listening.lowerBound, end)
         providers[index].process.listening = start..<end
         providers[index].process.hasEverEnded = true
@@ -61,7 +61,7 @@ extension World {
             .input(
                 host: connection.host, incarnation: connection.incarnation,
                 .channelClosed(connection.id, byClient: true)),
-            at: now + Duration.millisecond)
+            at: now + TimeSpan.millisecond)
     }
 
     /// Names the provider's connection in the request that was put into the batch last.
@@ -80,7 +80,7 @@ extension World {
     }
 
     func port(of provider: Provider, from host: Host) -> Probe.Result {
-        let isDropping = now > Int64(options.seconds) * Duration.second / 2
+        let isDropping = now > options.seconds * TimeSpan.second / 2
         return switch provider.firewall {
         case _ where network.isCut(machine: provider.index, from: host): .unknown
         case .rejects: .refused(port: 80)
@@ -101,7 +101,7 @@ extension World {
             .input(
                 host: host.index, incarnation: host.incarnation,
                 .probed(probe.id, probe.addresses.map { _ in result })),
-            at: now + (result == .unknown ? 300 : 1) * Duration.millisecond)
+            at: now + (result == .unknown ? 300 : 1) * TimeSpan.millisecond)
     }
 
     func feed(_ input: Input, to host: Host, _ incarnation: Int) {

@@ -3,8 +3,8 @@ import DiscoveryCore
 /// Operators' traffic orders.
 extension FaultPlan {
     /// Few subjects, so that orders at different nodes meet.
-    func drawTrafficRules(_ options: Options, _ random: inout SplitMix64) -> [(Int64, Fault)] {
-        let end = Int64(options.seconds) * Duration.second
+    func drawTrafficRules(_ options: Options, _ random: inout SplitMix64) -> [(TimeSpan, Fault)] {
+        let end = options.seconds * TimeSpan.second
         let hostCount = options.nodes.reduce(0, +)
         // An order in a store begins again if the clock was set back.
         let mayEndLate = options.faults.isSuperset(of: [.stores, .wallSteps])
@@ -21,16 +21,19 @@ extension FaultPlan {
                 .schedule(app),
             ]
             let subject = subjects[random.number(0...subjects.count - 1)]
-            let short = random.time(Duration.second...max(Duration.second, end / 2))
-            let lasting = subject.evacuatedZone == nil ? OperatorRule.endless : Duration.day
+            let short = random.time(TimeSpan.second...max(TimeSpan.second, end / 2))
+            let lasting = subject.evacuatedZone == nil ? OperatorRule.endless : TimeSpan.day
             var order = OperatorRule(length: random.chance(250) && !mayEndLate ? short : lasting)
-            if subject.kind == .schedule || random.chance(300) { order.length = 0 }
+            if subject.kind == .schedule || random.chance(300) { order.length = .zero }
             order.reason = Array("\(random.next())".utf8)
             order.percent = Int64(random.number(50...100))
             if subject.kind == .machine { order.coversAllZones = order.percent > 75 }
             order.shares = [.init(zone: zone(&random), weight: Int64(random.number(1...3)))]
             let request = TrafficRequest(subject, order, isForced: true)
-            return (random.time(1...end - 1), .steer(random.number(0...hostCount - 1), request))
+            return (
+                random.time(.nanosecond...end - .nanosecond),
+                .steer(random.number(0...hostCount - 1), request)
+            )
         }
     }
 }

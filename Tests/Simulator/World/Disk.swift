@@ -2,7 +2,7 @@ import DiscoveryCore
 
 /// What a machine's disk holds of its node. It outlives the process.
 struct Disk {
-    private var time: Int64?
+    private var time: WallTime?
     private var rows: [InstanceKey: Transaction.Row] = [:]
 
     mutating func write(_ transaction: Transaction) {

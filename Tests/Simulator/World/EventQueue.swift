@@ -6,7 +6,7 @@ import DiscoveryGoNodes
 struct EventQueue {
     /// An entry of the heap. The event is kept elsewhere, so that the heap moves numbers only.
     private struct Entry {
-        let time: Int64
+        let time: TimeSpan
         let order: UInt64
         let slot: Int
 
@@ -20,7 +20,7 @@ struct EventQueue {
     private var vacant: [Int] = []
     private var order: UInt64 = 0
 
-    mutating func push(_ event: Event, at time: Int64) {
+    mutating func push(_ event: Event, at time: TimeSpan) {
         order += 1
         let slot = vacant.popLast() ?? events.count
         if slot == events.count { events.append(event) } else { events[slot] = event }
@@ -36,7 +36,7 @@ struct EventQueue {
         heap[child] = entry
     }
 
-    mutating func pop() -> (time: Int64, event: Event)? {
+    mutating func pop() -> (time: TimeSpan, event: Event)? {
         guard let first = heap.first, let last = heap.popLast() else { return nil }
         if !heap.isEmpty { sink(last) }
         guard let event = events[first.slot].take() else {

@@ -18,11 +18,11 @@ enum Observation {
     case stepped(Host)
     indirect case wrote(SourceWrite)
     /// The node has answered the client's write with 0. The answer may still get lost.
-    indirect case acknowledged(SourceWrite, elapsed: Int64)
+    indirect case acknowledged(SourceWrite, elapsed: TimeSpan)
     /// The node is about to take a new schedule of this application.
     case scheduled(Host, AppKey)
     /// An operator is about to drain the instance, or to put it back.
-    case ordered(InstanceKey, length: Int64?)
+    case ordered(InstanceKey, length: TimeSpan?)
     /// The node has carried out the order of an operator.
     indirect case drained(Host, DrainReport)
     /// An operator is about to give a traffic order, and has got the response.

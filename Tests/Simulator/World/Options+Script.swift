@@ -5,7 +5,7 @@ extension Options {
     /// script tells it to, at a node of its home zone, and then renews for as long as it lives.
     static func scripted(
         nodes: [Int], goNodes: [Int] = [], providers: Int = 4, watchers: Int = 6,
-        seconds: Int = 60, script: [(at: Int64, fault: Fault)]
+        seconds: Int = 60, script: [(at: TimeSpan, fault: Fault)]
     ) -> Options {
         var options = Options(seed: 7)
         options.nodes = nodes
@@ -14,9 +14,9 @@ extension Options {
         options.watchers = watchers
         options.apps = 2
         options.seconds = seconds
-        options.lease = 90 * Duration.second
-        options.ceiling = Duration.hour
-        options.pollHold = 8 * Duration.second
+        options.lease = 90 * TimeSpan.second
+        options.ceiling = TimeSpan.hour
+        options.pollHold = 8 * TimeSpan.second
         options.faults = []
         options.isQuiet = true
         options.script = script

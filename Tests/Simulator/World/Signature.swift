@@ -8,8 +8,8 @@ enum Signature {
         case .nodes: 1
         case .fetchAll: 2
         case .write(let write):
-            Names.fold(write.key.packed, from: UInt64(bitPattern: write.version))
-        case .set(_, let version, _): UInt64(bitPattern: version)
+            Names.fold(write.key.packed, from: UInt64(bitPattern: write.version.rawValue))
+        case .set(_, let version, _): UInt64(bitPattern: version.rawValue)
         case .exchange(let exchange): of(exchange)
         }
     }
@@ -18,7 +18,7 @@ enum Signature {
         switch exchange {
         case .changes(let changes):
             changes.records.reduce(Names.fold(changes.bytes, from: 3)) {
-                Names.fold($1.key.packed, from: $0) ^ UInt64(bitPattern: $1.version)
+                Names.fold($1.key.packed, from: $0) ^ UInt64(bitPattern: $1.version.rawValue)
             }
         case .compare(let sum, _): sum
         case .entries(let entries):

@@ -17,7 +17,8 @@ extension SplitMix64 {
         range.lowerBound + Int(next() % UInt64(range.upperBound - range.lowerBound + 1))
     }
 
-    mutating func time(_ range: ClosedRange<Int64>) -> Int64 {
-        range.lowerBound + Int64(next() % UInt64(range.upperBound - range.lowerBound + 1))
+    mutating func time(_ range: ClosedRange<TimeSpan>) -> TimeSpan {
+        let width = UInt64((range.upperBound - range.lowerBound).nanoseconds + 1)
+        return range.lowerBound + TimeSpan(nanoseconds: Int64(next() % width))
     }
 }

@@ -24,7 +24,7 @@ struct Trace {
     mutating func fold(_ value: Int64) { fold(UInt64(bitPattern: value)) }
 
     mutating func add(
-        _ time: Int64, _ who: @autoclosure () -> String, _ what: String,
+        _ time: TimeSpan, _ who: @autoclosure () -> String, _ what: String,
         _ details: @autoclosure () -> String
     ) {
         guard linesMax > 0 else { return }
@@ -38,18 +38,20 @@ struct Trace {
     var lastLines: ArraySlice<String> { lines.suffix(linesMax) }
 
     /// A time as seconds with milliseconds, computed in integers.
-    static func text(_ time: Int64) -> String {
-        let thousandths = time / Duration.millisecond
+    static func text(_ time: TimeSpan) -> String {
+        let thousandths = time / TimeSpan.millisecond
         let rest = String(abs(thousandths % 1_000))
         let sign = thousandths < 0 && thousandths > -1_000 ? "-" : ""
         return sign + "\(thousandths / 1_000)."
             + String(repeating: "0", count: 3 - rest.count) + rest
     }
 
+    static func version(_ latest: Int64) -> String { version(RecordVersion(latest)) }
+
     /// A version as seconds since the epoch of the run, with nanoseconds.
-    static func version(_ version: Int64) -> String {
-        let rest = String(abs((version - HostClock.epoch) % Duration.millisecond))
-        return "v" + text(version - HostClock.epoch)
+    static func version(_ version: RecordVersion) -> String {
+        let rest = String(abs((version.time - HostClock.epoch).nanoseconds % 1_000_000))
+        return "v" + text(version.time - HostClock.epoch)
             + String(repeating: "0", count: 6 - rest.count) + rest
     }
 }

@@ -7,7 +7,7 @@ struct Writing {
     let key: InstanceKey
     /// What the node held before.
     let before: Instance?
-    let wall: Int64
+    let wall: WallTime
     let host: Host
     let peers: [PeerReport]
     let holders: [Int]
@@ -19,7 +19,7 @@ extension World {
     func written(_ after: Instance?) {
         guard let writing else { return }
         self.writing = nil
-        let version: Int64
+        let version: RecordVersion
         let signature: UInt64
         switch writing.kind {
         case .register, .set:
@@ -35,7 +35,7 @@ extension World {
             guard let before = writing.before, after == nil else {
                 return add(writing, version: .min, signature: 0)
             }
-            version = max(writing.wall, before.version + 1)
+            version = max(RecordVersion(at: writing.wall), before.version.next)
             signature = 0
         }
         add(writing, version: version, signature: signature)
@@ -45,20 +45,20 @@ extension World {
     func renumbered(_ instance: Instance, _ host: Host) {
         let writing = Writing(
             number: oracle.nextNumber, kind: .register, key: instance.key, before: instance,
-            wall: instance.version, host: host, peers: [], holders: [])
+            wall: instance.version.time, host: host, peers: [], holders: [])
         add(
             writing, version: instance.version,
             signature: Names.signature(instance.content, instance.status))
     }
 
-    private func add(_ writing: Writing, version: Int64, signature: UInt64) {
+    private func add(_ writing: Writing, version: RecordVersion, signature: UInt64) {
         let write = SourceWrite(
             number: writing.number, kind: writing.kind, key: writing.key, version: version,
             signature: signature, host: writing.host.index, incarnation: writing.host.incarnation,
             time: now, healthy: writing.peers.filter(\.isReachable), holders: writing.holders,
-            registered: writing.before?.registered.nanoseconds, wall: writing.wall)
+            registered: writing.before?.registered, wall: writing.wall)
         oracle.add(write)
-        trace.fold(version)
+        trace.fold(version.rawValue)
         trace.add(
             now, writing.host.name, "wrote",
             "\(writing.kind) \(Names.text(writing.key)) "

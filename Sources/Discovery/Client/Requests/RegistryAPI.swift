@@ -98,13 +98,13 @@ package struct RegistryAPI: Sendable {
     }
 
     /// How long an answer may take from the node to the client.
-    private static let answerTime = Swift.Duration.seconds(1)
+    private static let answerTime = Duration.seconds(1)
 
     /// Polls a node. `latest` is the timestamp that the client has of an app from this node. 0 asks
     /// for everything that the node has of it.
     func poll(
         _ apps: [(appID: String, latest: Int64)], cursors: [String] = [], at node: String,
-        within time: Swift.Duration
+        within time: Duration
     ) async throws -> Polled {
         var fields: Fields = [
             ("env", configuration.env), ("hostname", configuration.hostname),

@@ -13,7 +13,7 @@ final class ImportMetrics: Sendable {
     init(source: String) { self.source = source }
 
     /// `heard`: when the API server last spoke. All that it said has been written.
-    func update(_ reconciler: Reconciler, heard: Int64) {
+    func update(_ reconciler: Reconciler, heard: Instant) {
         figures.withLock {
             $0 = (heard, reconciler.podCount, reconciler.sparedCount, reconciler.refused.count)
         }
@@ -21,7 +21,7 @@ final class ImportMetrics: Sendable {
 
     var text: String {
         let (heard, pods, spared, refused) = figures.withLock { $0 }
-        let age = Int((Clocks.now.monotonic - heard) / Duration.second)
+        let age = Int((Clocks.now.monotonic - heard) / TimeSpan.second)
         let gauges = [
             ("age_seconds", "Time since the registry was last in step with the API server.", age),
             ("pods", "Pods of Services with the label, once for each app.", pods),

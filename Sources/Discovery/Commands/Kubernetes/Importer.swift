@@ -17,14 +17,14 @@ struct Importer {
     var log = ImportLog()
     var backoff = Backoff()
 
-    private static let roundLength = 5 * Duration.minute
+    private static let roundLength = 5 * TimeSpan.minute
     /// When a label comes back, all slices of its Service have so long to follow.
-    private static let releaseDelay = 10 * Duration.second
+    private static let releaseDelay = 10 * TimeSpan.second
     /// How often the node's digest is compared, which finds lost writes and a healed partition.
-    private static let checkInterval = 2 * Duration.second
-    private static let backfillTime = 750 * Duration.millisecond
+    private static let checkInterval = 2 * TimeSpan.second
+    private static let backfillTime = 750 * TimeSpan.millisecond
 
-    private var now: Int64 { Int64(clamping: Clocks.monotonic) }
+    private var now: Instant { Clocks.now.monotonic }
 
     mutating func run() -> Never {
         var random = SystemRandomNumberGenerator()
@@ -118,8 +118,8 @@ struct Importer {
     }
 
     /// Returns after how long a new round is due for refused or spared pods; nil if there are none.
-    private mutating func write(heard: Int64) throws(CommandFailure) -> Int64? {
-        var retry: Int64?
+    private mutating func write(heard: Instant) throws(CommandFailure) -> TimeSpan? {
+        var retry: TimeSpan?
         // No events are read meanwhile, so no pod's grace may run out.
         let began = now
         var writes = reconciler.takeWrites(at: began)
@@ -128,7 +128,7 @@ struct Importer {
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
                 guard let refusal else { return }
                 log.reportOnce("\(write.key.app): \(refusal.failure)")
-                let pause = refusal.isTemporary ? Self.checkInterval : Duration.minute
+                let pause = refusal.isTemporary ? Self.checkInterval : TimeSpan.minute
                 retry = min(retry ?? .max, pause)
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }

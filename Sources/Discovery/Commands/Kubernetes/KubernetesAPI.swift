@@ -26,7 +26,7 @@ struct KubernetesAPI {
             let stream = try get(
                 [("limit", "\(Self.pageSize)"), ("continue", next)], bytesMax: 1 << 25)
             var body: [UInt8] = []
-            while let lines = try Self.lines(of: stream, within: Duration.minute) {
+            while let lines = try Self.lines(of: stream, within: TimeSpan.minute) {
                 body += lines.joined()
             }
             let page = try Self.parse(body)
@@ -51,11 +51,11 @@ struct KubernetesAPI {
         /// Visits the slices that have changed. Returns whether the server was heard, if only by a
         /// bookmark. After an error only a new list is right.
         mutating func read(
-            within nanoseconds: Int64, _ visit: (JSONTree, _ isDeleted: Bool) -> Void
+            within time: TimeSpan, _ visit: (JSONTree, _ isDeleted: Bool) -> Void
         )
             throws(CommandFailure) -> Bool
         {
-            guard let lines = try lines(of: stream, within: nanoseconds) else {
+            guard let lines = try lines(of: stream, within: time) else {
                 // A server is silent about a version from the future, as after a restore of etcd.
                 if isSilent { throw failure("a watch has ended without a bookmark") }
                 (stream, isSilent) = (try api.events(after: version), true)
@@ -119,11 +119,11 @@ struct KubernetesAPI {
         return words[0]
     }
 
-    private static func lines(of stream: LineStream, within nanoseconds: Int64)
+    private static func lines(of stream: LineStream, within time: TimeSpan)
         throws(CommandFailure) -> [[UInt8]]?
     {
         let lines: [[UInt8]]?
-        do { lines = try stream.next(within: nanoseconds) } catch { throw failure("\(error)") }
+        do { lines = try stream.next(within: time) } catch { throw failure("\(error)") }
         if lines == [] || stream.status == 200 { return lines }
         var cause = "HTTP status \(stream.status)"
         if case .success(let status) = Result(catching: { try parse(Array((lines ?? []).joined())) }

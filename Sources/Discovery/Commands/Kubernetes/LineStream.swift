@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import Dispatch
 internal import Synchronization
@@ -28,10 +29,10 @@ final class LineStream: Sendable {
         }
     }
 
-    /// The lines that have come, or none after `nanoseconds`. Nil at the end of the response.
-    func next(within nanoseconds: Int64) throws(CallFailure) -> [[UInt8]]? {
+    /// The lines that have come, or none after `time`. Nil at the end of the response.
+    func next(within time: TimeSpan) throws(CallFailure) -> [[UInt8]]? {
         if state.withLock({ $0.end == nil }) {
-            _ = news.wait(timeout: .now() + .nanoseconds(Int(max(0, nanoseconds))))
+            _ = news.wait(timeout: .now() + .nanoseconds(Int(max(0, time.nanoseconds))))
         }
         let (lines, end) = state.withLock {
             $0.unreadCount = $0.partial.count

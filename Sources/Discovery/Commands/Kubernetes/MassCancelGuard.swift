@@ -8,7 +8,7 @@ struct MassCancelGuard {
 
     /// What a verdict rests on.
     struct Census {
-        let time: Int64
+        let time: Instant
         let listed: [Pod.Key: [EndpointSlice.Member]].Keys
         /// How many of the listed pods the nodes have not let in.
         let refusedCount: Int
@@ -25,14 +25,14 @@ struct MassCancelGuard {
     /// Fewer may go in any case, or the only Service could not be deleted.
     private static let countMin = 10
     /// Labels are lost one Service after the other.
-    private static let window = Duration.minute
+    private static let window = TimeSpan.minute
     private static let generationSize = 100_000
 
     /// When pods were cancelled in the window, unless they were replaced or have returned.
-    private var recent: [Pod.Key: Int64] = [:]
-    private var nextSweep = Int64.min
+    private var recent: [Pod.Key: Instant] = [:]
+    private var nextSweep = Instant.min
     /// When pods have begun to serve, and so replace those that vanish at about that time.
-    private var arrivals: [Pod.Key: Int64] = [:]
+    private var arrivals: [Pod.Key: Instant] = [:]
     /// The arrivals of earlier rounds whose departures the next list will show again.
     private var carriedArrivals: Set<Pod.Key> = []
     /// Hashes of the pods that the importer has taken out of traffic, in two generations.
@@ -47,7 +47,7 @@ struct MassCancelGuard {
     private(set) var spared: Set<Pod.Key> = []
     /// When pods were spared in the window, at whichever node. The last importer may have stopped
     /// in the midst of a mass cancel, so its pods count from when they are found.
-    private var recentlySpared: [Pod.Key: Int64] = [:]
+    private var recentlySpared: [Pod.Key: Instant] = [:]
     /// For each app with spared pods, how many pods it had.
     private var formerSizes: [String: Int] = [:]
     /// Whether such an app has gained a pod since the list. Only a list releases spared pods.
@@ -88,7 +88,7 @@ struct MassCancelGuard {
         (carriedArrivals, mayRelease) = ([], false)
     }
 
-    mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Int64) {
+    mutating func noteListed(_ key: Pod.Key, isArrival: Bool, at now: Instant) {
         let wasSpared = spared.remove(key) != nil
         (recent[key], recentlySpared[key]) = (nil, nil)
         if isArrival { arrivals[key] = now }
@@ -96,7 +96,7 @@ struct MassCancelGuard {
     }
 
     /// `keys`: pods that were up and not spared. An app's arrivals make up for as many.
-    mutating func noteCancels(of keys: [Pod.Key], at now: Int64) {
+    mutating func noteCancels(of keys: [Pod.Key], at now: Instant) {
         var unmatched = Self.tally(arrivals.keys.lazy.map(\.app))
         for key in keys where !hasTakenOut(key) {
             unmatched[key.app, default: 0] -= 1
@@ -105,14 +105,14 @@ struct MassCancelGuard {
     }
 
     /// Sweeps once a second, so that an event does not cost all recent cancels.
-    mutating func slideWindow(to now: Int64) {
+    mutating func slideWindow(to now: Instant) {
         guard nextSweep <= now else { return }
-        nextSweep = now + Duration.second
+        nextSweep = now + TimeSpan.second
         recent = recent.filter { $1 >= now - Self.window }
         recentlySpared = recentlySpared.filter { $1 >= now - Self.window }
     }
 
-    mutating func forgetArrivals(through time: Int64) { arrivals = arrivals.filter { $1 > time } }
+    mutating func forgetArrivals(through time: Instant) { arrivals = arrivals.filter { $1 > time } }
 
     /// Records what the importer wants of a pod, whether or not a node will hear of it.
     mutating func note(_ key: Pod.Key, isTakenOut: Bool) {

@@ -1,18 +1,18 @@
 internal import DiscoveryCore
 
 /// Works out the writes that bring the registry to a list of slices, and to the events behind it.
-/// Pure: times are monotonic nanoseconds. An event costs the size of its slice.
+/// It is pure. An event costs the size of its slice.
 struct Reconciler {
     /// A pod that is in no slice any more.
     private struct Departure {
-        var due: Int64
+        var due: Instant
         let wasUp: Bool
         /// False if the list lacks the pod.
         let isByEvent: Bool
     }
 
     /// A pod that moves to another slice may leave its old one first.
-    static let grace = 500 * Duration.millisecond
+    static let grace = 500 * TimeSpan.millisecond
     /// Bounds memory while no write is answered. A comparison finds the pods that are forgotten.
     private static let straysMax = 10_000
 
@@ -43,7 +43,7 @@ struct Reconciler {
 
     var podCount: Int { members.count }
     var sparedCount: Int { cancelGuard?.spared.count ?? 0 }
-    var nextDue: Int64? { departures.values.lazy.map(\.due).min() }
+    var nextDue: Instant? { departures.values.lazy.map(\.due).min() }
 
     /// Forgets all slices, so that only a new list can lead to a write.
     mutating func endRound() {
@@ -74,7 +74,7 @@ struct Reconciler {
     }
 
     /// A deleted slice is one without members.
-    mutating func apply(_ slice: EndpointSlice, at now: Int64) {
+    mutating func apply(_ slice: EndpointSlice, at now: Instant) {
         for key in slices.removeValue(forKey: slice.name) ?? [] {
             guard let all = members[key] else { continue }
             let rest = all.filter { $0.slice != slice.name }
@@ -95,7 +95,7 @@ struct Reconciler {
     }
 
     /// Called after the last page of the list. Only then does the absence of a pod say anything.
-    mutating func finishList(at now: Int64) {
+    mutating func finishList(at now: Instant) {
         (hasListed, refused, isComparisonDue) = (true, [], knowsRegistry)
         let census = census(at: now)
         cancelGuard?.finishList(census)
@@ -113,12 +113,12 @@ struct Reconciler {
         let pending = guardedDeparturesByEvent
         cancelGuard?.carryArrivals(replacing: pending)
         departures = departures.filter { !($1.wasUp && $1.isByEvent) }
-        for key in departures.keys { departures[key]?.due = 0 }
+        for key in departures.keys { departures[key]?.due = Instant(0) }
     }
 
     /// Call `note` for each write that a node has answered, and then this again until it gives
     /// none. Registers come first, because the guard must know which of them the nodes refuse.
-    mutating func takeWrites(at now: Int64) -> [PodWrite] {
+    mutating func takeWrites(at now: Instant) -> [PodWrite] {
         let registers = begin(
             exchange(&changed, with: []).compactMap { key in
                 members[key].map { .register(key, Pod(merging: $0)) }
@@ -133,7 +133,7 @@ struct Reconciler {
     }
 
     /// Brings another node, which has `held`, to the listed pods of the node in use.
-    mutating func backfill(for held: [Pod.Key: Pod], at now: Int64) -> [PodWrite] {
+    mutating func backfill(for held: [Pod.Key: Pod], at now: Instant) -> [PodWrite] {
         let registers: [PodWrite] = members.compactMap { key, all in
             guard var pod = registered[key] else { return nil }
             if refused.contains(key) { pod = pod.withStatus(of: Pod(merging: all)) }
@@ -158,7 +158,7 @@ struct Reconciler {
     }
 
     /// Returns marks for the departures that the guard calls off, and cancels for those now due.
-    private mutating func settleDepartures(at now: Int64) -> [PodWrite] {
+    private mutating func settleDepartures(at now: Instant) -> [PodWrite] {
         var writes: [PodWrite] = []
         if exchange(&isComparisonDue, with: false) {
             // The arguments read `self`, which the call holds exclusively.
@@ -207,7 +207,7 @@ struct Reconciler {
         guardedDepartures.filter { departures[$0]?.isByEvent == true }
     }
 
-    private func census(at now: Int64) -> MassCancelGuard.Census {
+    private func census(at now: Instant) -> MassCancelGuard.Census {
         .init(
             time: now, listed: members.keys,
             refusedCount: refused.count { members[$0] != nil && registered[$0] == nil },

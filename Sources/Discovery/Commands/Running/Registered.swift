@@ -73,7 +73,7 @@ final class Registered: Sendable {
         isPortShared = run.sharedPort
         self.caller = caller
         self.renewMilliseconds = min(
-            renewMilliseconds, Int((declared.renewalInterval ?? .max) / Duration.millisecond))
+            renewMilliseconds, Int((declared.renewalInterval ?? .max) / TimeSpan.millisecond))
         self.callSeconds = callSeconds
     }
 

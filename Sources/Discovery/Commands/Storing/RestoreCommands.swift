@@ -38,7 +38,7 @@ struct RestoreCommand: ClientCommand {
             try CommandOutput.write(line: "\(store) is new: the user of the node has to own it")
         }
         guard let time = outcome.stored?.time,
-            Int64(clamping: Clocks.wall).subtractingSaturated(time) > Transaction.awayMax
+            Clocks.now.wall - time > Transaction.awayMax
         else { return }
         try CommandOutput.write(
             line: "the backup is older than ten minutes, so the node will leave out its instances, "
@@ -92,7 +92,7 @@ extension Backup.Outcome {
     fileprivate func show(_ what: String, in folder: String, hasOrders: Bool = true)
         throws(CommandFailure)
     {
-        var written = stored ?? Transaction(time: 0)
+        var written = stored ?? Transaction(time: .epoch)
         if !hasOrders { written.rows.removeAll { $0.record?.trafficRule != nil } }
         try CommandOutput.write(line: "\(what): \(written.summary)")
         if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }

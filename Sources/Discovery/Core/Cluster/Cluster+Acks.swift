@@ -1,12 +1,12 @@
 /// Writes whose clients wait for the peers.
 extension Cluster {
     /// How long an operator waits for the other nodes and for the store.
-    private static let operatorWait = 2 * Duration.second
+    private static let operatorWait = 2 * TimeSpan.second
 
     /// Replicates a client's writes, and responds once the nodes of the zone have them.
     mutating func replicate(_ keys: [InstanceKey], for id: RequestID, in step: inout Step) {
         let wait = settings.acknowledgementWait
-        let missing = wait > 0 ? peers.count(where: \.isAwaited) * keys.count : 0
+        let missing = wait > .zero ? peers.count(where: \.isAwaited) * keys.count : .zero
         guard missing > 0 else {
             step.respond(to: id, .done)
             return replicate(keys, at: step.now)

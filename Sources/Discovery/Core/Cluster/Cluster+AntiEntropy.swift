@@ -103,7 +103,7 @@ extension Cluster {
     /// Pings the peers that make checks, unless something else shows that they are reachable. Only
     /// the response to changes says whether a peer can call this node, so others do not do for
     /// long.
-    mutating func pingCheckers(silentFor interval: Int64, in step: inout Step) {
+    mutating func pingCheckers(silentFor interval: TimeSpan, in step: inout Step) {
         let now = step.now
         for peer in peers.indices
         where peers[peer].isReachable && !peers[peer].gaps.contains(.health) {
@@ -153,7 +153,7 @@ extension Cluster {
             let buckets = registry.buckets(differingFrom: digests)
             beginRound(buckets, isComplete: isComplete, healthDiffers: healthDiffers)
         // A response that has waited for the end of a pause is too old to be merged.
-        case (.entries, .entries(let differences)) where step.input.age == 0:
+        case (.entries, .entries(let differences)) where step.input.age == .zero:
             take(differences, from: peer, registry, in: &step)
         case (.entries, .entries), (.entries, .later):
             peers[peer].round = nil
@@ -263,7 +263,7 @@ extension Cluster {
             }
         }
         // What the peer wants has to be sent first.
-        if !hasRoom { peers[peer].syncSoon(at: now + Duration.second) }
+        if !hasRoom { peers[peer].syncSoon(at: now + TimeSpan.second) }
         let isCaughtUp = round.buckets.isEmpty && round.isComplete
         if isCaughtUp {
             bootstrap.stopWaiting { _ in true }

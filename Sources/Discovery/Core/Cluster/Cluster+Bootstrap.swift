@@ -40,7 +40,7 @@ extension Cluster {
     /// Begins a round with all seeds at once. `canServe`: the store had everything, so the node
     /// waits only briefly.
     mutating func start(canServe: Bool, at now: Instant) {
-        let wait = canServe ? min(settings.joinTimeout, Duration.second) : settings.joinTimeout
+        let wait = canServe ? min(settings.joinTimeout, TimeSpan.second) : settings.joinTimeout
         bootstrap = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
     }
 

@@ -100,12 +100,12 @@ extension Cluster {
         return contact
     }
 
-    private mutating func takeTime(_ wall: Int64?, of peer: Int, in step: inout Step) {
+    private mutating func takeTime(_ wall: WallTime?, of peer: Int, in step: inout Step) {
         guard let wall else { return }
-        let offset = wall.subtractingSaturated(step.now.nanoseconds)
+        let offset = wall - WallTime(step.now.nanoseconds)
         let change = offset.subtractingSaturated(peers[peer].clockOffset ?? .min)
         peers[peer].clockOffset = offset
-        let isJump = change.magnitude > UInt64(Duration.minute)
+        let isJump = change.magnitude > .minute
         // Each node that comes or returns may turn the majority.
         guard clock.isUnsettled || isJump || !peers[peer].isReachable else { return }
         let offsets = others.filter { peers[$0].isReachable || $0 == peer }

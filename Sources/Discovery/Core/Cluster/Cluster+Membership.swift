@@ -10,7 +10,7 @@ extension Cluster {
     private struct Member {
         let address: String
         let zone: String
-        let version: Int64
+        let version: RecordVersion
     }
 
     /// A client that may register in `infra.discovery` could fill it. Without a limit, each change

@@ -118,7 +118,7 @@ extension Cluster {
         guard peers[peer].outbox.writeCount > countMax else { return }
         abandon(peers[peer].outbox.dropWrites(), at: peer, in: &step)
         peers[peer].statistics.overflows += 1
-        peers[peer].syncSoon(at: step.now.addingSaturated(Duration.second))
+        peers[peer].syncSoon(at: step.now.addingSaturated(TimeSpan.second))
         step.log(
             .outboxOverflowed(peers[peer].address, countMax: countMax), throttledAs: "outbox_max")
     }

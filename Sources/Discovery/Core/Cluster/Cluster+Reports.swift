@@ -31,7 +31,7 @@ extension Cluster {
             report.isRefusing = peer.isRefusing
             report.isConfigured = peer.isConfigured
             report.statistics = peer.statistics
-            report.silence = peer.lastAnswered.map { max(0, now - $0) }
+            report.silence = peer.lastAnswered.map { max(.zero, now - $0) }
             report.kind = PeerReport.Kind(peer.node, peer.gaps)
             report.version = peer.node == nil ? nil : peer.version
             guard peer.target != nil else { return report }

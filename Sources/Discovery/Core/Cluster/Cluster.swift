@@ -10,7 +10,7 @@ struct PeerIndex: Equatable {
 struct Cluster {
     let id: NodeID
     let zone: String
-    let overdueAfter: Int64
+    let overdueAfter: TimeSpan
     private(set) var settings: ClusterSettings
     /// host:port that clients and peers reach this node at; empty until it listens.
     private(set) var address = ""
@@ -192,8 +192,8 @@ struct Cluster {
         clock.takeRedating(at: wall, now)
     }
 
-    mutating func noteStored(version: Int64, at now: Instant) {
-        clock.noteStored(WallTime(version), at: now)
+    mutating func noteStored(version: RecordVersion, at now: Instant) {
+        clock.noteStored(version.time, at: now)
     }
 
     @inline(__always)

@@ -5,11 +5,11 @@
 /// time, and a node whose clock is more than a day away from the others does not use it. Smaller
 /// errors do no harm. The time is the `Date` of each response (`PeerReply.wall`).
 struct ClusterClock {
-    /// What is added to this node's own clock, nanoseconds.
-    private(set) var correction: Int64 = 0
+    /// What is added to this node's own clock.
+    private(set) var correction: TimeSpan = .zero
     /// This machine's wall clock minus its monotonic clock, when they were last read.
-    private var offset: Int64?
-    private let errorMax: Int64
+    private var offset: TimeSpan?
+    private let errorMax: TimeSpan
     /// Whether this clock still has to be compared with those of the other nodes: this node is
     /// starting, the clock has jumped, or no other node agrees with the time in use.
     private(set) var isUnsettled = true
@@ -18,28 +18,28 @@ struct ClusterClock {
     /// Nil without a store, and once its versions are known to be right or are redated.
     private var store: StoreClock?
 
-    init(errorMax: Int64) { self.errorMax = errorMax }
+    init(errorMax: TimeSpan) { self.errorMax = errorMax }
 
     /// If the wall clock jumps by more than a day, the node keeps counting from its old time until
     /// another node tells the time. `isAlone`: no other node has ever told its time. Then this node
     /// follows its own clock.
     mutating func read(_ moment: Moment, isAlone: Bool) -> Moment {
-        let offset = moment.wall.subtractingSaturated(moment.monotonic)
+        let offset = moment.wall - WallTime(moment.monotonic.nanoseconds)
         let jump = offset.subtractingSaturated(self.offset ?? offset)
         self.offset = offset
         if isAlone {
-            correction = 0
+            correction = .zero
         } else if jump > errorMax || jump < -errorMax {
             correction = correction.subtractingSaturated(jump)
             isUnsettled = true
         }
         return Moment(
-            wall: moment.wall.addingSaturated(correction), monotonic: moment.monotonic)
+            wall: moment.wall + correction, monotonic: moment.monotonic)
     }
 
     /// The time in use at a moment of the monotonic clock.
     func wall(at instant: Instant) -> WallTime {
-        WallTime(instant.nanoseconds.addingSaturated(offset ?? 0).addingSaturated(correction))
+        WallTime(instant.nanoseconds) + (offset ?? .zero) + correction
     }
 
     mutating func noteStored(_ version: WallTime, at now: Instant) {
@@ -70,10 +70,10 @@ struct ClusterClock {
     /// use is taken. While the node starts, its own clock is left out. `offsets`: the other nodes'
     /// wall clocks minus this machine's monotonic clock. Returns whether the correction has
     /// changed.
-    mutating func settle(_ offsets: [Int64], isStarting: Bool) -> Bool {
+    mutating func settle(_ offsets: [TimeSpan], isStarting: Bool) -> Bool {
         guard let offset, !offsets.isEmpty else { return false }
         let leads = offsets.map { $0.subtractingSaturated(offset) }
-        let clocks = (isStarting ? leads : leads + [0]).sorted()
+        let clocks = (isStarting ? leads : leads + [.zero]).sorted()
         let (low, high) = (clocks[(clocks.count - 1) / 2], clocks[clocks.count / 2])
         let isLowNearer =
             low.subtractingSaturated(correction).magnitude
@@ -82,11 +82,11 @@ struct ClusterClock {
         let isConfirmed = leads.contains { $0.subtractingSaturated(middle).magnitude <= errorMax }
         isUnsettled = isStarting || !isConfirmed
         let former = correction
-        correction = middle > errorMax || middle < -errorMax ? middle : 0
+        correction = middle > errorMax || middle < -errorMax ? middle : .zero
         // Small changes are ignored: responses take a while to arrive, and tell the time in whole
         // seconds.
         let change = correction.subtractingSaturated(former)
-        if change.magnitude < UInt64(Duration.minute) {
+        if change.magnitude < .minute {
             correction = former
             return false
         }

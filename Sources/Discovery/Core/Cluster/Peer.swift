@@ -51,7 +51,7 @@ struct Peer {
     /// Whether the peer is in the configuration. Such a peer is never removed.
     var isConfigured: Bool
     /// The version of the peer's instance in `infra.discovery`; nil while there is none.
-    var announced: Int64?
+    var announced: RecordVersion?
 
     private(set) var state = State.unknown
     /// Set by `Cluster.chooseTargets`; nil if the peer is not sent any write.
@@ -78,7 +78,7 @@ struct Peer {
     private(set) var syncDue: Instant
     private var lastSync = Instant.longAgo
     /// The difference between the peer's wall clock and this node's monotonic clock.
-    var clockOffset: Int64?
+    var clockOffset: TimeSpan?
 
     /// What the peer still has to be sent.
     var outbox = Outbox()
@@ -92,7 +92,7 @@ struct Peer {
     var statistics = PeerStatistics()
 
     /// The shortest pause between two syncs, except within a round.
-    private static let syncPause = 100 * Duration.millisecond
+    private static let syncPause = 100 * TimeSpan.millisecond
 
     init(number: UInt32, address: String, zone: String, isConfigured: Bool, at now: Instant) {
         self.number = number
@@ -148,8 +148,8 @@ struct Peer {
 
     /// How long after a failure the peer is tried again: `retryDelay`, then twice as long each
     /// time, up to `retryDelayMax`. To be called before `failures` counts the failure.
-    func retryDelay(_ settings: ClusterSettings) -> Int64 {
-        min(settings.retryDelay << Int64(min(failures, 10)), settings.retryDelayMax)
+    func retryDelay(_ settings: ClusterSettings) -> TimeSpan {
+        min(settings.retryDelay * (1 << min(failures, 10)), settings.retryDelayMax)
     }
 
     /// Whether the peer has not acknowledged the last write of the key.

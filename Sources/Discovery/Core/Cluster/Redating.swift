@@ -5,28 +5,32 @@ struct Redating {
     let wall: WallTime
     /// The time that was in use until now.
     let former: WallTime
-    let errorMax: Int64
+    let errorMax: TimeSpan
     /// `newest` and the present time of the `StoreClock`.
     let stored: WallTime
     let storeTime: WallTime
 
     /// Versions up to this one stay.
-    var limit: Int64 { (wall + errorMax).nanoseconds }
+    var limit: RecordVersion { RecordVersion(at: wall + errorMax) }
 
-    func corrected(_ version: Int64) -> Int64 { corrected(WallTime(version)).nanoseconds }
+    func corrected(_ version: RecordVersion) -> RecordVersion {
+        RecordVersion(at: corrected(version.time))
+    }
 
     func corrected(_ time: WallTime) -> WallTime {
-        if time.nanoseconds <= limit { return time }
+        if time <= limit.time { return time }
         let isOfFormerClock = time <= former + StoreClock.tolerance
-        if isOfFormerClock { return wall - max(0, former - time) }
+        if isOfFormerClock { return wall - max(.zero, former - time) }
         let isOfThisRun = time >= stored + StoreClock.gap
         // Nobody knows when the stored rows were written. Dated a year back, they undo nothing.
-        return wall - max(0, storeTime - time) - (isOfThisRun ? 0 : 365 * Duration.day)
+        return wall - max(.zero, storeTime - time) - (isOfThisRun ? .zero : 365 * TimeSpan.day)
     }
 
     /// What was done before the write in this version stays no later than that, even if its own
     /// version is within the limit.
-    func correct(_ amendment: inout Amendment?, _ orders: inout OrderVersions?, of version: Int64) {
+    func correct(
+        _ amendment: inout Amendment?, _ orders: inout OrderVersions?, of version: RecordVersion
+    ) {
         let latest = corrected(version)
         if let register = amendment?.registerVersion {
             amendment?.registerVersion = min(corrected(register), latest)

@@ -3,7 +3,7 @@
 /// No other program may write that instance. It has no lease: it exists as long as the node runs.
 struct SelfRegistration {
     /// Two nodes with the same hostname would otherwise outdo each other without end.
-    private static let contestPause = 10 * Duration.second
+    private static let contestPause = 10 * TimeSpan.second
 
     let key: InstanceKey
     /// This node's address as bytes: the origin in the records of its writes.
@@ -37,7 +37,8 @@ struct SelfRegistration {
         addresses = secure.map { ["http://\(address)/", "https://\($0)"] } ?? ["http://\(address)"]
     }
 
-    func record(version: Int64, at wall: WallTime) -> (record: Record, state: Record.State) {
+    func record(version: RecordVersion, at wall: WallTime) -> (record: Record, state: Record.State)
+    {
         let content = InstanceContent(
             region: Array(settings.region.utf8), version: Array(settings.version.utf8),
             addrs: addresses.map { Array($0.utf8) }, metadata: [])
@@ -64,7 +65,7 @@ struct SelfRegistration {
 
     /// As often as clients renew, or more often if leases are short.
     private mutating func planRenewal(at now: Instant) {
-        nextRenewal = now.addingSaturated(min(30 * Duration.second, settings.lease / 3))
+        nextRenewal = now.addingSaturated(min(30 * TimeSpan.second, settings.lease / 3))
     }
 
     /// Whether to outdo a newer record of the instance now.

@@ -7,17 +7,19 @@ package struct DrainMark: Equatable {
     package static let key = "discovery.drain"
 
     /// The version of the instance. A `set` at a Go node makes another one, and keeps the mark.
-    let version: Int64
+    let version: RecordVersion
     /// The version of the drain, which is the wall time of its beginning.
-    let begin: Int64
-    let length: Int64
+    let begin: RecordVersion
+    let length: TimeSpan
 
     /// The terms in the mark of an evacuated instance: a drain that ended long ago. So the mark
     /// restores the status, and no drain.
-    static let evacuationTerms: (version: Int64, length: Int64) = (1, 1)
+    static let evacuationTerms = (version: RecordVersion(1), length: TimeSpan.nanosecond)
 
     var entry: InstanceContent.Entry {
-        .init(key: Array(Self.key.utf8), value: Array("\(version) \(begin) \(length)".utf8))
+        .init(
+            key: Array(Self.key.utf8),
+            value: Array("\(version) \(begin) \(length.nanoseconds)".utf8))
     }
 }
 
@@ -31,6 +33,8 @@ extension InstanceContent {
             Int64(String(decoding: $0, as: UTF8.self))
         }
         guard numbers.count == 3, numbers.allSatisfy({ $0 > 0 }) else { return nil }
-        return DrainMark(version: numbers[0], begin: numbers[1], length: numbers[2])
+        return DrainMark(
+            version: RecordVersion(numbers[0]), begin: RecordVersion(numbers[1]),
+            length: TimeSpan(nanoseconds: numbers[2]))
     }
 }

@@ -15,15 +15,15 @@ struct Gaps: OptionSet {
     }
 
     /// Whether two versions of an instance come from one write of its client.
-    func isSameWrite(_ one: Int64, _ other: Int64) -> Bool {
+    func isSameWrite(_ one: RecordVersion, _ other: RecordVersion) -> Bool {
         one == other
-            || (one.subtractingSaturated(other).magnitude < Record.reissuesMax && contains(.health))
+            || (one.isOfSameWrite(as: other) && contains(.health))
     }
 
     /// Whether to keep quiet about an eviction. Release 1.0 knows only the node's own lease, and
     /// would respond with an instance whose heartbeat is younger than that.
-    func contestsEviction(heartbeatAge: Int64, _ settings: NodeSettings) -> Bool {
-        contains(.health) && (0..<settings.overdueAfter).contains(heartbeatAge)
+    func contestsEviction(heartbeatAge: TimeSpan, _ settings: NodeSettings) -> Bool {
+        contains(.health) && (.zero..<settings.overdueAfter).contains(heartbeatAge)
     }
 }
 

@@ -85,11 +85,11 @@ struct LegacyPeers {
         _ gaps: Gaps
     ) {
         if gap == .exchange {
-            draft.version = draft.version.addingSaturated(1)
+            draft.version = draft.version.next
             guard registry.traffic.rules.drain(of: draft.key) != nil else { return }
             drainsShown[draft.key] = registry.upCount(beside: slot) > 0
         } else {
-            draft.version = draft.version.addingSaturated(gaps.contains(.health) ? 1 : 0)
+            draft.version = draft.version.advanced(by: gaps.contains(.health) ? 1 : 0)
             draft.projection.isOut = Self.projectsOut(draft, at: slot, registry, gaps)
         }
     }
@@ -138,7 +138,7 @@ struct LegacyPeers {
     /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
     /// So it may undo this node's answer at one that got the answer first.
     mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
-        if repeats.count < RuleTable.drainsMax / 2 { repeats.append((key, now + Duration.second)) }
+        if repeats.count < RuleTable.drainsMax / 2 { repeats.append((key, now + TimeSpan.second)) }
     }
 
     mutating func nextRepeat(at now: Instant) -> InstanceKey? {
@@ -167,9 +167,9 @@ struct LegacyPeers {
     }
 
     /// Whether it is time to renew the permanent instances at legacy peers.
-    mutating func takeRenewalsDue(lease: Int64, at now: Instant) -> Bool {
+    mutating func takeRenewalsDue(lease: TimeSpan, at now: Instant) -> Bool {
         guard gaps.contains(.health), now >= nextRenewals else { return false }
-        nextRenewals = now + min(lease / 3, 30 * Duration.second)
+        nextRenewals = now + min(lease / 3, 30 * TimeSpan.second)
         return true
     }
 }

@@ -91,13 +91,13 @@ struct DrainDecoding {
         // A `set` at the Go node makes another version. Its status is the client's only if that is
         // all that it can have changed.
         let isSet =
-            record.version.subtractingSaturated(mark.version).magnitude >= Record.reissuesMax
+            !record.version.isOfSameWrite(as: mark.version)
         isDrainsStatus = state.status == .waiting && !(isSet && held?.content == state.content)
         if isDrainsStatus { state.status = .up }
         (self.record, self.mark) = (record, mark)
         // A Go node takes a peer's register for a renewal, and was sent silent instances too.
         if let held,
-            record.version.subtractingSaturated(held.version).magnitude < Record.reissuesMax
+            record.version.isOfSameWrite(as: held.version)
         {
             (self.record.silence, state.registered) = (Record.noHeartbeat, held.registered)
         }
@@ -107,7 +107,7 @@ struct DrainDecoding {
     /// The drain that the mark tells of, for a node that has lost it. It begins a nanosecond early,
     /// so the operator's own record wins if that still exists.
     func lostDrain(origin: [UInt8], in step: borrowing Step) -> Record? {
-        let age = max(0, step.wall - WallTime(mark.begin))
+        let age = max(.zero, step.wall - mark.begin.time)
         guard isDrainsStatus, !record.key.isOfNode, age < mark.length,
             mark.length <= OperatorRule.drainLengthMax, !step.isTooFarAhead(mark.begin)
         else { return nil }
@@ -116,7 +116,8 @@ struct DrainDecoding {
             lifetime: min(mark.length + OperatorRule.drainGrace, OperatorRule.drainLengthMax),
             reason: Array("restored from a Go node".utf8), author: [])
         return Record(
-            key: record.key.drain, version: mark.begin - 1, kind: .rule(drain), origin: origin,
+            key: record.key.drain, version: mark.begin.advanced(by: -1), kind: .rule(drain),
+            origin: origin,
             silence: age)
     }
 

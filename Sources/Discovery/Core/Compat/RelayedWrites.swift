@@ -6,7 +6,8 @@ extension Registration {
         let state = Record.State(
             content: content, status: status, registered: wall, upSince: held?.upSince ?? wall)
         return Record(
-            key: key, version: version > 0 ? version : wall.nanoseconds, kind: .instance(state))
+            key: key, version: version > .zero ? version : RecordVersion(at: wall),
+            kind: .instance(state))
     }
 }
 
@@ -14,18 +15,19 @@ extension Renewal {
     /// The response to a relayed renewal of another version, which renews nothing.
     @inline(__always)
     func conflict(with held: Instance, renewed: WallTime) -> Outcome? {
-        guard sender == .ownZone || (sender == .otherZone && version > 0), version != held.version
+        guard sender == .ownZone || (sender == .otherZone && version > .zero),
+            version != held.version
         else { return nil }
         return version < held.version
-            ? .senderIsOlder(held, renewed: renewed.nanoseconds)
-            : .senderIsNewer(held, renewed: renewed.nanoseconds)
+            ? .senderIsOlder(held, renewed: renewed)
+            : .senderIsNewer(held, renewed: renewed)
     }
 }
 
 extension Cancellation {
     /// The record that a relayed cancel stands for. Without a version it cancels what is held.
     func relayedRecord(of key: InstanceKey, held: Instance?) -> Record? {
-        let version = version > 0 ? version : held?.version ?? 0
-        return version > 0 ? Record(key: key, version: version, kind: .cancelled) : nil
+        let version = version > .zero ? version : held?.version ?? .zero
+        return version > .zero ? Record(key: key, version: version, kind: .cancelled) : nil
     }
 }

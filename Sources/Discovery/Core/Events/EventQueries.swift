@@ -23,7 +23,7 @@ struct EventSurvey {
             if known == event.time { continue }
             // A restarted node has a crash in its store, and dates it anew when a peer sends it.
             if event.kind == .critical, let known,
-                known.subtractingSaturated(event.time).magnitude < Duration.second
+                (known - event.time).magnitude < TimeSpan.second
             {
                 continue
             }

@@ -5,7 +5,7 @@
 /// result with the report that it holds, and so corrects whatever another node has left.
 extension CheckTable {
     /// The least time between two reports that differ only in their reasons.
-    private static let refreshInterval = 5 * Duration.second
+    private static let refreshInterval = 5 * TimeSpan.second
 
     /// Reports this node's results if they are news. The instance has the worst state of its
     /// checks, and gets better only when all have answered. Returns whether it is known to fail.
@@ -96,7 +96,8 @@ extension CheckTable {
 
     mutating func hold(_ report: CheckedInstance.Report, for index: Int) {
         let (key, health) = (self[index].key, report.health)
-        let stamp = ByteHash.join(UInt64(bitPattern: health.since), UInt64(health.state.rawValue))
+        let stamp = ByteHash.join(
+            UInt64(bitPattern: health.since.rawValue), UInt64(health.state.rawValue))
         let digest = ByteHash.join(ByteHash.common.wide(key.packed.span), stamp)
         update(index) { ($0.latest, $0.digest) = (report, health.state == .passing ? 0 : digest) }
         request(.persist(self[index].slot))
@@ -216,6 +217,6 @@ extension Step {
             }
         record(
             kind, key, version: health.since, origin: health.observer, text: health.reason.text,
-            at: WallTime(health.since))
+            at: health.since.time)
     }
 }

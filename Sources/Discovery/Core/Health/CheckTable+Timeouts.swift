@@ -67,7 +67,7 @@ extension CheckTable {
         guard entry.timeout == nil, entry.canTimeOut, entry.checks.indices.contains(report.check),
             report.health.state == .critical
         else { return }
-        let since = step.now - min(max(0, report.age), Timeout.ageMax)
+        let since = step.now - min(max(.zero, report.age), Timeout.ageMax)
         show(index, in: &step) {
             $0.timeout = Timeout(
                 health: report.health, check: report.check, listing: .out, began: since,
@@ -89,8 +89,8 @@ extension CheckTable {
         guard self[index].isOut else { return }
         let now = step.moment
         show(index, in: &step) {
-            $0.timeout?.firstOut = now.instant
-            $0.timeout?.health.since = now.wall
+            $0.timeout?.firstOut = now.monotonic
+            $0.timeout?.health.since = RecordVersion(at: now.wall)
             $0.timeout?.hiddenAt = nil
         }
     }

@@ -111,7 +111,7 @@ struct CheckTable {
         let shown = entry.state == .passing ? nil : entry.health
         request(.show(entry.slot, shown, isHidden: entry.isHidden))
         if entry.states == old { return }
-        let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: 0)
+        let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: .zero)
         step.log(.checksChanged(entry.key, health))
     }
 

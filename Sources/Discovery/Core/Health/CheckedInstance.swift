@@ -21,7 +21,7 @@ struct CheckedInstance {
     /// The hash of whoever vouches for `machine`: the source of the registration, or the machine
     /// itself if it is probed.
     private(set) var caller: UInt64 = 0
-    var removeAfter: Int64?
+    var removeAfter: TimeSpan?
     /// As in `Instance`.
     var upSince = WallTime(0)
     var firstAddress: [UInt8] = []
@@ -53,7 +53,7 @@ struct CheckedInstance {
         signature = checks.reduce(0) { sum, check in
             let target = Array("\(check.kind.rawValue) \(check.authority)\(check.path)".utf8)
             // That interval follows the node's lease, which nodes need not agree on.
-            let interval = check.role == .lease ? 0 : UInt64(check.interval)
+            let interval = check.role == .lease ? 0 : UInt64(check.interval.nanoseconds)
             return ByteHash.join(sum &+ interval, ByteHash.common.wide(target.span))
         }
     }
@@ -148,9 +148,9 @@ struct CheckedInstance {
     }
 
     /// How long the checks may take to turn critical when the service has gone.
-    var detectionTime: Int64 {
-        checks.reduce(0) { max($0, ($1.interval + $1.timeout) * Int64($1.failures)) }
-            + 30 * Duration.second
+    var detectionTime: TimeSpan {
+        checks.reduce(.zero) { max($0, ($1.interval + $1.timeout) * $1.failures) }
+            + 30 * TimeSpan.second
     }
 
     /// Since when every check is known to have passed.
@@ -161,7 +161,7 @@ struct CheckedInstance {
         }
     }
 
-    func wasHeard(within age: Int64, _ heartbeats: Heartbeats, _ now: Instant) -> Bool {
+    func wasHeard(within age: TimeSpan, _ heartbeats: Heartbeats, _ now: Instant) -> Bool {
         checks.indices.contains {
             checks[$0].kind == .ttl && heartbeats.age(of: slot, check: $0, at: now) < age
         }
@@ -192,7 +192,7 @@ struct CheckedInstance {
     func complete(_ state: inout Record.State, at now: Instant) {
         if port == nil { (state.source, state.checkHeaders) = (source.bytes, headers) }
         state.health = latest?.health
-        state.healthAge = latest.map { now - $0.reported } ?? 0
+        state.healthAge = latest.map { now - $0.reported } ?? .zero
         guard let outSince, let timeout else { return }
         state.silenceReport = SilenceReport(
             health: timeout.health, check: timeout.check, age: now - outSince)
@@ -234,9 +234,9 @@ struct Timeout {
     }
 
     /// What another node says of a longer time-out is cut to this.
-    static let ageMax = 30 * Duration.day
+    static let ageMax = 30 * TimeSpan.day
     /// An instance that has been out for longer, here or at a peer, is taken for gone.
-    static let settlingTime = Duration.minute
+    static let settlingTime = TimeSpan.minute
 
     /// Critical while the instance is out, and otherwise a warning.
     var health: Health

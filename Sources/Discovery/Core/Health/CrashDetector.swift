@@ -5,15 +5,15 @@
 /// twice in a row is evidence, which `Verdicts` then holds.
 struct CrashDetector {
     /// When an instance is probed first, and once more if it did not listen yet.
-    private static let firstProbeDelay = 250 * Duration.millisecond
-    private static let secondProbeDelay = 3 * Duration.second
+    private static let firstProbeDelay = 250 * TimeSpan.millisecond
+    private static let secondProbeDelay = 3 * TimeSpan.second
     /// A process that dies may close its connections before its listeners. So a hang-up is followed
     /// by several probes, which take half a second together.
     private static let probesPerHangUp: UInt8 = 4
-    private static let shortPause = 50 * Duration.millisecond
-    private static let longPause = 125 * Duration.millisecond
+    private static let shortPause = 50 * TimeSpan.millisecond
+    private static let longPause = 125 * TimeSpan.millisecond
     /// A client that closes so soon after its only request does so after each.
-    private static let promptHangUp = 250 * Duration.millisecond
+    private static let promptHangUp = 250 * TimeSpan.millisecond
 
     /// What a probe has shown.
     enum Discovery {
@@ -135,7 +135,7 @@ struct CrashDetector {
     }
 
     /// With a lease of 90 s, a renewal is late after 35 s, and the instance is probed every 10 s.
-    private static func lateness(_ lease: Int64) -> (after: Int64, pause: Int64) {
+    private static func lateness(_ lease: TimeSpan) -> (after: TimeSpan, pause: TimeSpan) {
         (lease / 18 * 7, lease / 9)
     }
 
@@ -143,7 +143,7 @@ struct CrashDetector {
         let late = Self.lateness(leases.length(of: slot))
         let left = late.after - leases.heartbeats.age(of: slot, at: now)
         ports[slot].phase = .proven
-        ports.schedule(slot, at: now + (left > 0 ? left : late.pause), now: now)
+        ports.schedule(slot, at: now + (left > .zero ? left : late.pause), now: now)
     }
 
     mutating func probed(
@@ -153,8 +153,8 @@ struct CrashDetector {
         guard let slot = ports.end(id) else { return nil }
         var (open, refused, port): (UInt8, UInt8, UInt16?) = (0, 0, nil)
         // Results that have waited for the end of a pause say nothing of the present.
-        for (index, result) in zip(ports[slot].callable.setBits, results) where step.input.age == 0
-        {
+        for (index, result) in zip(ports[slot].callable.setBits, results)
+        where step.input.age == .zero {
             if result == .open { open |= 1 << index }
             if case .refused(let number) = result, ports[slot].wasOpen & 1 << index != 0 {
                 (refused, port) = (refused | 1 << index, port ?? number)

@@ -43,11 +43,11 @@ struct DirectChecker {
     }
 
     /// How much later than the client's own node this one may hear of a renewal.
-    private static let renewalSlack = 500 * Duration.millisecond
+    private static let renewalSlack = 500 * TimeSpan.millisecond
     /// So long after a registration, one failure is enough: the instance has never passed.
-    private static let probation = 10 * Duration.second
+    private static let probation = 10 * TimeSpan.second
     /// The least time between two runs that are slowed down.
-    private static let slowInterval = Duration.minute
+    private static let slowInterval = TimeSpan.minute
 
     /// One for each check of an entry that this node runs; otherwise empty.
     private var progress: [[Progress]] = []
@@ -60,10 +60,10 @@ struct DirectChecker {
     private var rule: CheckRule?
     /// Nil: no implicit checks are made.
     private var probeRule: ProbeRule?
-    private let ceiling: Int64
+    private let ceiling: TimeSpan
 
     init(settings: NodeSettings, now: Instant) {
-        wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 2_048, now: now)
+        wheel = TimerWheel(tick: 50 * TimeSpan.millisecond, buckets: 2_048, now: now)
         queue = ProbeScheduler(.checks(socketsMax: settings.checkSocketsMax))
         ceiling = settings.protectionCeiling
     }
@@ -203,7 +203,7 @@ struct DirectChecker {
         while let (run, lane) = queue.pop(at: now) {
             guard serials[run.index] == run.serial else { continue }
             guard queue.admits(run.target, at: now) else {
-                let pause = step.random.jittered(Duration.second, downTo: 10)
+                let pause = step.random.jittered(TimeSpan.second, downTo: 10)
                 schedule(run.index, run.check, at: now + pause, now: now)
                 continue
             }
@@ -226,7 +226,7 @@ struct DirectChecker {
     ) -> Result? {
         guard let run = queue.end(id), serials[run.index] == run.serial else { return nil }
         // A result that has waited for the end of a pause says nothing of the present.
-        if step.input.age > 0 {
+        if step.input.age > .zero {
             schedule(run.index, run.check, at: step.now, now: step.now)
             return nil
         }
@@ -256,21 +256,21 @@ struct DirectChecker {
     }
 
     private func interval(_ index: Int, _ check: Int, _ entry: CheckedInstance, at now: Moment)
-        -> Int64
+        -> TimeSpan
     {
         let (usual, last) = (entry.checks[check].interval, progress[index][check])
         // A first failure of a port is followed up at once, and a new instance may not listen yet.
         if entry.isImplicit {
-            if last.streak > 0 { return 250 * Duration.millisecond }
-            if last.outcome != .passed, isNew(entry, now) { return 3 * Duration.second }
+            if last.streak > 0 { return 250 * TimeSpan.millisecond }
+            if last.outcome != .passed, isNew(entry, now) { return 3 * TimeSpan.second }
             // The end of a partition brings a permanent instance back without any heartbeat.
-            let isMissed = entry.timeout.map { now.instant - $0.began < ceiling } == true
+            let isMissed = entry.timeout.map { now.monotonic - $0.began < ceiling } == true
             return entry.role == .permanent && entry.isOwned && isMissed
-                ? 5 * Duration.second : usual
+                ? 5 * TimeSpan.second : usual
         }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
         guard entry.isHidden, let since = entry.outSince,
-            !entry.isOwned || now.instant - since >= ceiling
+            !entry.isOwned || now.monotonic - since >= ceiling
         else { return usual }
         return max(usual, Self.slowInterval)
     }
@@ -280,9 +280,9 @@ struct DirectChecker {
         _ index: Int, _ check: Int, _ entry: CheckedInstance, _ heartbeats: Heartbeats,
         at moment: Moment
     ) -> Result? {
-        let (declared, now) = (entry.checks[check], moment.instant)
+        let (declared, now) = (entry.checks[check], moment.monotonic)
         let last = heartbeats[entry.slot, check: check]
-        let allowed = declared.interval + (last.isHere ? 0 : Self.renewalSlack)
+        let allowed = declared.interval + (last.isHere ? .zero : Self.renewalSlack)
         let isInTime = now < last.time + allowed
         // After a start or a pause of this node, the client has a whole TTL to be heard.
         if !isInTime, now < heartbeats.stability.listeningSince + allowed {
@@ -326,7 +326,7 @@ struct DirectChecker {
     }
 
     private func isNew(_ entry: CheckedInstance, _ now: Moment) -> Bool {
-        (now.wallTime - entry.upSince).magnitude < Self.probation
+        (now.wall - entry.upSince).magnitude < Self.probation
     }
 
     // MARK: What this node finds

@@ -60,7 +60,7 @@ extension HealthMonitor {
         guard stillFails, let limit = entry.removeAfter,
             now - max(entry.failingSince, heartbeats.stability.listeningSince) >= limit
         else { return }
-        let length = DurationText.text(milliseconds: Int(limit / Duration.millisecond))
+        let length = DurationText.text(milliseconds: Int(limit / TimeSpan.millisecond))
         removeForGood(entry.slot, because: "it was critical for \(length)", in: &step)
     }
 
@@ -213,7 +213,7 @@ extension HealthMonitor {
             now - max(outSince, majority, heartbeats.stability.listeningSince) >= ceiling,
             !timeouts.zonesFailingOpen.contains(entry.zone)
         else { return }
-        let seconds = Int((now - outSince) / Duration.second)
+        let seconds = Int((now - outSince) / TimeSpan.second)
         let length = DurationText.text(milliseconds: seconds * 1_000)
         removeForGood(entry.slot, because: "it was unreachable for \(length)", in: &step)
     }

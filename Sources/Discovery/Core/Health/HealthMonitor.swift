@@ -8,15 +8,15 @@ struct HealthMonitor {
     enum Comparison { case same, newer, older }
 
     /// With a call's time-out and two reviews, a dead checking node is replaced within 7 s.
-    static let pingInterval = 3 * Duration.second
+    static let pingInterval = 3 * TimeSpan.second
     /// How long a change of the roster waits for others, because acting on it walks all checks.
-    private static let rosterDelay = 100 * Duration.millisecond
+    private static let rosterDelay = 100 * TimeSpan.millisecond
     /// An older report was delayed by a partition, and may be outdated.
-    private static let timelyAgeMax = 2 * Duration.second
+    private static let timelyAgeMax = 2 * TimeSpan.second
     private static let suspicionBytes = 800
 
     /// How long a time-out has to last before it removes an instance.
-    let ceiling: Int64
+    let ceiling: TimeSpan
     /// Further overdue instances count as ones that cannot be probed. So many take a quarter of the
     /// memory that instances may.
     private let overduePortsMax: Int
@@ -175,7 +175,7 @@ struct HealthMonitor {
 
     /// Has the nodes of its zone probe an instance whose heartbeats are overdue.
     mutating func watchPort(
-        _ port: OpenPort, of instance: Instance, at slot: Slot, lease: Int64, hasEnded: Bool,
+        _ port: OpenPort, of instance: Instance, at slot: Slot, lease: TimeSpan, hasEnded: Bool,
         in step: inout Step
     ) {
         if let index = table.index(of: slot) {
@@ -238,7 +238,7 @@ struct HealthMonitor {
     /// True once a second, and soon after the roster has changed.
     mutating func takeRosterReviewDue(at now: Instant) -> Bool {
         guard nextRosterReview <= now else { return false }
-        nextRosterReview = now + Duration.second
+        nextRosterReview = now + TimeSpan.second
         return true
     }
 
@@ -259,7 +259,7 @@ struct HealthMonitor {
         roster.update(nodes, at: now)
         guard exchange(&roster.hasNewMembers, with: false) else { return }
         for index in table.allIndices {
-            assign(index, due: now + step.random.jittered(Duration.second, downTo: 0), at: now)
+            assign(index, due: now + step.random.jittered(TimeSpan.second, downTo: 0), at: now)
             indirect.hasten(index, at: now)
         }
     }

@@ -41,15 +41,15 @@ struct IndirectChecker {
     }
 
     /// After one node has come or gone, any other that can be reached answers within this time.
-    static let reconnectionTime = 5 * Duration.second
+    static let reconnectionTime = 5 * TimeSpan.second
     /// The longest time between two rounds. News brings the next round forward.
-    private static let roundMax = 10 * Duration.second
+    private static let roundMax = 10 * TimeSpan.second
     /// How long a node goes on checking after it was asked: a little over the longest round.
-    private static let dutyTime = roundMax + 2 * Duration.second
+    private static let dutyTime = roundMax + 2 * TimeSpan.second
     /// A testimony that is older confirms no time-out.
-    private static let testimonyAgeMax = 5 * Duration.second
+    private static let testimonyAgeMax = 5 * TimeSpan.second
     /// How long nodes that come and go can put off the decision on a time-out.
-    private static let postponementMax = 30 * Duration.second
+    private static let postponementMax = 30 * TimeSpan.second
 
     /// No result depends on the order of these three tables.
     private var suspicions: [Int: Suspicion] = [:]
@@ -63,7 +63,7 @@ struct IndirectChecker {
     private var wheel: TimerWheel
 
     init(now: Instant) {
-        wheel = TimerWheel(tick: 50 * Duration.millisecond, buckets: 512, now: now)
+        wheel = TimerWheel(tick: 50 * TimeSpan.millisecond, buckets: 512, now: now)
     }
 
     @inline(__always)
@@ -144,9 +144,9 @@ struct IndirectChecker {
     private func graceEnd(_ index: Int, _ entry: CheckedInstance, _ check: Int, _ view: View)
         -> Instant
     {
-        let heartbeat = min(entry.checks[check].ttl, Duration.minute)
+        let heartbeat = min(entry.checks[check].ttl, TimeSpan.minute)
         return lastDisturbance(index, entry, view)
-            + max(heartbeat, view.roster.isAlone ? 0 : Self.reconnectionTime)
+            + max(heartbeat, view.roster.isAlone ? .zero : Self.reconnectionTime)
     }
 
     /// Puts together what the nodes have said. `own`: this node's findings since `runsSince`.
@@ -228,10 +228,10 @@ struct IndirectChecker {
         }
         let members = alarms ? view.roster.members : view.roster.panel(of: entry).members
         enqueue(index, for: members, hasNews: false, view.roster)
-        var due = now + min(max(now - suspicion.lastChange, Duration.second), Self.roundMax)
+        var due = now + min(max(now - suspicion.lastChange, TimeSpan.second), Self.roundMax)
         if let agreement = suspicion.agreement, entry.awaitsTimeout {
             let graceEnd = graceEnd(index, entry, agreement.check, view)
-            due = min(due, max(graceEnd, now + Duration.second))
+            due = min(due, max(graceEnd, now + TimeSpan.second))
         }
         if let hiding = entry.hiding, hiding > now { due = min(due, hiding) }
         if !isBusy(with: index) { schedule(index, at: due, now: now) }
@@ -277,7 +277,7 @@ struct IndirectChecker {
                 isSuspected && view.roster.panel(of: entry).members.contains { $0.address == peer }
             let since = isAsked ? runsSince(index, entry, view) : nil
             var inquiry = Inquiry(key: entry.key, signature: entry.signature)
-            inquiry.ageMax = since.map { max(0, view.time - $0) }
+            inquiry.ageMax = since.map { max(.zero, view.time - $0) }
             (inquiry.isSuspected, inquiry.hasNews) = (isSuspected && alarms(index), hasNews)
             message.append(inquiry)
             items.append(.init(index: index, created: entry.created, since: since))

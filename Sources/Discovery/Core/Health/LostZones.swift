@@ -9,9 +9,9 @@ struct LostZones {
         let wasNeverReached: Bool
     }
 
-    private static let patience = 30 * Duration.second
+    private static let patience = 30 * TimeSpan.second
     /// How often the instances of a lost zone are looked at, because their heartbeats may stop.
-    private static let reviewInterval = 5 * Duration.second
+    private static let reviewInterval = 5 * TimeSpan.second
 
     /// Sorted where its order would matter.
     private var unreachedSince: [UInt64: Instant] = [:]
@@ -31,7 +31,7 @@ struct LostZones {
 
     /// Returns whether the liveness of instances may have changed.
     mutating func update(_ zones: [Unreached], missesPeer: Bool, at now: Instant) -> Bool {
-        nextDue = missesPeer ? now + Duration.second : nil
+        nextDue = missesPeer ? now + TimeSpan.second : nil
         let old = unreachedSince
         unreachedSince = Dictionary(
             uniqueKeysWithValues: zones.map {

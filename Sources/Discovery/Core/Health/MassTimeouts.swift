@@ -59,7 +59,7 @@ struct MassTimeouts {
 
     /// Whether to probe a few machines now, because of a time-out that was found at `time`.
     mutating func takeSampleDue(for time: Instant, at now: Instant) -> Bool {
-        guard time > sampled, now >= sampled + Duration.second else { return false }
+        guard time > sampled, now >= sampled + TimeSpan.second else { return false }
         sampled = now
         return true
     }

@@ -64,7 +64,7 @@ struct PortWatches {
     private var queue = ProbeScheduler<Slot>(.crashDetection)
 
     init(now: Instant) {
-        wheel = TimerWheel(tick: 25 * Duration.millisecond, buckets: 2_048, now: now)
+        wheel = TimerWheel(tick: 25 * TimeSpan.millisecond, buckets: 2_048, now: now)
     }
 
     subscript(slot: Slot) -> Watch {

@@ -11,10 +11,10 @@ struct ProbeLimits {
     /// The cost that may begin in one `window`. With a single number, all lanes share it.
     let budgets: [Int]
 
-    static let window = 10 * Duration.millisecond
+    static let window = 10 * TimeSpan.millisecond
     /// A target gets so many probes at once, and in one `targetWindow`.
     static let perTargetMax = 4
-    static let targetWindow = 100 * Duration.millisecond
+    static let targetWindow = 100 * TimeSpan.millisecond
     /// An instance with more addresses that may be called has no crash detection.
     static let addressesMax = 8
     /// A TLS handshake takes the loop for a millisecond, so only 200 may begin in a second.

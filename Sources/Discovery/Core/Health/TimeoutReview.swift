@@ -27,15 +27,15 @@ struct TimeoutReview {
     }
 
     /// A count walks all checks.
-    private static let pause = 250 * Duration.millisecond
+    private static let pause = 250 * TimeSpan.millisecond
     /// For so long a time-out waits for a mass time-out even if its app is healthy.
-    private static let patience = 8 * Duration.second
+    private static let patience = 8 * TimeSpan.second
     /// A TTL that was kept for no longer has only waited for the heartbeats of its app. To check it
     /// anew would take a further TTL.
-    private static let briefly = 15 * Duration.second
+    private static let briefly = 15 * TimeSpan.second
 
     private let percent: Int
-    private let ceiling: Int64
+    private let ceiling: TimeSpan
     private var mass = MassTimeouts()
     /// Sorted where their order would matter.
     private var proposed: Set<Int> = []
@@ -55,7 +55,7 @@ struct TimeoutReview {
     @inline(__always)
     func nextDue(hasTimeouts: Bool) -> Instant? {
         if !proposed.isEmpty { return reviewed + Self.pause }
-        return hasTimeouts || isActive ? reviewed + Duration.second : nil
+        return hasTimeouts || isActive ? reviewed + TimeSpan.second : nil
     }
 
     /// Called when the nodes have confirmed the time-out of an instance that is listed.

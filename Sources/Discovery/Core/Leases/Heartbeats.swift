@@ -10,24 +10,24 @@ struct Heartbeats {
     }
 
     /// A renewal that a peer sends back looks later by its time under way.
-    private static let echo = 250 * Duration.millisecond
+    private static let echo = 250 * TimeSpan.millisecond
 
     private var heartbeats: [Heartbeat] = []
     /// For instances whose TTL checks are renewed one by one: when each was. Never walked.
     private var byCheck: [Slot: [Instant]] = [:]
     var stability: Stability
 
-    init(lease: Int64, now: Instant) { stability = Stability(lease: lease, now: now) }
+    init(lease: TimeSpan, now: Instant) { stability = Stability(lease: lease, now: now) }
 
     subscript(slot: Slot) -> Heartbeat {
         Int(slot) < heartbeats.count ? heartbeats[Int(slot)] : Heartbeat()
     }
 
-    /// Nanoseconds; 0 for a slot that is not tracked.
+    /// Zero for a slot that is not tracked.
     @inline(__always)
-    func age(of slot: Slot, at now: Instant) -> Int64 {
+    func age(of slot: Slot, at now: Instant) -> TimeSpan {
         let heartbeat = self[slot]
-        return heartbeat.isTracked ? max(0, now - heartbeat.time) : 0
+        return heartbeat.isTracked ? max(.zero, now - heartbeat.time) : .zero
     }
 
     mutating func track(_ slot: Slot, from time: Instant, isHere: Bool) {
@@ -48,14 +48,14 @@ struct Heartbeats {
         return Heartbeat(time: times[check], isTracked: true)
     }
 
-    func age(of slot: Slot, check: Int, at now: Instant) -> Int64 {
+    func age(of slot: Slot, check: Int, at now: Instant) -> TimeSpan {
         let heartbeat = self[slot, check: check]
-        return heartbeat.isTracked ? max(0, now - heartbeat.time) : 0
+        return heartbeat.isTracked ? max(.zero, now - heartbeat.time) : .zero
     }
 
     /// One for each check; none unless the checks are renewed one by one.
     @inline(__always)
-    func checkAges(of slot: Slot, at now: Instant) -> [Int64] {
+    func checkAges(of slot: Slot, at now: Instant) -> [TimeSpan] {
         guard !byCheck.isEmpty, let times = byCheck[slot] else { return [] }
         return times.indices.map { age(of: slot, check: $0, at: now) }
     }

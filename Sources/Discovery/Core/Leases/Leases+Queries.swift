@@ -25,17 +25,17 @@ extension Leases {
     var isSelfPreserving: Bool { overall.isProtected || isAnyZoneProtected }
 
     /// How long after a renewal the lease is looked at.
-    func firstLook(at slot: Slot) -> Int64 {
+    func firstLook(at slot: Slot) -> TimeSpan {
         min(overdueAfter(of: slot), settings.overdueAfter)
     }
 
     @inline(__always)
-    func length(of slot: Slot) -> Int64 {
+    func length(of slot: Slot) -> TimeSpan {
         (lengths.isEmpty ? nil : lengths[slot]) ?? settings.lease
     }
 
     @inline(__always)
-    func overdueAfter(of slot: Slot) -> Int64 {
+    func overdueAfter(of slot: Slot) -> TimeSpan {
         (lengths.isEmpty ? nil : lengths[slot]).map(Declarations.overdueAfter)
             ?? settings.overdueAfter
     }

@@ -11,7 +11,7 @@ struct Leases {
     private(set) var wheel: TimerWheel
     private(set) var leases: [Lease] = []
     /// By slot, for the instances that declare a lease of their own. Never walked.
-    private(set) var lengths: [Slot: Int64] = [:]
+    private(set) var lengths: [Slot: TimeSpan] = [:]
     private(set) var zones: [Zone] = []
     private var zoneNumbers = ZoneNumbers()
     /// Zones with overdue instances, and zones that are still protected. A check looks only at
@@ -44,9 +44,9 @@ struct Leases {
     }
 
     /// A quarter of a second keeps evictions well within a second of their due time.
-    private static let tick = 250 * Duration.millisecond
+    private static let tick = 250 * TimeSpan.millisecond
     /// Lapsed instances that may not be evicted yet are looked at this often.
-    private static let recheck = Duration.second
+    private static let recheck = TimeSpan.second
 
     init(settings: NodeSettings, now: Instant) {
         self.settings = settings

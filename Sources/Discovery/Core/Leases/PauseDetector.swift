@@ -6,22 +6,22 @@
 struct PauseDetector {
     private struct Pause {
         let end: Instant
-        let length: Int64
+        let length: TimeSpan
         /// Responses to later calls have not waited.
         let lastCall: UInt64
     }
 
     /// By then all that waited in the sockets is read.
-    private static let aftermath = Duration.second
+    private static let aftermath = TimeSpan.second
 
     /// How late a step has to be. A busy machine is late too, but by less. With short leases,
     /// shorter pauses matter.
-    private let lengthMin: Int64
+    private let lengthMin: TimeSpan
     private var last: Pause?
     private(set) var lastStep: Instant
 
-    init(lease: Int64, now: Instant) {
-        lengthMin = min(2 * Duration.second, max(lease / 6, Duration.second / 2))
+    init(lease: TimeSpan, now: Instant) {
+        lengthMin = min(2 * TimeSpan.second, max(lease / 6, TimeSpan.second / 2))
         lastStep = now
     }
 
@@ -30,9 +30,9 @@ struct PauseDetector {
     func isLate(for time: Instant, at now: Instant) -> Bool { time < now - lengthMin }
 
     /// Returns the length of the pause that has ended now.
-    mutating func notePause(lastCall: UInt64, at now: Instant) -> Int64 {
+    mutating func notePause(lastCall: UInt64, at now: Instant) -> TimeSpan {
         // Input from an earlier pause may still be waiting.
-        let earlier = isJustOver(at: lastStep) ? last?.length ?? 0 : 0
+        let earlier = isJustOver(at: lastStep) ? last?.length ?? .zero : .zero
         let length = (now - lastStep).addingSaturated(earlier)
         last = Pause(end: now, length: length, lastCall: lastCall)
         return length
@@ -43,10 +43,10 @@ struct PauseDetector {
     @inline(__always)
     func isJustOver(at now: Instant) -> Bool { last.map { now < $0.end + Self.aftermath } ?? false }
 
-    /// How long the input may have waited for the end of a pause, nanoseconds.
-    func age(of input: Input, at now: Instant) -> Int64 {
-        guard let last, isJustOver(at: now) else { return 0 }
-        if case .peerReplied(let call, _) = input, call > last.lastCall { return 0 }
+    /// How long the input may have waited for the end of a pause.
+    func age(of input: Input, at now: Instant) -> TimeSpan {
+        guard let last, isJustOver(at: now) else { return .zero }
+        if case .peerReplied(let call, _) = input, call > last.lastCall { return .zero }
         return last.length
     }
 }

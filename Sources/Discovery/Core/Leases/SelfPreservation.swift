@@ -65,7 +65,7 @@ struct EvictionBudget {
     /// Takes one eviction from the budget. Returns false if the last minute has used it up.
     /// `instances`: how many are registered now.
     mutating func take(of instances: Int, at now: Instant) -> Bool {
-        roll(to: now.nanoseconds / Duration.second)
+        roll(to: now.nanoseconds / TimeSpan.second.nanoseconds)
         // Instances evicted in this minute count too, because they were there when it began.
         let allowed = max(1, (instances + spent) * percentMax / 100)
         if spent >= allowed { return false }

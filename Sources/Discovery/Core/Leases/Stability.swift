@@ -9,7 +9,7 @@ struct Stability {
         var graceEnd: Instant
     }
 
-    private let lease: Int64
+    private let lease: TimeSpan
     /// The last start of this node, or the end of its last pause.
     private(set) var listeningSince: Instant
     /// One lease after the start, or after a long pause. No instance is evicted earlier.
@@ -19,12 +19,12 @@ struct Stability {
     private var selfPreservationEnded = Instant.min
     private var peerReturned = Instant.min
 
-    init(lease: Int64, now: Instant) {
+    init(lease: TimeSpan, now: Instant) {
         (self.lease, listeningSince, evictsFrom) = (lease, now, now.addingSaturated(lease))
     }
 
     /// How long a client takes to be heard at every node once the network works again.
-    private var grace: Int64 { lease / 3 + 5 * Duration.second }
+    private var grace: TimeSpan { lease / 3 + 5 * TimeSpan.second }
 
     /// Whether a self-preservation has just ended, so that the last clients have yet to renew.
     func isAfterSelfPreservation(at now: Instant) -> Bool { now < selfPreservationEnded + grace }
@@ -35,14 +35,14 @@ struct Stability {
     }
 
     /// A long pause gives every instance a whole lease to renew.
-    mutating func notePause(of length: Int64, isLong: Bool, at now: Instant) {
+    mutating func notePause(of length: TimeSpan, isLong: Bool, at now: Instant) {
         listeningSince = now
         noteGap(of: length, graceMax: length, at: now)
         if isLong { evictsFrom = now.addingSaturated(lease) }
     }
 
     /// Called when this node has been paused or down for `length`.
-    mutating func noteGap(of length: Int64, graceMax: Int64 = .max, at now: Instant) {
+    mutating func noteGap(of length: TimeSpan, graceMax: TimeSpan = .max, at now: Instant) {
         gap = Gap(
             began: min(gap?.began ?? now, now.subtractingSaturated(length)),
             graceEnd: max(gap?.graceEnd ?? now, now + min(graceMax, grace)))
@@ -50,7 +50,7 @@ struct Stability {
 
     /// Called when a peer has sent everything. Its heartbeats follow within moments.
     mutating func noteCaughtUp(at now: Instant) {
-        if let end = gap?.graceEnd { gap?.graceEnd = min(end, now + 2 * Duration.second) }
+        if let end = gap?.graceEnd { gap?.graceEnd = min(end, now + 2 * TimeSpan.second) }
     }
 
     mutating func notePeerReturned(at now: Instant) { peerReturned = now }

@@ -10,8 +10,8 @@ struct SuccessorDetector {
     /// As in `NodeSettings`.
     var isolatesApps: Bool
     private let hash: ByteHash
-    private let lease: Int64
-    private let overdueAfter: Int64
+    private let lease: TimeSpan
+    private let overdueAfter: TimeSpan
 
     init(settings: NodeSettings, hashSeed: UInt64) {
         (hash, isolatesApps) = (ByteHash(seed: hashSeed), settings.isolatesApps)
@@ -24,7 +24,7 @@ struct SuccessorDetector {
     var byteCount: Int { vacancies.byteCount }
 
     /// A deploy may start an instance this long before its predecessor's last renewal.
-    private var overlap: Int64 { lease / 3 }
+    private var overlap: TimeSpan { lease / 3 }
 
     mutating func noteOverdue(
         _ instance: Instance, at slot: Slot, lastHeard: Instant, now: Instant
@@ -42,9 +42,9 @@ struct SuccessorDetector {
     }
 
     mutating func sweep(_ leases: Leases, at now: Moment) {
-        guard let due = nextDue, due <= now.instant else { return }
-        let oldest = now.wallTime - (lease + overlap)
-        vacancies.sweep(leases, departedBefore: oldest, at: now.instant)
+        guard let due = nextDue, due <= now.monotonic else { return }
+        let oldest = now.wall - (lease + overlap)
+        vacancies.sweep(leases, departedBefore: oldest, at: now.monotonic)
     }
 
     /// Called when the instance has renewed, unless `isIdle`. Exempts its predecessors.
@@ -89,7 +89,7 @@ struct SuccessorDetector {
     /// The likely predecessor fell silent around the newcomer's start. One that was overdue by then
     /// may be behind a partition, so it waits until no other has ended for two leases.
     private mutating func takePlace(
-        for slot: Slot, age: Int64, missesPeer: Bool, _ registry: borrowing Registry,
+        for slot: Slot, age: TimeSpan, missesPeer: Bool, _ registry: borrowing Registry,
         _ leases: inout Leases, in step: inout Step
     ) {
         let new = registry[slot]
@@ -105,7 +105,7 @@ struct SuccessorDetector {
         // between them is no deploy.
         let delay = new.upSince - renewed
         let lead = new.upSince - predecessor.upSince
-        guard delay > 0 || (delay > -overlap && lead > lease) else { return }
+        guard delay > .zero || (delay > -overlap && lead > lease) else { return }
         leases.setClaim(.address, of: slot)
         let since = renewed - overlap
         if vacancies.takeDeparture(from: home, since: since) { return }

@@ -19,7 +19,7 @@ struct Vacancies {
 
     /// Further overdue instances stay protected: so many are a partition.
     static let countMax = 100_000
-    private static let sweepInterval = 10 * Duration.second
+    private static let sweepInterval = 10 * TimeSpan.second
 
     var isEmpty: Bool { entryCount == 0 }
     var byteCount: Int {
@@ -36,9 +36,9 @@ struct Vacancies {
 
     mutating func addDeparture(from place: UInt64, at now: Moment) {
         if departureCount >= Self.countMax { return }
-        departures[place, default: Queue()].append(now.wallTime)
+        departures[place, default: Queue()].append(now.wall)
         departureCount += 1
-        nextSweep = nextSweep ?? now.instant.addingSaturated(Self.sweepInterval)
+        nextSweep = nextSweep ?? now.monotonic.addingSaturated(Self.sweepInterval)
     }
 
     /// The slot of the instance that has been silent at this place for the longest time, among

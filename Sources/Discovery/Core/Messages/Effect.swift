@@ -31,13 +31,13 @@ package enum Note: Sendable {
     /// A peer has sent a cancel with a newer version, but the client registered here after
     /// that cancel. The instance stays, and gets a new version.
     case survivedCancel(Instance)
-    /// The instance was evicted `silence` nanoseconds after its last renewal.
-    case evicted(InstanceKey, silence: Int64, exemption: Exemption?)
+    /// The instance was evicted `silence` after its last renewal.
+    case evicted(InstanceKey, silence: TimeSpan, exemption: Exemption?)
     /// A newer instance has replaced this overdue one, which goes when its lease ends.
     case superseded(InstanceKey, by: InstanceKey)
-    /// Another node had evicted the instance, so this one did too, `silence` nanoseconds after the
+    /// Another node had evicted the instance, so this one did too, `silence` after the
     /// last renewal it knows of.
-    case evictedElsewhere(InstanceKey, silence: Int64)
+    case evictedElsewhere(InstanceKey, silence: TimeSpan)
     /// The instance has crashed, on the evidence of this node or another.
     case critical(InstanceKey, Health)
     /// The client of a crashed instance was heard again.
@@ -59,8 +59,8 @@ package enum Note: Sendable {
     case protectionLeft(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case startupProtectionEnded
     /// The start has taken so many instances from the store, which was last written `away`
-    /// nanoseconds ago.
-    case restored(instances: Int, away: Int64)
+    /// ago.
+    case restored(instances: Int, away: TimeSpan)
     /// The start is over, and `nodes` of the configured nodes are reachable.
     case joined(nodes: Int, of: Int, instances: Int)
     /// Another node responded for the first time.
@@ -88,9 +88,9 @@ package enum Note: Sendable {
     case bucketTooLarge(bytes: Int, bytesMax: Int)
     /// This node's clock is more than a day away from the clocks of the other nodes, so it uses
     /// their time. 0: its own clock is right again.
-    case clockCorrected(by: Int64)
+    case clockCorrected(by: TimeSpan)
     /// A version is too far ahead of this node's clock. Reported at most once a minute.
-    case versionRefused(InstanceKey, version: Int64)
+    case versionRefused(InstanceKey, version: RecordVersion)
     /// Another node sent a newer record of this node's own instance. Either a second node has the
     /// same name, or the record is from before a restart of this one.
     case nameContested(InstanceKey)

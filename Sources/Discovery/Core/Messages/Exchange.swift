@@ -33,13 +33,13 @@ package struct Changes: Equatable, Sendable {
     package struct Renewal: Equatable, Sendable {
         /// A packed instance key in `Changes.bytes`.
         package var key: ByteRange
-        package var version: Int64
-        /// How long ago the client renewed, nanoseconds; on the wire whole milliseconds. A renewal
+        package var version: RecordVersion
+        /// How long ago the client renewed; on the wire whole milliseconds. A renewal
         /// that is at least `overdueAfter` old is a query: does the receiver know of a later
         /// one?
-        package var silence: Int64
+        package var silence: TimeSpan
 
-        package init(key: ByteRange, version: Int64, silence: Int64) {
+        package init(key: ByteRange, version: RecordVersion, silence: TimeSpan) {
             self.key = key
             self.version = version
             self.silence = silence
@@ -69,10 +69,10 @@ package struct ChangesReply: Equatable, Sendable {
     package struct Heard: Equatable, Sendable {
         /// The index in `Changes.renewals`.
         package var renewal: UInt32
-        /// How long ago the client renewed at the responder, nanoseconds.
-        package var silence: Int64
+        /// How long ago the client renewed at the responder.
+        package var silence: TimeSpan
 
-        package init(renewal: UInt32, silence: Int64) {
+        package init(renewal: UInt32, silence: TimeSpan) {
             self.renewal = renewal
             self.silence = silence
         }
@@ -97,11 +97,11 @@ package struct ChangesReply: Equatable, Sendable {
 package struct Entries: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package var key: InstanceKey
-        package var version: Int64
+        package var version: RecordVersion
         /// Tells contents of the same version apart.
         package var digest: UInt64
 
-        package init(key: InstanceKey, version: Int64, digest: UInt64) {
+        package init(key: InstanceKey, version: RecordVersion, digest: UInt64) {
             self.key = key
             self.version = version
             self.digest = digest

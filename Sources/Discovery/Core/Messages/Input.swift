@@ -84,8 +84,8 @@ package enum Input: Sendable {
     /// could not be read then. In that case it writes nothing until it has sent this.
     indirect case restored(Transaction?)
     /// The store has synced the last `Effect.save`. `isEmpty`: it had to begin with a new file.
-    /// `pause`: how long it would like to rest, nanoseconds.
-    case saved(isEmpty: Bool, pause: Int64 = 0)
+    /// `pause`: how long it would like to rest.
+    case saved(isEmpty: Bool, pause: TimeSpan = .zero)
     /// The node starts. It fetches from the other nodes what they hold, until `Effect.joined`.
     case started
     /// The node listens, and is reached at this host:port. It announces itself to the other nodes.

@@ -84,7 +84,7 @@ package struct LookupResult: Sendable {
     /// Whether a node that this one cannot reach may know more.
     package var missesPeer = false
     /// Until when no reader may be told that nothing was found, monotonic; see `Readiness`.
-    package var withholdsEmptyUntil = Int64.min
+    package var withholdsEmptyUntil = Instant.min
     package var wall = WallTime(0)
 
     package init() {}

@@ -23,8 +23,8 @@ package struct NodeReport: Sendable {
     package let isFlushed: Bool
     /// Records that the store has not written yet.
     package let unsaved: Int
-    /// How long the store has been behind, nanoseconds.
-    package let savingLag: Int64
+    /// How long the store has been behind.
+    package let savingLag: TimeSpan
     package let peers: [PeerReport]
     package let membersRefused: Int
 }

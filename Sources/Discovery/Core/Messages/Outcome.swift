@@ -2,11 +2,11 @@
 package enum Outcome: Sendable {
     /// A successful register, cancel or set.
     case done
-    case renewed(Instance, renewed: Int64)
+    case renewed(Instance, renewed: WallTime)
     /// A renewal from a node that holds an older version. That node takes over ours.
-    case senderIsOlder(Instance, renewed: Int64)
+    case senderIsOlder(Instance, renewed: WallTime)
     /// A renewal from a node that holds a newer version. That node then sends a register.
-    case senderIsNewer(Instance, renewed: Int64)
+    case senderIsNewer(Instance, renewed: WallTime)
     /// There is no such instance, or drain. `hasSiblings`, for a renewal: its app has other
     /// instances in its zone.
     case notFound(hasSiblings: Bool = false)

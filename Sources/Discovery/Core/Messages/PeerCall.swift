@@ -13,10 +13,10 @@ package struct PeerCall: Equatable, Sendable {
     /// host:port, as configured or as the node announced itself.
     package var address: String
     package var exchange: Exchange
-    /// How long the node may take to respond, nanoseconds.
-    package var timeout: Int64
+    /// How long the node may take to respond.
+    package var timeout: TimeSpan
 
-    package init(id: UInt64, address: String, exchange: Exchange, timeout: Int64) {
+    package init(id: UInt64, address: String, exchange: Exchange, timeout: TimeSpan) {
         self.id = id
         self.address = address
         self.exchange = exchange
@@ -38,8 +38,8 @@ package struct PeerReply: Equatable, Sendable {
 
     /// The process that responded; nil for a Go node, and if there was no response.
     package var node: NodeID?
-    /// The wall time of the responder, nanoseconds; nil if it did not tell.
-    package var wall: Int64?
+    /// The wall time of the responder; nil if it did not tell.
+    package var wall: WallTime?
     /// The version that the exchange was sent in. Means nothing without `node`.
     package var version: ExchangeVersion
     /// Means nothing without `node`.
@@ -47,7 +47,7 @@ package struct PeerReply: Equatable, Sendable {
     package var outcome: Outcome
 
     package init(
-        node: NodeID? = nil, wall: Int64? = nil, version: ExchangeVersion = .v1, outcome: Outcome
+        node: NodeID? = nil, wall: WallTime? = nil, version: ExchangeVersion = .v1, outcome: Outcome
     ) {
         self.version = version
         self.node = node

@@ -21,10 +21,10 @@ package struct PeerReport: Equatable, Sendable {
     package var isTarget = false
     package var writesQueued = 0
     package var renewalsQueued = 0
-    /// The age of the oldest write that the node has not acknowledged, nanoseconds.
-    package var lag: Int64 = 0
-    /// How long ago the node responded last, nanoseconds; nil if it never has.
-    package var silence: Int64?
+    /// The age of the oldest write that the node has not acknowledged.
+    package var lag: TimeSpan = .zero
+    /// How long ago the node responded last; nil if it never has.
+    package var silence: TimeSpan?
     package var statistics = PeerStatistics()
 }
 

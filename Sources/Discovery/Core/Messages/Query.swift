@@ -65,13 +65,13 @@ package struct Query: Sendable {
             package static var hasOwnList: Options { Options(rawValue: 32) }
         }
 
-        /// Nanoseconds. `NodeSettings.pollHold` is the limit.
-        package var hold: Int64
+        /// `NodeSettings.pollHold` is the limit.
+        package var hold: TimeSpan
         /// The hostname that the client gives, in `Batch.bytes`. It only tells operators who asks.
         package var consumer: ByteRange
         package var options: Options
 
-        package init(hold: Int64, consumer: ByteRange = .empty, options: Options = .plain) {
+        package init(hold: TimeSpan, consumer: ByteRange = .empty, options: Options = .plain) {
             self.hold = hold
             self.consumer = consumer
             self.options = options

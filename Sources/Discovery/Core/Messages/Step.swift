@@ -16,8 +16,8 @@ struct Step {
     struct Provenance {
         /// The address of the client that writes; empty if it is no client.
         var author: [UInt8] = []
-        /// How long the input may have waited for the end of a pause, nanoseconds.
-        var age: Int64 = 0
+        /// How long the input may have waited for the end of a pause.
+        var age: TimeSpan = .zero
         /// Whether a start or a long round of anti-entropy brings it. That is no event: there would
         /// be too many.
         var isCatchUp = false
@@ -27,7 +27,7 @@ struct Step {
     /// By the cluster's clock.
     let wall: WallTime
     /// How far a version may be ahead of `wall`.
-    var skewMax: Int64
+    var skewMax: TimeSpan
     /// See `StoreClock`.
     var storeTime = WallTime.min
     var input = Provenance()
@@ -37,11 +37,11 @@ struct Step {
     /// The drains, once a query of this step has listed them.
     var listedDrains: [DrainEntry]?
 
-    init(at moment: Moment, skewMax: Int64 = .max, random: SplitMix64 = SplitMix64(seed: 0)) {
-        (now, wall, self.skewMax, self.random) = (moment.instant, moment.wallTime, skewMax, random)
+    init(at moment: Moment, skewMax: TimeSpan = .max, random: SplitMix64 = SplitMix64(seed: 0)) {
+        (now, wall, self.skewMax, self.random) = (moment.monotonic, moment.wall, skewMax, random)
     }
 
-    var moment: Moment { Moment(wall: wall.nanoseconds, monotonic: now.nanoseconds) }
+    var moment: Moment { Moment(wall: wall, monotonic: now) }
 
     /// Carries out a client's write, so that its events name the client.
     @inline(__always)
@@ -60,32 +60,35 @@ struct Step {
 
     /// Logs one note a minute for each subject.
     mutating func log(_ note: Note, throttledAs subject: String) {
-        if journal.throttle.admits(subject, at: now.nanoseconds) { log(note) }
+        if journal.throttle.admits(subject, at: now) { log(note) }
     }
 
     /// Keeps an event for `why`. `time`: nil for now.
     mutating func record(
-        _ kind: Event.Kind, _ key: InstanceKey, version: Int64, origin: [UInt8] = [],
-        silence: Int64 = 0, text: [UInt8] = [], at time: WallTime? = nil
+        _ kind: Event.Kind, _ key: InstanceKey, version: RecordVersion, origin: [UInt8] = [],
+        silence: TimeSpan = .zero, text: [UInt8] = [], at time: WallTime? = nil
     ) {
         if input.isCatchUp { return }
         journal.events.append(
             Event(
-                kind: kind, key: key, version: version, time: (time ?? wall).nanoseconds,
+                kind: kind, key: key, version: version, time: (time ?? wall),
                 origin: origin,
                 author: input.author, silence: silence, text: text))
     }
 
     /// Rejected clients try again and again. With more than one such event a second, all others
     /// would soon be forgotten.
-    mutating func recordRejection(_ rejection: Outcome, of key: InstanceKey, version: Int64) {
+    mutating func recordRejection(_ rejection: Outcome, of key: InstanceKey, version: RecordVersion)
+    {
         guard case .refused(_, let message) = rejection, journal.nextRejection <= now else {
             return
         }
-        journal.nextRejection = now + Duration.second
+        journal.nextRejection = now + TimeSpan.second
         record(.refused, key, version: version, text: Array(message.utf8))
     }
 
     /// An age from a message, with the time that the message may have waited. At most a day.
-    func aged(_ age: Int64) -> Int64 { min(max(0, age).addingSaturated(input.age), Duration.day) }
+    func aged(_ age: TimeSpan) -> TimeSpan {
+        min(max(.zero, age).addingSaturated(input.age), TimeSpan.day)
+    }
 }

@@ -16,7 +16,7 @@ package struct Registration: Sendable {
     package var status: InstanceStatus
     package var sender: Sender
     /// The version that a relaying node gives; 0 if it gives none. Ignored if a client writes.
-    package var version: Int64
+    package var version: RecordVersion
     /// The address of the client; empty if a peer relays the write.
     package var author: [UInt8] = []
     /// Nil unless a client sends this on a connection that can be watched.
@@ -34,12 +34,12 @@ package struct Registration: Sendable {
     package var keepsExpiredTTL = false
     /// Set if this only amends the instance in that version, which keeps the source and the time
     /// of its register. Refused if the instance has changed since.
-    package var basis: Int64?
+    package var basis: RecordVersion?
 
     package init(
         key: InstanceKey, content: InstanceContent, status: InstanceStatus,
         sender: Sender = .client,
-        version: Int64 = 0
+        version: RecordVersion = .zero
     ) {
         self.key = key
         self.content = content
@@ -54,13 +54,13 @@ package struct Renewal: Sendable {
     package var key: ByteRange
     package var sender: Sender
     /// The version that the relaying node holds. Ignored if a client renews.
-    package var version: Int64
+    package var version: RecordVersion
     /// As in `Registration`.
     package var channel: Channel?
     /// The position of the only check that is renewed; nil: all are.
     package var check: UInt8?
 
-    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
+    package init(key: ByteRange, sender: Sender = .client, version: RecordVersion = .zero) {
         self.key = key
         self.sender = sender
         self.version = version
@@ -75,11 +75,11 @@ package struct Cancellation: Sendable {
     package var sender: Sender
     /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
     /// whatever version is stored.
-    package var version: Int64
+    package var version: RecordVersion
     /// The address of the client; empty if a peer relays the write.
     package var author: [UInt8] = []
 
-    package init(key: ByteRange, sender: Sender = .client, version: Int64 = 0) {
+    package init(key: ByteRange, sender: Sender = .client, version: RecordVersion = .zero) {
         self.key = key
         self.sender = sender
         self.version = version
@@ -101,7 +101,7 @@ package struct SetRequest: Sendable {
         package var status: InstanceStatus?
         package var metadata: Metadata
         /// The version that the change was computed from, if any. Refused if there is another.
-        package var basis: Int64?
+        package var basis: RecordVersion?
 
         package init(
             key: InstanceKey, status: InstanceStatus? = nil, metadata: Metadata = .unchanged
@@ -115,13 +115,13 @@ package struct SetRequest: Sendable {
     package var changes: [Change]
     package var sender: Sender
     /// The version a relaying node gives the change (`set_timestamp`); 0 if none.
-    package var version: Int64
+    package var version: RecordVersion
     /// The address of the client; empty if a peer relays the write.
     package var author: [UInt8] = []
     /// The position of the check for which the provider itself sends this as a heartbeat.
     package var check: UInt8?
 
-    package init(changes: [Change], sender: Sender = .client, version: Int64 = 0) {
+    package init(changes: [Change], sender: Sender = .client, version: RecordVersion = .zero) {
         self.changes = changes
         self.sender = sender
         self.version = version

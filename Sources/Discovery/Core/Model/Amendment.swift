@@ -3,12 +3,12 @@
 /// A record holds the whole instance. So a `set` at a node that has missed a later register would
 /// bring back the old addresses. With this, a node that has that register applies the `set` to it.
 package struct Amendment: Equatable, Sendable {
-    package var registerVersion: Int64
+    package var registerVersion: RecordVersion
     package var hasStatus: Bool
     /// The metadata keys that were set or removed.
     package var keys: [[UInt8]]
 
-    package init(registerVersion: Int64, hasStatus: Bool = false, keys: [[UInt8]] = []) {
+    package init(registerVersion: RecordVersion, hasStatus: Bool = false, keys: [[UInt8]] = []) {
         self.registerVersion = registerVersion
         self.hasStatus = hasStatus
         self.keys = keys
@@ -28,10 +28,6 @@ package struct Amendment: Equatable, Sendable {
 }
 
 extension Record {
-    /// Versions this close come from one write: nodes raise a version by 1 for legacy peers, and
-    /// clients' writes are microseconds apart.
-    package static let reissuesMax: UInt64 = 1_000
-
     /// `held` with the changes of this record, in a version above both. Nil unless this record
     /// amends an earlier register than that of `held`.
     func rebased(on held: Record, _ settings: NodeSettings) -> Record? {
@@ -40,8 +36,8 @@ extension Record {
         else { return nil }
         var merged = state.amendment ?? Amendment(registerVersion: held.version)
         // Nodes raise the version of one register by themselves, but only a little.
-        let lead = merged.registerVersion.subtractingSaturated(amendment.registerVersion)
-        guard lead > Record.reissuesMax else { return nil }
+        let lead = merged.registerVersion.time - amendment.registerVersion.time
+        guard lead > RecordVersion.raiseMax else { return nil }
         let entries = amended.content.unpacked.metadata.filter { amendment.keys.contains($0.key) }
         let others = state.content.unpacked.metadata.filter { !amendment.keys.contains($0.key) }
         let content = state.content.merging(others + entries, keepsOld: false)
@@ -53,7 +49,7 @@ extension Record {
         merged.add(keys: amendment.keys, hasStatus: amendment.hasStatus)
         state.amendment = merged
         return Record(
-            key: key, version: max(version, held.version).addingSaturated(1),
+            key: key, version: max(version, held.version).next,
             kind: .instance(state),
             origin: held.origin, silence: min(silence, held.silence))
     }

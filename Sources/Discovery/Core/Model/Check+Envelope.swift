@@ -29,8 +29,8 @@ extension Check {
     }
 
     private var plainOptions: [String] {
-        func text(_ duration: Int64) -> String {
-            DurationText.text(milliseconds: Int(duration / Duration.millisecond))
+        func text(_ duration: TimeSpan) -> String {
+            DurationText.text(milliseconds: Int(duration / TimeSpan.millisecond))
         }
         var words: [String] = []
         if kind == .https, !verifiesCertificate { words.append("verify=false") }

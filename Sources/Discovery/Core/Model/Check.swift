@@ -1,4 +1,4 @@
-/// A health check that an instance declares. Durations are nanoseconds.
+/// A health check that an instance declares.
 package struct Check: Equatable, Sendable {
     package enum Kind: String, Sendable {
         case tcp, http, https, grpc, grpcs
@@ -34,8 +34,8 @@ package struct Check: Equatable, Sendable {
     package var port: UInt16 = 0
     /// With the query. For gRPC, a slash and the name of the service.
     package var path = ""
-    package var interval = 10 * Duration.second
-    package var timeout = 2 * Duration.second
+    package var interval = 10 * TimeSpan.second
+    package var timeout = 2 * TimeSpan.second
     /// How many results in a row make the state worse, and better.
     package var failures = 2
     package var successes = 1
@@ -69,7 +69,7 @@ package struct Check: Equatable, Sendable {
     /// services. To a server of a protocol with lines, a body is any command.
     package var isUnsafe: Bool { hasBody || !Self.safeMethods.contains(method) }
     /// 0 for a probe.
-    var ttl: Int64 { kind == .ttl ? interval : 0 }
+    var ttl: TimeSpan { kind == .ttl ? interval : .zero }
     /// The host as the client has written it.
     package var writtenHost: String { alias ?? host }
     package var authority: String { authority(of: host) }
@@ -105,10 +105,10 @@ extension Check {
     }
 
     /// The check of an instance whose heartbeats are overdue: every 10 s with the usual lease.
-    static func ofOverdue(_ port: OpenPort, among addresses: [[UInt8]], lease: Int64) -> Check? {
+    static func ofOverdue(_ port: OpenPort, among addresses: [[UInt8]], lease: TimeSpan) -> Check? {
         var check = implicit(for: Array(addresses.dropFirst(Int(port.address)).prefix(1)), .lease)
-        check?.interval = min(max(lease / 9, Duration.second), 10 * Duration.second)
-        check?.timeout = Duration.second
+        check?.interval = min(max(lease / 9, TimeSpan.second), 10 * TimeSpan.second)
+        check?.timeout = TimeSpan.second
         return check
     }
 }
@@ -125,10 +125,10 @@ package struct Malformed: Error {
         return "\"\(String(decoding: bytes, as: UTF8.self))\""
     }
 
-    /// Reads a duration like `10s` in a range of milliseconds, and returns nanoseconds.
+    /// Reads a duration like `10s` in a range of milliseconds.
     static func duration(
         _ text: some Collection<UInt8>, _ name: String, in range: ClosedRange<Int>
-    ) throws(Malformed) -> Int64 {
+    ) throws(Malformed) -> TimeSpan {
         guard let value = DurationText.milliseconds(String(decoding: text, as: UTF8.self)),
             range.contains(value)
         else {
@@ -137,7 +137,7 @@ package struct Malformed: Error {
                 "\(name) must be a whole number with a unit, from \(bounds[0]) to \(bounds[1]), "
                     + "got \(quote(text))")
         }
-        return Int64(value) * Duration.millisecond
+        return Int64(value) * TimeSpan.millisecond
     }
 }
 

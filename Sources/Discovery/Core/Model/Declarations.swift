@@ -3,8 +3,7 @@
 package struct Declarations: Equatable, Sendable {
     package enum Lifetime: Equatable, Sendable {
         case nodeLease
-        /// Nanoseconds.
-        case lease(Int64)
+        case lease(TimeSpan)
         /// The instance needs no renewals.
         case permanent
     }
@@ -33,8 +32,8 @@ package struct Declarations: Equatable, Sendable {
     /// `checks`, or the implicit one of a permanent instance that has none.
     private(set) var checksToRun: [Check] = []
     /// How long a permanent instance may fail before it is cancelled, or be silent before it is
-    /// hidden, nanoseconds.
-    package private(set) var removeAfter: Int64?
+    /// hidden.
+    package private(set) var removeAfter: TimeSpan?
     /// What is wrong with the first malformed entry. Such entries are left out: a client is
     /// refused, but a Go node takes anything.
     package private(set) var problem: String?
@@ -102,22 +101,22 @@ package struct Declarations: Equatable, Sendable {
         return number == 0 ? nil : number - 1
     }
 
-    /// The longest time between two renewals that leaves room for two lost ones, nanoseconds; nil
+    /// The longest time between two renewals that leaves room for two lost ones; nil
     /// if nothing here asks for renewals.
-    package var renewalInterval: Int64? {
+    package var renewalInterval: TimeSpan? {
         let ttls = checks.filter { $0.kind == .ttl }.map(\.interval)
         guard case .lease(let length) = lifetime else { return ttls.min().map { $0 / 3 } }
         return ttls.reduce(length, min) / 3
     }
 
     /// The length of a permanent instance's lease.
-    private static let endless = 36_500 * Duration.day
+    private static let endless = 36_500 * TimeSpan.day
 
     /// Two renewals of three were missed then.
-    static func overdueAfter(length: Int64) -> Int64 { length / 3 * 2 }
+    static func overdueAfter(length: TimeSpan) -> TimeSpan { length / 3 * 2 }
 
     /// Nil for the node's lease.
-    var leaseLength: Int64? {
+    var leaseLength: TimeSpan? {
         switch lifetime {
         case .nodeLease: nil
         case .lease(let length): length
@@ -126,7 +125,7 @@ package struct Declarations: Equatable, Sendable {
     }
 
     /// After how long without a renewal the instance is overdue. `usual`: with the node's lease.
-    package func overdueAfter(usual: Int64) -> Int64 {
+    package func overdueAfter(usual: TimeSpan) -> TimeSpan {
         leaseLength.map(Self.overdueAfter) ?? usual
     }
 }

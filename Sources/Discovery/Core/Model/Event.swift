@@ -38,22 +38,22 @@ package struct Event: Equatable, Sendable {
     /// The instance.
     package var key: InstanceKey
     /// The version of the instance or of the drain.
-    package var version: Int64
-    /// Wall nanoseconds, by the clock of the node that remembers the event.
-    package var time: Int64
+    package var version: RecordVersion
+    /// By the clock of the node that remembers the event.
+    package var time: WallTime
     /// The node that the client has asked, as host:port; empty if that is not known. For an
     /// eviction: the node that heard the last renewal. Only that node itself knows it.
     package var origin: [UInt8]
     /// The address of the client that asked. Known only at the node that it has asked.
     package var author: [UInt8]
-    /// How long before the event the client was last heard of, nanoseconds. Only for evictions.
-    package var silence: Int64
+    /// How long before the event the client was last heard of. Only for evictions.
+    package var silence: TimeSpan
     /// The reason of a drain or of a refusal, or what has changed.
     package var text: [UInt8]
 
     package init(
-        kind: Kind, key: InstanceKey, version: Int64, time: Int64, origin: [UInt8] = [],
-        author: [UInt8] = [], silence: Int64 = 0, text: [UInt8] = []
+        kind: Kind, key: InstanceKey, version: RecordVersion, time: WallTime, origin: [UInt8] = [],
+        author: [UInt8] = [], silence: TimeSpan = .zero, text: [UInt8] = []
     ) {
         self.kind = kind
         self.key = key
@@ -69,7 +69,7 @@ package struct Event: Equatable, Sendable {
     struct Identity: Hashable {
         let kind: Kind
         let key: InstanceKey
-        let version: Int64
+        let version: RecordVersion
     }
 
     var identity: Identity { Identity(kind: kind, key: key, version: version) }
@@ -80,10 +80,10 @@ package struct EventQuery: Equatable, Sendable {
     package var app: AppKey
     /// Empty: all instances.
     package var hostname: [UInt8]
-    /// Only events after this time, wall nanoseconds.
-    package var since: Int64
+    /// Only events after this time.
+    package var since: WallTime
 
-    package init(app: AppKey, hostname: [UInt8] = [], since: Int64 = 0) {
+    package init(app: AppKey, hostname: [UInt8] = [], since: WallTime = .epoch) {
         self.app = app
         self.hostname = hostname
         self.since = since
@@ -107,8 +107,8 @@ package struct EventReport: Equatable, Sendable {
         package var key: InstanceKey
         package var status: InstanceStatus
         package var isDrained: Bool
-        /// How long ago the client was last heard of, nanoseconds.
-        package var silence: Int64
+        /// How long ago the client was last heard of.
+        package var silence: TimeSpan
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool
         /// Nil if the instance passes.

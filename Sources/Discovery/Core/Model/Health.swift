@@ -22,12 +22,12 @@ package struct Health: Equatable, Sendable {
     package var reason: Reason
     /// host:port of the node that has seen it.
     package var observer: [UInt8]
-    /// When it was seen, wall nanoseconds. For the results of checks, this is their version.
-    package var since: Int64
+    /// When it was seen. For the results of checks, this is their version.
+    package var since: RecordVersion
     /// One for each check. Empty if all have the state above, or if an earlier release has seen it.
     package private(set) var results: [CheckResult] = []
 
-    package init(_ state: State, reason: Reason, observer: [UInt8], since: Int64) {
+    package init(_ state: State, reason: Reason, observer: [UInt8], since: RecordVersion) {
         self.state = state
         self.reason = reason
         self.observer = observer
@@ -86,11 +86,10 @@ extension [CheckResult] {
 package struct SilenceReport: Equatable, Sendable {
     package var health: Health
     package var check: Int
-    /// Nanoseconds.
-    package var age: Int64
+    package var age: TimeSpan
     package var isOfMassTimeout = false
 
-    package init(health: Health, check: Int, age: Int64) {
+    package init(health: Health, check: Int, age: TimeSpan) {
         self.health = health
         self.check = check
         self.age = age

@@ -20,9 +20,9 @@ package struct Inquiry: Equatable, Sendable {
     package var key: InstanceKey
     /// A hash of the checks that are meant.
     package var signature: UInt64
-    /// How long ago a run may have begun to count as recent, nanoseconds. Nil: no testimony is
+    /// How long ago a run may have begun to count as recent. Nil: no testimony is
     /// wanted.
-    package var ageMax: Int64?
+    package var ageMax: TimeSpan?
     /// Whether the instance is silent to the sender, so that the receiver should inquire too.
     package var isSuspected = false
     /// Whether the sender would testify differently than before.
@@ -44,8 +44,8 @@ package struct Testimony: Equatable, Sendable {
     package var isRecent: Bool
     /// What the first silent check has run into.
     package var reason: Reason
-    /// For how long silence has kept the instance out at the node, nanoseconds.
-    package var outFor: Int64?
+    /// For how long silence has kept the instance out at the node.
+    package var outFor: TimeSpan?
     /// Whether the node has seen the instance time out during a mass time-out.
     package var isOfMassTimeout = false
 

@@ -23,27 +23,27 @@ package struct OperatorRule: Equatable, Sendable {
 
     /// How long the rule lasts from its beginning; 0 if it ends an earlier rule. `Record.silence`
     /// says how long ago the beginning was.
-    package var length: Int64
+    package var length: TimeSpan
     /// The payload of `Subject.shares`.
     package var shares: [ZoneSchedule.Share]
     /// The payload of a spill-over; 0 turns the spill-over off.
     package var percent: Int64
     /// The version with which the subject last came into force. An evacuation that is extended
     /// keeps this version, and so its rank among the other evacuations.
-    package var since: Int64 = 0
+    package var since: RecordVersion = .zero
     package var reason: [UInt8]
     /// The operator's address. For a traffic rule under ACLs it is the team's name, because more
     /// addresses must not give a team more room for rules.
     package var author: [UInt8] = []
     /// The record of a drain states its `lifetime`; the record of a traffic rule does not.
-    private var statedLifetime: Int64?
+    private var statedLifetime: TimeSpan?
 
-    package static let endless = Int64.max
-    package static let drainLengthMax = 7 * Duration.day
+    package static let endless = TimeSpan.max
+    package static let drainLengthMax = 7 * TimeSpan.day
     /// How long a drain is remembered after its end, so that a delayed message cannot restart it.
-    static let drainGrace = Duration.minute
+    static let drainGrace = TimeSpan.minute
     /// How long a traffic rule is remembered after its end.
-    private static let grace = 7 * Duration.day
+    private static let grace = 7 * TimeSpan.day
     package static let reasonBytesMax = 200
     /// Clients multiply these by the weights of instances.
     package static let weightMax: Int64 = 1_000_000
@@ -52,12 +52,15 @@ package struct OperatorRule: Equatable, Sendable {
     package static let zonesMax = 20
 
     package init(
-        length: Int64, shares: [ZoneSchedule.Share] = [], percent: Int64 = 0, reason: [UInt8] = []
+        length: TimeSpan, shares: [ZoneSchedule.Share] = [], percent: Int64 = 0,
+        reason: [UInt8] = []
     ) {
         (self.length, self.shares, self.percent, self.reason) = (length, shares, percent, reason)
     }
 
-    package static func drain(length: Int64, lifetime: Int64 = 0, reason: [UInt8], author: [UInt8])
+    package static func drain(
+        length: TimeSpan, lifetime: TimeSpan = .zero, reason: [UInt8], author: [UInt8]
+    )
         -> OperatorRule
     {
         var drain = OperatorRule(length: length, reason: reason)
@@ -65,7 +68,7 @@ package struct OperatorRule: Equatable, Sendable {
         return drain
     }
 
-    package var isEnd: Bool { length == 0 }
+    package var isEnd: Bool { length == .zero }
 
     /// The payload of a machine's evacuation: whether it also holds outside the subject's zone. It
     /// travels as `percent`, which release 1.2 passes on and ignores for a machine.
@@ -76,7 +79,7 @@ package struct OperatorRule: Equatable, Sendable {
 
     /// How long nodes remember the rule from its beginning. Until then it beats any earlier rule
     /// that a node brings back from a partition or from its store. Only a drain can set it.
-    package var lifetime: Int64 {
+    package var lifetime: TimeSpan {
         get { statedLifetime ?? length.addingSaturated(Self.grace) }
         set { statedLifetime = max(length, newValue) }
     }
@@ -87,7 +90,9 @@ package struct OperatorRule: Equatable, Sendable {
     func digest(isDrain: Bool) -> UInt64 {
         func hash(_ text: [UInt8]) -> UInt64 { ByteHash.common.wide(text.span) }
         let numbers =
-            isDrain ? [length, lifetime] : [length, percent, since] + shares.map(\.weight)
+            isDrain
+            ? [length.nanoseconds, lifetime.nanoseconds]
+            : [length.nanoseconds, percent, since.rawValue] + shares.map(\.weight)
         let start =
             isDrain
             ? hash(author + [0] + reason)

@@ -26,21 +26,23 @@ package struct Orders: Equatable, Sendable {
 /// A record holds the whole instance, so the newer of two may have missed an order. With these
 /// versions the order is kept all the same. They are in no digest, and earlier releases drop them.
 package struct OrderVersions: Equatable, Sendable {
-    package var maintenance: Int64
-    package var override: Int64
+    package var maintenance: RecordVersion
+    package var override: RecordVersion
     /// As in `Orders`.
     package var isClientWaiting = false
 
-    package init(all version: Int64 = 0) { (maintenance, override) = (version, version) }
+    package init(all version: RecordVersion = .zero) {
+        (maintenance, override) = (version, version)
+    }
 
-    subscript(kind: Orders.Kind) -> Int64 {
+    subscript(kind: Orders.Kind) -> RecordVersion {
         get { kind == .maintenance ? maintenance : override }
         set { if kind == .maintenance { maintenance = newValue } else { override = newValue } }
     }
 
-    var isEmpty: Bool { maintenance == 0 && override == 0 }
+    var isEmpty: Bool { maintenance == .zero && override == .zero }
 
-    func restamped(_ corrected: (Int64) -> Int64) -> OrderVersions {
+    func restamped(_ corrected: (RecordVersion) -> RecordVersion) -> OrderVersions {
         var versions = self
         for kind in Orders.Kind.allCases { versions[kind] = corrected(self[kind]) }
         return versions
@@ -59,11 +61,11 @@ struct OrderLog: Equatable {
     }
 
     /// What a cancel in this version leaves.
-    init(cancelled version: Int64) { versions = OrderVersions(all: version) }
+    init(cancelled version: RecordVersion) { versions = OrderVersions(all: version) }
 
     /// The orders of a record. One without their versions has come through a node that keeps none:
     /// whatever differs from `known` was then ordered with it.
-    init(_ state: Record.State, version: Int64, known: OrderLog) {
+    init(_ state: Record.State, version: RecordVersion, known: OrderLog) {
         orders = state.orders
         versions = state.orderVersions ?? known.versions
         guard state.orderVersions == nil else { return }
@@ -75,7 +77,7 @@ struct OrderLog: Equatable {
     var isEmpty: Bool { orders.isEmpty && versions.isEmpty }
 
     /// `value`: nil ends the order.
-    mutating func give(_ kind: Orders.Kind, _ value: [UInt8]?, version: Int64) {
+    mutating func give(_ kind: Orders.Kind, _ value: [UInt8]?, version: RecordVersion) {
         (orders[kind], versions[kind]) = (value, version)
     }
 

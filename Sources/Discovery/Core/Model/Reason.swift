@@ -34,7 +34,7 @@ package struct Reason: Equatable, Sendable {
     }
 
     package static func expired(_ ttl: Check) -> Reason {
-        let length = DurationText.text(milliseconds: Int(ttl.interval / Duration.millisecond))
+        let length = DurationText.text(milliseconds: Int(ttl.interval / TimeSpan.millisecond))
         return .check(ttl, "of \(length) has run out")
     }
 

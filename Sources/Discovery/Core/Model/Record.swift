@@ -31,22 +31,22 @@ package struct Record: Equatable, Sendable {
         /// them. The source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
-        /// How long ago `health` was first reported, nanoseconds.
-        package var healthAge: Int64 = 0
+        /// How long ago `health` was first reported.
+        package var healthAge: TimeSpan = .zero
         package var silenceReport: SilenceReport?
         /// In no digest, and dropped by releases before 1.3.
         package var openPort: OpenPort?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.
         package var orderVersions: OrderVersions?
-        /// For an instance whose TTL checks are renewed one by one: how long ago each check was,
-        /// nanoseconds. `Record.silence` is then the age of the last heartbeat for all of them.
-        package var heartbeatAges: [Int64] = []
+        /// For an instance whose TTL checks are renewed one by one: how long ago each check was.
+        /// `Record.silence` is then the age of the last heartbeat for all of them.
+        package var heartbeatAges: [TimeSpan] = []
         /// How long ago this node started or resumed, for an instance with a drain. Go nodes are
         /// told of the drain meanwhile, although the client may not have been heard yet.
-        package var listeningFor: Int64?
+        package var listeningFor: TimeSpan?
         /// With `drainedContent`: how long ago its drain or evacuation began.
-        package var withdrawnFor: Int64?
+        package var withdrawnFor: TimeSpan?
         /// The headers of checks are taken only together with a source.
         package var checkHeaders: [CheckHeader] = []
 
@@ -59,29 +59,20 @@ package struct Record: Equatable, Sendable {
             self.registered = registered
             self.upSince = upSince
         }
-
-        /// With times as they are on the wire.
-        package init(
-            content: InstanceContent, status: InstanceStatus, registered: Int64, upSince: Int64
-        ) {
-            self.init(
-                content: content, status: status, registered: WallTime(registered),
-                upSince: WallTime(upSince))
-        }
     }
 
     package var key: InstanceKey
     /// The instance's `dirty_timestamp`, or the version of its cancel.
-    package var version: Int64
+    package var version: RecordVersion
     package var kind: Kind
     /// host:port of the node whose client made this version; empty if that is not known.
     package var origin: [UInt8]
-    /// How long ago the client was last heard of, nanoseconds: the last renewal of an instance, or
+    /// How long ago the client was last heard of: the last renewal of an instance, or
     /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
     /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
-    package var silence: Int64
+    package var silence: TimeSpan
     /// The `silence` of a write that is no sign of life: any heartbeat is later.
-    package static let noHeartbeat = Duration.day
+    package static let noHeartbeat = TimeSpan.day
     /// Whether this is the cancel of a permanent instance, which is remembered for longer.
     package var isLasting = false
     /// For a drain or a traffic rule: whether `silence` is only an estimate; see `Beginning`.
@@ -101,7 +92,8 @@ package struct Record: Equatable, Sendable {
     }
 
     package init(
-        key: InstanceKey, version: Int64, kind: Kind, origin: [UInt8] = [], silence: Int64 = 0
+        key: InstanceKey, version: RecordVersion, kind: Kind, origin: [UInt8] = [],
+        silence: TimeSpan = .zero
     ) {
         self.key = key
         self.version = version
@@ -117,13 +109,15 @@ package struct Record: Equatable, Sendable {
     }
 
     /// How long ago the client was heard at all, for nodes that know one heartbeat.
-    package var leastSilence: Int64 {
+    package var leastSilence: TimeSpan {
         guard case .instance(let state) = kind else { return silence }
         return state.heartbeatAges.reduce(silence, min)
     }
 
     /// The version of the register that the record rests on. A cancel since then outweighs a `set`.
-    var registerVersion: Int64 { min(version, state?.amendment?.registerVersion ?? version) }
+    var registerVersion: RecordVersion {
+        min(version, state?.amendment?.registerVersion ?? version)
+    }
 
     package var rule: OperatorRule? {
         guard case .rule(let rule) = kind else { return nil }
@@ -154,6 +148,6 @@ extension Record {
                 ByteHash.common.wide(key.packed.span), rule.digest(isDrain: key.isDrain))
         case .cancelled, .evicted, .critical: return 0
         }
-        return ByteHash.join(content, UInt64(bitPattern: version))
+        return ByteHash.join(content, UInt64(bitPattern: version.rawValue))
     }
 }

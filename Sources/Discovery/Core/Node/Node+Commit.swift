@@ -14,7 +14,7 @@ extension Node {
         /// The key of the rule.
         case evacuation(InstanceKey?)
         /// The same write in another version.
-        case version(Int64)
+        case version(RecordVersion)
         /// The same write, at the time when it was really made.
         case redated(Redating)
         /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
@@ -139,7 +139,7 @@ extension Node {
     /// `cancelled`: the version of the cancel; nil if the instance was not cancelled. `age`: how
     /// long ago a peer took the cancel.
     mutating func remove(
-        _ slot: Slot, cancelled: Int64?, age: Int64 = 0, isLasting: Bool = false,
+        _ slot: Slot, cancelled: RecordVersion?, age: TimeSpan = .zero, isLasting: Bool = false,
         in step: inout Step
     ) {
         let (old, app) = (registry[slot], registry.app(of: slot))
@@ -165,7 +165,7 @@ extension Node {
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if
     /// no write did.
-    mutating func publish(_ app: AppIndex, version: Int64?, in step: inout Step) {
+    mutating func publish(_ app: AppIndex, version: RecordVersion?, in step: inout Step) {
         watches.publish(app, version: version, &registry, at: step.now)
         if registry.traffic.rules.hasDrains {
             for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
@@ -183,7 +183,7 @@ extension Node {
     }
 
     /// Gives an instance another version, and replicates it as if a client had written it.
-    mutating func restamp(_ slot: Slot, to version: Int64, in step: inout Step) {
+    mutating func restamp(_ slot: Slot, to version: RecordVersion, in step: inout Step) {
         var amendment = registry.amendments[slot]
         amendment?.registerVersion = version
         let orders = registry.orderLog(of: slot).versions.restamped { min($0, version) }
@@ -195,7 +195,7 @@ extension Node {
 
     mutating func redate(_ redating: Redating, in step: inout Step) {
         let (limit, now) = (redating.limit, step.now)
-        watches.clamp(&registry, to: step.version)
+        watches.clamp(&registry, to: step.wall)
         removals.restamp(redating.corrected, records: redating.corrected(record:))
         cluster.replicate(registry.traffic.rules.restamp(after: limit, redating.corrected), at: now)
         reviews.addAll()

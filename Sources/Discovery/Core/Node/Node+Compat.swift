@@ -31,7 +31,7 @@ extension Node {
         guard registry.holds(key.drain) || registry.traffic.rules.knowsEvacuations else {
             return
         }
-        noteHeartbeat(of: slot, age: 0, from: sender, in: &step)
+        noteHeartbeat(of: slot, age: .zero, from: sender, in: &step)
         cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
     }
 

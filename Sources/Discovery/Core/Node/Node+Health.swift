@@ -43,7 +43,7 @@ extension Node {
         if version < record.version { return .same }
         let evidence = Health(
             .critical, reason: reason, observer: record.origin,
-            since: (step.wall - age).nanoseconds)
+            since: RecordVersion(at: step.wall - age))
         hold(.init(evidence: evidence, time: step.now - age), on: slot, in: &step)
         return .taken
     }
@@ -60,7 +60,7 @@ extension Node {
         step.log(.critical(instance.key, evidence))
         step.record(
             .critical, instance.key, version: instance.version, origin: evidence.observer,
-            text: evidence.reason.text, at: WallTime(evidence.since))
+            text: evidence.reason.text, at: evidence.since.time)
     }
 
     /// Called when the client was heard, here or at a peer. Ends an earlier verdict.

@@ -17,11 +17,11 @@ extension Node {
         if let check = renewal.check {
             noteHeartbeat(of: slot, check: Int(check), in: &step)
         } else {
-            noteHeartbeat(of: slot, age: 0, from: renewal.sender, in: &step)
+            noteHeartbeat(of: slot, age: .zero, from: renewal.sender, in: &step)
         }
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         if let channel = renewal.channel { watchPorts(of: slot, on: channel, at: step.now) }
-        return .renewed(registry[slot], renewed: step.wall.nanoseconds)
+        return .renewed(registry[slot], renewed: step.wall)
     }
 
     mutating func findPredecessors(of slot: Slot, in step: inout Step) {
@@ -29,9 +29,10 @@ extension Node {
             of: slot, registry, &leases, missesPeer: cluster.missesPeer, in: &step)
     }
 
-    /// The client has renewed `age` nanoseconds ago, here or at a peer.
-    mutating func noteHeartbeat(of slot: Slot, age: Int64, from sender: Sender, in step: inout Step)
-    {
+    /// The client has renewed `age` ago, here or at a peer.
+    mutating func noteHeartbeat(
+        of slot: Slot, age: TimeSpan, from sender: Sender, in step: inout Step
+    ) {
         let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
         guard age < known else { return }
         registry.renew(slot, wall: step.wall - age)
@@ -51,17 +52,17 @@ extension Node {
     mutating func noteHeartbeat(of slot: Slot, check: Int, in step: inout Step) {
         guard registry[slot].declared.checks.count(where: { $0.kind == .ttl }) > 1,
             check < Declarations.checksMax, leases.isPermanent(slot)
-        else { return noteHeartbeat(of: slot, age: 0, from: .client, in: &step) }
+        else { return noteHeartbeat(of: slot, age: .zero, from: .client, in: &step) }
         guard leases.renew(slot, check: check, at: step.now) else { return }
         noteSignOfLife(of: slot, in: &step)
         cluster.replicateRenewal(of: slot, at: step.now)
     }
 
     /// `ages`: one for each check, as `Heartbeats.checkAges` gives them.
-    mutating func noteHeartbeats(of slot: Slot, ages: [Int64?], in step: inout Step) {
+    mutating func noteHeartbeats(of slot: Slot, ages: [TimeSpan?], in step: inout Step) {
         var isNews = false
         for case (let check, let age?) in ages.prefix(Declarations.checksMax).enumerated() {
-            isNews = leases.renew(slot, check: check, at: step.now - max(0, age)) || isNews
+            isNews = leases.renew(slot, check: check, at: step.now - max(.zero, age)) || isNews
         }
         if isNews { noteSignOfLife(of: slot, in: &step) }
     }
@@ -102,7 +103,7 @@ extension Node {
         }
     }
 
-    mutating func evict(_ slot: Slot, version: Int64, in step: inout Step) {
+    mutating func evict(_ slot: Slot, version: RecordVersion, in step: inout Step) {
         step.journal.statistics.evictions += 1
         let (key, now) = (registry[slot].key, step.now)
         let isReplaced = leases[slot].exemption == .replaced

@@ -36,7 +36,7 @@ extension Node {
                 watches.readiness.noteBetterInformedClient()
             }
         }
-        result.withholdsEmptyUntil = watches.readiness.withholdsEmptyUntil.nanoseconds
+        result.withholdsEmptyUntil = watches.readiness.withholdsEmptyUntil
         result.isAmbiguous = slots.count > 1
         guard slots.count == 1 else { return result }
         result.instance = registry[slots[0]]

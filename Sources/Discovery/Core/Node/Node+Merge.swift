@@ -63,7 +63,7 @@ extension Node {
         let held = registry[slot]
         if !state.heartbeatAges.isEmpty, Declarations(state.content).checks == held.declared.checks
         {
-            var ages: [Int64?] = []
+            var ages: [TimeSpan?] = []
             for age in state.heartbeatAges { ages.append(step.aged(age)) }
             noteHeartbeats(of: slot, ages: ages, in: &step)
         }
@@ -99,7 +99,7 @@ extension Node {
     private mutating func mergeCancel(_ record: Record, _ slot: Slot?, in step: inout Step)
         -> Merged
     {
-        let age = max(0, record.silence)
+        let age = max(.zero, record.silence)
         guard let slot else {
             let known = removals.cancel(of: record.key, at: step.now)
             removals.addCancel(
@@ -116,7 +116,7 @@ extension Node {
         let held = registry[slot]
         let since = step.wall - held.registered
         if !own.origin.isEmpty, registry.origins[held.origin] == own.origin,
-            (0..<age).contains(since)
+            (.zero..<age).contains(since)
         {
             restamp(slot, to: step.nextVersion(after: record.version, held.version), in: &step)
             step.log(.survivedCancel(registry[slot]))
@@ -155,7 +155,8 @@ extension Node {
 
     /// The response to a peer that has an instance which is gone here; nil if it may come back.
     mutating func rejectRemoved(
-        _ key: InstanceKey, version: Int64, registerVersion: Int64? = nil, heartbeatAge: Int64,
+        _ key: InstanceKey, version: RecordVersion, registerVersion: RecordVersion? = nil,
+        heartbeatAge: TimeSpan,
         _ declared: Declarations = Declarations(), in step: borrowing Step
     ) -> Merged? {
         switch removals.admit(

@@ -14,7 +14,7 @@ extension Node {
     /// an import does. Returns false if they do not fit.
     mutating func keepOrders(
         _ held: OrderLog, in state: inout Record.State, of registration: Registration,
-        version: Int64
+        version: RecordVersion
     ) -> Bool {
         var (log, brought) = (held, state.orders)
         for kind in Orders.Kind.allCases where log.orders[kind] == nil && brought[kind] != nil {
@@ -26,7 +26,8 @@ extension Node {
 
     /// The same for a client's `set`, which gives or ends the orders that it names.
     mutating func giveOrders(
-        _ change: SetRequest.Change, at slot: Slot, version: Int64, to state: inout Record.State
+        _ change: SetRequest.Change, at slot: Slot, version: RecordVersion,
+        to state: inout Record.State
     ) -> Bool {
         guard settings.isHealthAware else { return true }
         var log = registry.orderLog(of: slot)
@@ -63,7 +64,7 @@ extension Node {
         guard ordered.setOrders(log, clientStatus: state.clientStatus, settings) else {
             return false
         }
-        (state, record.version) = (ordered, record.version.addingSaturated(1))
+        (state, record.version) = (ordered, record.version.next)
         return true
     }
 
@@ -79,7 +80,7 @@ extension Node {
         from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
     ) {
         var held = registry.orderLog(of: old)
-        if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: 0) }
+        if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: .zero) }
         let version = registration.map { _ in registry[new].version }
         let (from, to) = (registry[old].key, registry[new].key)
         let isMove = registration?.replaces.contains(from) ?? true
@@ -90,7 +91,7 @@ extension Node {
     /// Called before a peer's cancel removes an instance. A service that moves is cancelled at its
     /// old address and registered at its new one, by a node that may have missed its maintenance,
     /// override or drain. That registration may arrive later, so the last record is kept for it.
-    mutating func keepOrders(of slot: Slot, cancelled version: Int64, in step: inout Step) {
+    mutating func keepOrders(of slot: Slot, cancelled version: RecordVersion, in step: inout Step) {
         let old = registry[slot]
         guard old.isDrained || !old.orders.isEmpty,
             let name = IDTombstone.serviceName(of: old.key, old.content)
@@ -116,7 +117,7 @@ extension Node {
 
     /// `version`: nil keeps that of each order.
     private mutating func handOver(
-        _ held: OrderLog, to slot: Slot, version: Int64?, in step: inout Step
+        _ held: OrderLog, to slot: Slot, version: RecordVersion?, in step: inout Step
     ) {
         var passed = OrderLog()
         for kind in Orders.Kind.allCases where held.orders[kind] != nil {
@@ -133,7 +134,7 @@ extension Node {
         guard var state = record.state,
             state.setOrders(log, clientStatus: state.clientStatus, settings)
         else { return }
-        record.version = record.version.addingSaturated(1)
+        record.version = record.version.next
         replace(slot, record, state, settings.spec(of: record.key, state), in: &step)
         step.log(.reinstated(registry[slot]))
         cluster.replicate([record.key], at: step.now)

@@ -165,7 +165,7 @@ extension Node {
     @inline(__always)
     private mutating func take(
         _ renewal: Changes.Renewal, of slot: Slot, from sender: Sender, in step: inout Step
-    ) -> Int64? {
+    ) -> TimeSpan? {
         let overdueAfter = leases.overdueAfter(of: slot)
         guard renewal.silence < overdueAfter else {
             let age = leases.heartbeats.age(of: slot, at: step.now)

@@ -38,11 +38,11 @@ extension Node {
         let instance = registry[slot]
         removals.forget(key)
         // An instance that starts in the future has the time of a clock that is ahead.
-        let isAhead = state.upSince > step.wall + 2 * Duration.second
+        let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
         // A fresh register arrives within a second, so the client of an older record has renewed.
         leases.grant(
             slot, zone: zone, spec.declared, at: step.now - record.silence,
-            hasRenewed: record.silence >= Duration.second, isHere: record.origin == own.origin,
+            hasRenewed: record.silence >= TimeSpan.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
         if key.isOfNode { leases.setExemption(.node, of: slot) }
         if !spec.declaresNothing {

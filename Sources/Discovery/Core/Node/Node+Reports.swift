@@ -55,17 +55,17 @@ extension Node {
     /// How many announced nodes are not called because there are too many.
     package var membersRefused: Int { cluster.membersRefused }
 
-    package func peerReports(at now: Moment) -> [PeerReport] { cluster.reports(at: now.instant) }
+    package func peerReports(at now: Moment) -> [PeerReport] { cluster.reports(at: now.monotonic) }
 
     package var unsavedCount: Int { store.unsavedCount(slotCount: registry.slots.count) }
 
     package func countUnstored() -> Int { store.countUnstored(records) }
 
-    package func savingLag(at now: Int64) -> Int64 { store.lag(at: Instant(now)) }
+    package func savingLag(at now: Instant) -> TimeSpan { store.lag(at: now) }
 
     /// `moment` is by this machine's clock, right or wrong, like the time of a transaction.
     package func snapshot(at moment: Moment) -> Snapshot {
-        let holdsAll = watches.readiness.holdsAll(at: moment.instant)
+        let holdsAll = watches.readiness.holdsAll(at: moment.monotonic)
         return Snapshot(records, events: journal.events, holdsAll: holdsAll, at: moment)
     }
 
@@ -103,7 +103,7 @@ extension Node {
             expected: expectedCount,
             overdue: overdueCount,
             isSelfPreserving: isSelfPreserving, isProtectedAtStart: isProtectedAtStart,
-            withholdsEmpty: watches.readiness.withholdsEmpty(at: now.instant),
+            withholdsEmpty: watches.readiness.withholdsEmpty(at: now.monotonic),
             isStopping: isStopping,
             isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
             savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),

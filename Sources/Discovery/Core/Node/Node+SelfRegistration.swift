@@ -17,7 +17,7 @@ extension Node {
         checks.noteNodes(checkers(), at: step.now)
     }
 
-    private mutating func registerSelf(version: Int64, in step: inout Step) {
+    private mutating func registerSelf(version: RecordVersion, in step: inout Step) {
         let (record, state) = own.record(version: version, at: step.wall)
         let appKey = watches.nodesAppKey.packed
         let app = registry.ensureApp(appKey.span)

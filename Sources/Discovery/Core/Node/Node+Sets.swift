@@ -115,7 +115,7 @@ extension Node {
         var record = Record(
             key: old.key, version: step.nextVersion(after: old.version), kind: .instance(state),
             silence: Record.noHeartbeat)
-        if !request.sender.isClient, request.version > 0 {
+        if !request.sender.isClient, request.version > .zero {
             record.version = request.version
             guard case .taken = merge(record, in: &step) else { return nil }
             overruleLegacyWrite(of: record.key, in: &step)

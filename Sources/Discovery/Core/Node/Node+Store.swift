@@ -26,11 +26,11 @@ extension Node {
         // No row is refused for its version: this machine's clock may be the wrong one.
         let skewMax = exchange(&step.skewMax, with: .max)
         defer { (step.input.isCatchUp, step.skewMax) = (false, skewMax) }
-        let away = step.wall - WallTime(stored.time)
+        let away = step.wall - stored.time
         // A store that is read late adds only dead instances to a node that knows all living ones.
         let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
         let takesInstances = away <= Transaction.awayMax && !isComplete
-        if !isComplete { leases.stability.noteGap(of: max(0, away), at: now) }
+        if !isComplete { leases.stability.noteGap(of: max(.zero, away), at: now) }
         var restored = 0
         for index in stored.mergeOrder {
             let record = stored.record(

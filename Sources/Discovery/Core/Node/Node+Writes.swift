@@ -177,7 +177,7 @@ extension Node {
             let version = step.nextVersion(
                 after: removals.cancelVersion(of: name, at: step.now),
                 removals.evictionVersion(of: name, at: step.now))
-            removals.addCancel(name, version: version, age: 0, isLasting: false, at: step.now)
+            removals.addCancel(name, version: version, age: .zero, isLasting: false, at: step.now)
         }
         guard let key else { return cluster.replicate(keys, for: id, in: &step) }
         guard let stored else {

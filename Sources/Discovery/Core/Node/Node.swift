@@ -46,7 +46,7 @@ package struct Node {
         settings: NodeSettings, id: NodeID, seed: UInt64, now moment: Moment,
         makeAttachment: AttachmentMaker? = nil, scheduleFormat: ScheduleFormat = ScheduleFormat()
     ) {
-        let now = moment.instant
+        let now = moment.monotonic
         self.settings = settings
         registry = Registry(
             hashSeed: seed, buckets: settings.cluster.buckets, nodeID: id.rawValue,
@@ -86,7 +86,7 @@ package struct Node {
             if mayHaveWaited { step.input.age = pauses.age(of: input, at: step.now) }
             apply(input, batch, in: &step)
         }
-        step.input.age = 0
+        step.input.age = .zero
         if !backlogs.isEmpty { workOffBacklogs(in: &step) }
         if !previews.isEmpty { advancePreviews(in: &step) }
         if !reviews.isEmpty { reviewTraffic(work: TrafficReviews.workPerStep, in: &step) }
@@ -178,8 +178,8 @@ package struct Node {
     // MARK: Time
 
     /// When to call `step` with `.ticked`, monotonic; nil: nothing is waiting. `Int64.min`: now.
-    package var nextDeadline: Int64? {
-        mutating get { nextDue(eventCount: journal.events.total)?.nanoseconds }
+    package var nextDeadline: Instant? {
+        mutating get { nextDue(eventCount: journal.events.total) }
     }
 
     private mutating func nextDue(eventCount: Int) -> Instant? {

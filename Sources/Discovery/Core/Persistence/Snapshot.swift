@@ -4,16 +4,16 @@
 /// thread may read it.
 package struct Snapshot: Sendable {
     private let records: StoredRecords
-    private let overdueAfter: Int64
+    private let overdueAfter: TimeSpan
     private let ring: EventRing
     private let now: Instant
     /// As in `Transaction`.
-    package let time: Int64
+    package let time: WallTime
     package var missing: Int
 
     init(_ records: RecordSource, events: EventRing, holdsAll: Bool, at moment: Moment) {
         (self.records, overdueAfter) = (records.stored, records.leases.settings.overdueAfter)
-        (ring, now, time, missing) = (events, moment.instant, moment.wall, holdsAll ? 0 : .max)
+        (ring, now, time, missing) = (events, moment.monotonic, moment.wall, holdsAll ? 0 : .max)
     }
 
     /// The oldest first.

@@ -7,15 +7,15 @@ struct StoreQueue {
     private typealias Write = (key: InstanceKey, write: Outbox.Write)
 
     /// How long a change may wait for a store that rests. Leaves a second for writing it.
-    private static let delayMax = Duration.second
+    private static let delayMax = TimeSpan.second
     /// A start knows how long the node was away to within this time.
-    private static let timeInterval = 10 * Duration.second
+    private static let timeInterval = 10 * TimeSpan.second
     /// About a millisecond of work for the node.
     private static let rowsMax = 1_000
     private static let bytesMax = 512 * 1024
 
     let isOn: Bool
-    private let overdueAfter: Int64
+    private let overdueAfter: TimeSpan
     private let tombstonesMax: Int
     private let removesMarks: Bool
     private var outbox = Outbox()
@@ -96,9 +96,9 @@ struct StoreQueue {
     /// `time`: by this machine's clock, right or wrong, because the next start reads the same one.
     /// `holdsAll`: whether the node knows enough for a start to respond from.
     mutating func save(
-        _ records: RecordSource, time wall: WallTime, holdsAll: Bool, in step: inout Step
+        _ records: RecordSource, time: WallTime, holdsAll: Bool, in step: inout Step
     ) {
-        let (now, time) = (step.now, wall.nanoseconds)
+        let now = step.now
         var transaction = Transaction(time: time, startsOver: startsOver)
         if exchange(&startsOver, with: false) {
             nextSlot = 0
@@ -135,7 +135,7 @@ struct StoreQueue {
     }
 
     /// See `Input.saved`. Returns the numbers of the clients whose writes are stored now.
-    mutating func saved(isEmpty: Bool, pause: Int64, at now: Instant) -> [UInt64] {
+    mutating func saved(isEmpty: Bool, pause: TimeSpan, at now: Instant) -> [UInt64] {
         pausedUntil = now.addingSaturated(min(pause, Self.delayMax))
         let awaited = (underWay.take() ?? []).filter { !$0.write.waiting.isEmpty }
         if isEmpty {
@@ -168,8 +168,8 @@ struct StoreQueue {
         return keys.count { !$0.isOfNode }
     }
 
-    /// How long the store has been behind without a break, nanoseconds.
-    func lag(at now: Instant) -> Int64 { behindSince.map { now - $0 } ?? 0 }
+    /// How long the store has been behind without a break.
+    func lag(at now: Instant) -> TimeSpan { behindSince.map { now - $0 } ?? .zero }
 
     /// Roughly how many records have not been handed to the store yet.
     private func waitingCount(_ slotCount: Int) -> Int {

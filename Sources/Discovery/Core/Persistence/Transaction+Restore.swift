@@ -2,7 +2,7 @@
 extension Transaction {
     /// Older instances are left out: peers may have forgotten by then that some of them were
     /// evicted. Permanent instances have no such limit.
-    package static let awayMax = 10 * Duration.minute
+    package static let awayMax = 10 * TimeSpan.minute
 
     /// Drains and orders come first, so that no instance is ever shown without them. Removed
     /// instances come last: if there are too many to keep, the node takes no old instance.
@@ -23,29 +23,29 @@ extension Transaction {
     }
 
     /// The record of a row, with the ages that it has at `wall`.
-    func record(at index: Int, overdueAfter: Int64, wall: WallTime) -> Record? {
-        let (row, away) = (rows[index], wall - WallTime(time))
+    func record(at index: Int, overdueAfter: TimeSpan, wall: WallTime) -> Record? {
+        let (row, away) = (rows[index], wall - time)
         guard var record = row.record else { return nil }
         record.isAgeEstimated = row.key.isRule
         // The row was written at some time before the node went away.
         if var state = record.state,
             state.health != nil || state.silenceReport != nil || !state.heartbeatAges.isEmpty
         {
-            (state.healthAge, state.heartbeatAges) = (Duration.day, [])
+            (state.healthAge, state.heartbeatAges) = (TimeSpan.day, [])
             if let report = state.silenceReport {
-                let age = wall - WallTime(report.health.since)
+                let age = wall - report.health.since.time
                 state.silenceReport?.age = max(report.age, age)
             }
             record.kind = .instance(state)
         }
-        if away < 0, row.key.isTrafficRule || row.key.isOfMachine {
+        if away < .zero, row.key.isTrafficRule || row.key.isOfMachine {
             // No order may begin again, and no machine seem silent for longer than it was.
-            record.silence = max(0, time.subtractingSaturated(row.heard ?? time))
-        } else if away < 0 {
+            record.silence = max(.zero, time - (row.heard ?? time))
+        } else if away < .zero {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
-            record.silence = row.key.isDrain ? 0 : Self.awayMax
+            record.silence = row.key.isDrain ? .zero : Self.awayMax
         } else if let heard = row.heard {
-            record.silence = max(0, wall - WallTime(heard))
+            record.silence = max(.zero, wall - heard)
         } else {
             // The client had renewed within this time when the store was last sent the time.
             record.silence = away.addingSaturated(overdueAfter)

@@ -49,7 +49,9 @@ extension RecordSource {
         var theirs: [InstanceKey: Entries.Entry] = [:]
         for entry in entries.instances { theirs[entry.key] = entry }
         var (differences, size) = (Differences(), 0)
-        func compare(_ key: InstanceKey, version: Int64, digest: UInt64, _ record: () -> Record) {
+        func compare(
+            _ key: InstanceKey, version: RecordVersion, digest: UInt64, _ record: () -> Record
+        ) {
             let other = theirs[key]
             if other?.digest == digest { return }
             if let other, other.version > version { return differences.wanted.append(key) }

@@ -140,13 +140,13 @@ struct App {
 
     /// Gives the application a new timestamp, because consumers are to see a change. `version`:
     /// that of the write that made the change; nil if no write did.
-    mutating func change(version: Int64?) {
+    mutating func change(version: RecordVersion?) {
         timestamp.change(version: version)
         dropViews()
     }
 
     /// See `LatestTimestamp.clamp`.
-    mutating func clamp(to wall: Int64) {
+    mutating func clamp(to wall: WallTime) {
         timestamp.clamp(to: wall)
         dropViews()
     }

@@ -29,14 +29,14 @@ struct Outbox {
 
     /// When the outbox is to be sent; nil if it is empty. Writes are sent at once. Renewals wait
     /// until there are `countMax` of them, or until the first one is `renewalDelay` old.
-    func due(countMax: Int, renewalDelay: Int64) -> Instant? {
+    func due(countMax: Int, renewalDelay: TimeSpan) -> Instant? {
         if !writes.isEmpty || renewalCount >= countMax { return .min }
         return renewalsSince?.addingSaturated(renewalDelay)
     }
 
-    /// How long the oldest write has been waiting, nanoseconds. Walks all writes.
-    func lag(at now: Instant) -> Int64 {
-        writes.values.map(\.since).min().map { max(0, now - $0) } ?? 0
+    /// How long the oldest write has been waiting. Walks all writes.
+    func lag(at now: Instant) -> TimeSpan {
+        writes.values.map(\.since).min().map { max(.zero, now - $0) } ?? .zero
     }
 
     // MARK: Writes

@@ -31,7 +31,7 @@ extension Registry {
                 instance.status.mask & statuses != 0
             {
                 delta.changed.append(
-                    RegistryView.Row(instance: instance, renewed: held.renewed.nanoseconds))
+                    RegistryView.Row(instance: instance, renewed: held.renewed))
                 byteCount += instance.byteCount
             } else {
                 delta.removed.append(key)

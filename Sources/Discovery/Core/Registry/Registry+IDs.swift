@@ -19,7 +19,7 @@ extension Registry {
 
     private static let candidatesMax = 100
     /// For so long after its register, a service that has not passed may still be starting.
-    private static let startTime = 30 * Duration.second
+    private static let startTime = 30 * TimeSpan.second
 
     func search(for query: IDQuery, in zone: String) -> IDSearch {
         IDSearch(

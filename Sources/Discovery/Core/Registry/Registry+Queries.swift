@@ -54,7 +54,7 @@ extension Registry {
         let application = apps[Int(app)]
         let groups = application.zones.filter { zone == nil || $0.name == zone }
         let zones = groups.map {
-            AppView.Zone($0, statuses: statuses) { slots[Int($0)].renewed.nanoseconds }
+            AppView.Zone($0, statuses: statuses) { slots[Int($0)].renewed }
         }
         return AppView(
             app: application.key, latest: application.latest(in: zone), zones: zones, env: env,

@@ -10,7 +10,7 @@ struct Removals {
         case unproven
         case cancelled(Record)
         /// `heartbeatAge`: as it was judged, with the time that the message may have waited.
-        case evicted(heartbeatAge: Int64)
+        case evicted(heartbeatAge: TimeSpan)
     }
 
     private var cancels: Tombstones
@@ -20,13 +20,13 @@ struct Removals {
     /// These tombstones keep no instance out, and are neither stored nor replicated. They hold the
     /// last records of an outdated store's instances, and of services that may have moved.
     private var passive: Tombstones
-    private let overdueAfter: Int64
+    private let overdueAfter: TimeSpan
     /// How long a last record is used: for as long as a peer may keep the instance.
-    private let ceiling: Int64
+    private let ceiling: TimeSpan
 
     init(settings: NodeSettings, hashSeed: UInt64) {
         (overdueAfter, ceiling) = (settings.overdueAfter, settings.protectionCeiling)
-        func table(_ lifetime: Int64) -> Tombstones {
+        func table(_ lifetime: TimeSpan) -> Tombstones {
             Tombstones(lifetime: lifetime, countMax: settings.tombstonesMax, hashSeed: hashSeed)
         }
         cancels = table(settings.tombstoneLifetime)
@@ -64,11 +64,11 @@ struct Removals {
         return eviction
     }
 
-    func cancelVersion(of key: InstanceKey, at now: Instant) -> Int64? {
+    func cancelVersion(of key: InstanceKey, at now: Instant) -> RecordVersion? {
         cancels.version(of: key, at: now)
     }
 
-    func evictionVersion(of key: InstanceKey, at now: Instant) -> Int64? {
+    func evictionVersion(of key: InstanceKey, at now: Instant) -> RecordVersion? {
         evictions.version(of: key, at: now)
     }
 
@@ -84,28 +84,31 @@ struct Removals {
         return last.flatMap { cancelVersion(of: key, at: now) ?? .min < $0.version ? $0 : nil }
     }
 
-    /// The last record of the service with this name, if a peer cancelled it at the time of a
-    /// registration. A move cancels the old address within 1 µs; a separate deregistration does not.
+    /// The last record of the service with this name, if it has moved. A move cancels the old
+    /// address within 1 µs of the new registration; a separate deregistration does not.
     func service(_ name: InstanceKey, movedAt registered: WallTime, now: Instant) -> Record? {
         guard let cancelled = passive.version(of: name, at: now),
-            (registered - WallTime(cancelled)).magnitude < Record.reissuesMax
+            cancelled.isOfSameWrite(as: RecordVersion(at: registered))
         else { return nil }
         return passive.lastRecord(of: name, at: now)
     }
 
     /// `age`: how long ago another node took the cancel. `isLasting`: of a permanent instance.
     mutating func addCancel(
-        _ key: InstanceKey, version: Int64, age: Int64, isLasting: Bool, at now: Instant
+        _ key: InstanceKey, version: RecordVersion, age: TimeSpan, isLasting: Bool, at now: Instant
     ) {
         cancels.bury(key, version: version, age: age, isLasting: isLasting, at: now)
     }
 
-    mutating func addEviction(_ key: InstanceKey, version: Int64, last: Record?, at now: Instant) {
+    mutating func addEviction(
+        _ key: InstanceKey, version: RecordVersion, last: Record?, at now: Instant
+    ) {
         evictions.bury(key, version: version, last: last, at: now)
     }
 
     /// Holds a last record under this key or name, without keeping any instance out.
-    mutating func keep(_ last: Record, as key: InstanceKey, version: Int64, at now: Instant) {
+    mutating func keep(_ last: Record, as key: InstanceKey, version: RecordVersion, at now: Instant)
+    {
         passive.bury(key, version: version, last: last, at: now)
     }
 
@@ -129,7 +132,8 @@ struct Removals {
     /// After an eviction its client must not be overdue, or must have been heard since in a newer
     /// version.
     mutating func admit(
-        _ key: InstanceKey, version: Int64, registerVersion: Int64? = nil, heartbeatAge: Int64,
+        _ key: InstanceKey, version: RecordVersion, registerVersion: RecordVersion? = nil,
+        heartbeatAge: TimeSpan,
         _ declared: Declarations = Declarations(), in step: borrowing Step
     ) -> Admission {
         if let cancel = cancel(of: key, at: step.now), cancel.version >= registerVersion ?? version
@@ -138,15 +142,15 @@ struct Removals {
         }
         if declared.lifetime == .permanent { return .admitted }
         guard let evicted = evictions.version(of: key, at: step.now) else {
-            let heard = step.now - max(0, heartbeatAge)
+            let heard = step.now - max(.zero, heartbeatAge)
             let mayBeDead =
                 cancels.mayHaveDropped(heard: heard) || evictions.mayHaveDropped(heard: heard)
             return mayBeDead ? .unproven : .admitted
         }
         // A newer version shows that the client has registered again, however long the message has
         // waited.
-        let age = heartbeatAge.addingSaturated(evicted >= version ? step.input.age : 0)
-        if (0..<declared.overdueAfter(usual: overdueAfter)).contains(age) { return .admitted }
+        let age = heartbeatAge.addingSaturated(evicted >= version ? step.input.age : .zero)
+        if (.zero..<declared.overdueAfter(usual: overdueAfter)).contains(age) { return .admitted }
         if evicted < version, age <= evictions.age(of: key, at: step.now) { return .admitted }
         evictions.raise(key, to: version)
         return .evicted(heartbeatAge: age)
@@ -159,7 +163,9 @@ struct Removals {
     }
 
     /// Corrects the versions that a wrong clock has made.
-    mutating func restamp(_ corrected: (Int64) -> Int64, records redated: (Record) -> Record) {
+    mutating func restamp(
+        _ corrected: (RecordVersion) -> RecordVersion, records redated: (Record) -> Record
+    ) {
         cancels.restamp(corrected, records: redated)
         evictions.restamp(corrected, records: redated)
         passive.restamp(corrected, records: redated)

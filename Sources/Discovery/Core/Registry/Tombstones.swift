@@ -9,7 +9,7 @@ struct Tombstones {
     private struct Tombstone {
         /// Nil while the slot is vacant.
         var key: InstanceKey?
-        var version: Int64
+        var version: RecordVersion
         let deadline: Instant
         let isLasting: Bool
         /// The neighbours in the shard.
@@ -25,9 +25,9 @@ struct Tombstones {
         var recordBytes = 0
     }
 
-    private let lifetime: Int64
+    private let lifetime: TimeSpan
     /// No lease would end a permanent instance that an old store brings back.
-    static let lastingLifetime = 30 * Duration.day
+    static let lastingLifetime = 30 * TimeSpan.day
     private let countMax: Int
     /// The last records of some 60,000 usual instances.
     private static let recordBytesMax = 32 << 20
@@ -48,7 +48,7 @@ struct Tombstones {
     /// The keys whose tombstone was added, changed or dropped, for the store.
     var changes = ChangedKeys()
 
-    init(lifetime: Int64, countMax: Int, hashSeed: UInt64) {
+    init(lifetime: TimeSpan, countMax: Int, hashSeed: UInt64) {
         (self.lifetime, self.countMax) = (lifetime, countMax)
         hash = ByteHash(seed: hashSeed)
     }
@@ -58,7 +58,7 @@ struct Tombstones {
 
     /// The version that was cancelled or evicted; nil if there is no tombstone. An expired
     /// tombstone may still be in the table, so the deadline is checked.
-    func version(of key: InstanceKey, at now: Instant) -> Int64? {
+    func version(of key: InstanceKey, at now: Instant) -> RecordVersion? {
         guard let slot = find(key), self[slot].deadline > now else { return nil }
         return self[slot].version
     }
@@ -80,15 +80,15 @@ struct Tombstones {
     }
 
     /// How long ago the instance was removed.
-    func age(of key: InstanceKey, at now: Instant) -> Int64 {
-        find(key).map { max(0, now - burial(of: $0)) } ?? 0
+    func age(of key: InstanceKey, at now: Instant) -> TimeSpan {
+        find(key).map { max(.zero, now - burial(of: $0)) } ?? .zero
     }
 
     /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
     /// is passed on does not live longer. Of two tombstones of a key the higher version is kept.
     /// It is lasting if either is, because a node that was away may hold the permanent instance.
     mutating func bury(
-        _ key: InstanceKey, version: Int64, age: Int64 = 0, isLasting: Bool = false,
+        _ key: InstanceKey, version: RecordVersion, age: TimeSpan = .zero, isLasting: Bool = false,
         last: Record? = nil, at now: Instant
     ) {
         var (version, age, isLasting) = (version, age, isLasting)
@@ -121,7 +121,7 @@ struct Tombstones {
 
     /// Corrects the versions that a wrong clock has made, which no later write could beat.
     mutating func restamp(
-        _ corrected: (Int64) -> Int64, records redated: (Record) -> Record
+        _ corrected: (RecordVersion) -> RecordVersion, records redated: (Record) -> Record
     ) {
         for slot in slots.indices {
             guard let key = slots[slot].key, case let version = corrected(slots[slot].version),
@@ -135,7 +135,7 @@ struct Tombstones {
 
     /// Another node still holds a newer version of the instance, but has not heard from its client
     /// either. The tombstone takes over that version, so that it is kept out too.
-    mutating func raise(_ key: InstanceKey, to version: Int64) {
+    mutating func raise(_ key: InstanceKey, to version: RecordVersion) {
         guard let slot = find(key), self[slot].version < version else { return }
         self[slot].version = version
         changes.append(key)
@@ -206,7 +206,7 @@ struct Tombstones {
     }
 
     private mutating func append(
-        _ key: InstanceKey, version: Int64, deadline: Instant, isLasting: Bool
+        _ key: InstanceKey, version: RecordVersion, deadline: Instant, isLasting: Bool
     ) -> UInt32 {
         let shard = shard(of: key, isLasting: isLasting)
         let last = shards[shard].last

@@ -1,32 +1,39 @@
-/// A reading of the monotonic clock. Its own type keeps it apart from a `WallTime` and from
-/// durations, which are bare nanoseconds.
-struct Instant: Comparable, Sendable {
-    let nanoseconds: Int64
+/// A reading of the monotonic clock.
+package struct Instant: Comparable, Sendable {
+    /// Since an arbitrary start.
+    package let nanoseconds: Int64
 
-    init(_ nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+    package init(_ nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
     /// As a deadline: at once.
-    static var min: Instant { Instant(.min) }
-    static var max: Instant { Instant(.max) }
+    package static var min: Instant { Instant(.min) }
+    package static var max: Instant { Instant(.max) }
     /// Before any reading, yet far enough from `min` that no difference overflows.
-    static var longAgo: Instant { Instant(.min / 2) }
+    package static var longAgo: Instant { Instant(.min / 2) }
 
-    static func < (one: Instant, other: Instant) -> Bool { one.nanoseconds < other.nanoseconds }
-    static func + (time: Instant, length: Int64) -> Instant { Instant(time.nanoseconds + length) }
-    static func - (time: Instant, length: Int64) -> Instant { Instant(time.nanoseconds - length) }
-    static func - (end: Instant, start: Instant) -> Int64 { end.nanoseconds - start.nanoseconds }
-
-    func addingSaturated(_ length: Int64) -> Instant {
-        Instant(nanoseconds.addingSaturated(length))
+    package static func < (one: Instant, other: Instant) -> Bool {
+        one.nanoseconds < other.nanoseconds
     }
 
-    func subtractingSaturated(_ length: Int64) -> Instant {
-        Instant(nanoseconds.subtractingSaturated(length))
+    package static func + (time: Instant, length: TimeSpan) -> Instant {
+        Instant(time.nanoseconds + length.nanoseconds)
     }
-}
 
-extension Moment {
-    var instant: Instant { Instant(monotonic) }
+    package static func - (time: Instant, length: TimeSpan) -> Instant {
+        Instant(time.nanoseconds - length.nanoseconds)
+    }
+
+    package static func - (end: Instant, start: Instant) -> TimeSpan {
+        TimeSpan(nanoseconds: end.nanoseconds - start.nanoseconds)
+    }
+
+    package func addingSaturated(_ length: TimeSpan) -> Instant {
+        Instant(nanoseconds.addingSaturated(length.nanoseconds))
+    }
+
+    package func subtractingSaturated(_ length: TimeSpan) -> Instant {
+        Instant(nanoseconds.subtractingSaturated(length.nanoseconds))
+    }
 }
 
 /// The earlier of two deadlines, of which nil means never.

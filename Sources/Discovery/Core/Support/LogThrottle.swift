@@ -3,7 +3,7 @@
 package struct LogThrottle<Subject: Hashable & Sendable>: Sendable {
     private struct Window {
         /// Monotonic.
-        var end = Int64.min
+        var end = Instant.min
         /// The hash of each line that was admitted, if it had one.
         var lines: [Int?] = []
         var suppressed = 0
@@ -13,7 +13,7 @@ package struct LogThrottle<Subject: Hashable & Sendable>: Sendable {
     private let repeatsMax: Int
     private let subjectsMax: Int
     /// When ended windows may be removed next. Looking for them takes a while if there are many.
-    private var nextPruning = Int64.min
+    private var nextPruning = Instant.min
     private var windows: [Subject: Window] = [:]
 
     /// `repeatsMax`: how many of a subject's lines may have the same hash. Subjects beyond
@@ -29,15 +29,15 @@ package struct LogThrottle<Subject: Hashable & Sendable>: Sendable {
     package func contains(_ subject: Subject) -> Bool { windows[subject] != nil }
 
     /// Counts a line, and returns whether it may be written. A line without a hash is no repeat.
-    package mutating func admits(_ subject: Subject, hash: Int? = nil, at now: Int64) -> Bool {
+    package mutating func admits(_ subject: Subject, hash: Int? = nil, at now: Instant) -> Bool {
         if windows.count >= subjectsMax, now >= nextPruning {
-            nextPruning = now + Duration.second
+            nextPruning = now + TimeSpan.second
             windows = windows.filter { now < $0.value.end }
         }
         if windows.count >= subjectsMax, !contains(subject) { return false }
         var window = windows.removeValue(forKey: subject) ?? Window()
         defer { windows[subject] = window }
-        if now >= window.end { (window.end, window.lines) = (now + Duration.minute, []) }
+        if now >= window.end { (window.end, window.lines) = (now + TimeSpan.minute, []) }
         let repeats = hash == nil ? 0 : window.lines.count { $0 == hash }
         if window.lines.count >= linesMax || repeats >= repeatsMax {
             window.suppressed += 1

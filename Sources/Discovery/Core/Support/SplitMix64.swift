@@ -14,9 +14,9 @@ package struct SplitMix64: RandomNumberGenerator, Sendable {
     }
 
     /// A random duration between `share` percent of the given one and all of it.
-    package mutating func jittered(_ duration: Int64, downTo share: Int64) -> Int64 {
+    package mutating func jittered(_ duration: TimeSpan, downTo share: Int64) -> TimeSpan {
         let least = duration / 100 * share
-        let span = UInt64(max(1, duration - least))
-        return least + Int64(next() % span)
+        let span = UInt64(max(1, (duration - least).nanoseconds))
+        return least + TimeSpan(nanoseconds: Int64(next() % span))
     }
 }

@@ -9,9 +9,9 @@ struct StoreClock {
     let readAt: Instant
 
     /// Keeps these times apart from stored versions that the node has only raised by 1.
-    static let gap = Duration.second
+    static let gap = TimeSpan.second
     /// A version that is no further ahead than this may be of the clock in use.
-    static let tolerance = Duration.minute
+    static let tolerance = TimeSpan.minute
 
     func time(at now: Instant) -> WallTime { newest + Self.gap + (now - readAt) }
 }

@@ -25,12 +25,12 @@ struct TimerWheel {
     private var links: [Link] = []
     private(set) var count = 0
 
-    /// `buckets` must be a power of two and at least 64. Times are nanoseconds.
-    init(tick: Int64, buckets: Int, now: Instant) {
+    /// `buckets` must be a power of two and at least 64.
+    init(tick: TimeSpan, buckets: Int, now: Instant) {
         precondition(buckets >= 64 && buckets & (buckets - 1) == 0, "buckets: a power of two >= 64")
-        self.tick = tick
+        self.tick = tick.nanoseconds
         mask = Int64(buckets - 1)
-        current = now.nanoseconds / tick
+        current = now.nanoseconds / self.tick
         heads = Array(repeating: TimerWheel.none, count: buckets)
         tails = heads
         occupied = Array(repeating: 0, count: buckets / 64)

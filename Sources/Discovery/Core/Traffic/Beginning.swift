@@ -8,12 +8,12 @@ struct Beginning {
     var isEstimate = false
 
     /// A smaller difference may be the delay of a message, and corrects nothing.
-    private static let tolerance = 10 * Duration.second
+    private static let tolerance = 10 * TimeSpan.second
 
     /// The record with its present age.
     func dating(_ record: Record, at now: Instant) -> Record {
         var record = record
-        (record.silence, record.isAgeEstimated) = (max(0, now - instant), isEstimate)
+        (record.silence, record.isAgeEstimated) = (max(.zero, now - instant), isEstimate)
         return record
     }
 

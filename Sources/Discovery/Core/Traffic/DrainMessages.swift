@@ -5,15 +5,15 @@ package struct DrainRequest: Sendable {
     /// Empty: the zone in which the application has an instance with this hostname.
     package var zone: [UInt8]
     package var hostname: [UInt8]
-    /// How long the drain is to last, nanoseconds; nil: the drain ends now.
-    package var length: Int64?
+    /// How long the drain is to last; nil: the drain ends now.
+    package var length: TimeSpan?
     package var reason: [UInt8]
     package var author: [UInt8] = []
     /// Whether the last instance of the application may be drained too.
     package var isForced: Bool
 
     package init(
-        env: [UInt8], appid: [UInt8], zone: [UInt8], hostname: [UInt8], length: Int64?,
+        env: [UInt8], appid: [UInt8], zone: [UInt8], hostname: [UInt8], length: TimeSpan?,
         reason: [UInt8] = [], isForced: Bool = false
     ) {
         self.env = env
@@ -30,8 +30,8 @@ package struct DrainRequest: Sendable {
 package struct DrainReport: Equatable, Sendable {
     /// The instance.
     package var key: InstanceKey
-    /// When the drain ends, wall nanoseconds.
-    package var end: Int64
+    /// When the drain ends.
+    package var end: WallTime
     /// Addresses of nodes, this one first.
     package var told: [String] = []
     /// Nodes that lack the drain. They get it as soon as they are reachable.
@@ -45,9 +45,8 @@ package struct DrainEntry: Equatable, Sendable {
     /// The instance.
     package var key: InstanceKey
     package var drain: OperatorRule
-    /// Wall nanoseconds.
-    package var begin: Int64
-    package var end: Int64
+    package var begin: WallTime
+    package var end: WallTime
     /// The status that the client has given its instance; nil if it is not registered.
     package var status: InstanceStatus?
 }

@@ -7,7 +7,7 @@ struct Evacuations {
     struct Evacuation: Hashable, Comparable {
         /// The key of its rule.
         let key: InstanceKey
-        let since: Int64
+        let since: RecordVersion
         let zone: [UInt8]
         let coversAllZones: Bool
 
@@ -42,9 +42,9 @@ struct Evacuations {
 
     /// The rank of an evacuation that begins at `version`: after all that are known, whatever the
     /// clocks of their nodes showed.
-    func nextSince(at version: Int64) -> Int64 {
+    func nextSince(at version: RecordVersion) -> RecordVersion {
         (zones.values + machines.values.flatMap(\.self)).reduce(version) {
-            max($0, $1.since.addingSaturated(1))
+            max($0, $1.since.next)
         }
     }
 

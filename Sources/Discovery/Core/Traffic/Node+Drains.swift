@@ -11,18 +11,18 @@ extension Node {
             }
             return step.respond(to: id, .mayBeElsewhere)
         }
-        let (known, length) = (registry.traffic.rules.drain(of: key), request.length ?? 0)
+        let (known, length) = (registry.traffic.rules.drain(of: key), request.length ?? .zero)
         // Peers cut a longer lifetime to the maximum, and would then hold another record.
         let usual = min(length + OperatorRule.drainGrace, OperatorRule.drainLengthMax)
         let left = known.map { $0.rule.lifetime - $0.record(at: step.now).silence }
         let drain = OperatorRule.drain(
-            length: length, lifetime: max(usual, left ?? 0),
+            length: length, lifetime: max(usual, left ?? .zero),
             reason: request.length == nil ? known?.rule.reason ?? [] : request.reason,
             author: request.author)
         let record = Record(
             key: key.drain, version: step.nextVersion(after: known?.record.version),
             kind: .rule(drain), origin: own.origin)
-        let report = DrainReport(key: key, end: (step.wall + length).nanoseconds)
+        let report = DrainReport(key: key, end: step.wall + length)
         give(record, drain, report, for: id, in: &step)
     }
 
@@ -46,7 +46,7 @@ extension Node {
             registry.traffic.rules.drainCount < RuleTable.prolongedMax,
             cluster.mayHaveMissed(record.key, writtenAt: step.now - record.silence)
         else { return }
-        drain.length = 0
+        drain.length = .zero
         drain.lifetime = OperatorRule.drainLengthMax
         // The lower version loses to the drain itself, which a wrong clock may have ended here.
         reissue(record, as: drain, versionChange: -1, in: &step)
@@ -61,7 +61,7 @@ extension Node {
     {
         var record = record
         (record.version, record.kind) = (
-            record.version.addingSaturated(versionChange), .rule(drain)
+            record.version.advanced(by: versionChange), .rule(drain)
         )
         let merged = mergeRule(record, drain, in: &step)
         if case .taken = merged { cluster.replicate([record.key], at: step.now) }
@@ -88,7 +88,7 @@ extension Node {
         var (copy, end) = (entry.record(at: step.now), entry.rule)
         copy.key = new.drain
         guard reissue(copy, as: entry.rule, in: &step), isMove, !cluster.missesPeer else { return }
-        (end.length, end.reason) = (0, Array("the drain has moved with its service".utf8))
+        (end.length, end.reason) = (.zero, Array("the drain has moved with its service".utf8))
         reissue(entry.record(at: step.now), as: end, in: &step)
     }
 

@@ -9,7 +9,7 @@ extension Node {
         // After a pause, nobody knows for how long the record has waited.
         let begin = Beginning(
             instant: step.now - record.silence,
-            isEstimate: record.isAgeEstimated || step.input.age > 0)
+            isEstimate: record.isAgeEstimated || step.input.age > .zero)
         for rival in registry.traffic.rules.rivals(of: subject) {
             let known = rival.record(at: step.now)
             if known.digest == record.digest {
@@ -39,11 +39,11 @@ extension Node {
 
     /// A record may have waited for any part of a pause of this node. The version of a traffic rule
     /// says for how much. A drain ends late rather than early, so its wait is left out.
-    private mutating func age(of record: Record, in step: borrowing Step) -> Int64 {
-        let stated = min(max(0, record.silence), 36_500 * Duration.day)
+    private mutating func age(of record: Record, in step: borrowing Step) -> TimeSpan {
+        let stated = min(max(.zero, record.silence), 36_500 * TimeSpan.day)
         if record.key.isDrain { return stated }
         return max(
-            stated, min(step.version.subtractingSaturated(record.version), step.aged(stated)))
+            stated, min(step.wall - record.version.time, step.aged(stated)))
     }
 
     /// A node that catches up logs only the drains that are in force.

@@ -34,7 +34,7 @@ extension Node {
         let request = preview.request
         var report = TrafficReport(
             entry: TrafficEntry(
-                subject: request.subject, rule: request.rule, begin: step.version),
+                subject: request.subject, rule: request.rule, begin: step.wall),
             effect: preview.effect, isDryRun: request.isDryRun)
         report.unable = cluster.addresses(unableToFollow: request.subject)
         if !request.rule.shares.isEmpty

@@ -69,10 +69,10 @@ extension Registry {
     func drainEntries(at now: Moment) -> [DrainEntry] {
         traffic.rules.drains.filter(\.isOn).map { entry in
             let key = entry.record.key.instance
-            let begin = now.wall.subtractingSaturated(entry.record(at: now.instant).silence)
+            let begin = now.wall - entry.record(at: now.monotonic).silence
             return DrainEntry(
                 key: key, drain: entry.rule, begin: begin,
-                end: begin.addingSaturated(entry.rule.length), status: instance(key)?.ownStatus)
+                end: begin + entry.rule.length, status: instance(key)?.ownStatus)
         }
     }
 }

@@ -194,7 +194,9 @@ struct RuleTable {
     }
 
     /// Corrects the versions above `limit`, which a wrong clock has made. Returns their keys.
-    mutating func restamp(after limit: Int64, _ corrected: (Int64) -> Int64) -> [InstanceKey] {
+    mutating func restamp(after limit: RecordVersion, _ corrected: (RecordVersion) -> RecordVersion)
+        -> [InstanceKey]
+    {
         all.filter { $0.record.version > limit }.compactMap { old in
             var entry = old
             entry.record.version = corrected(old.record.version)

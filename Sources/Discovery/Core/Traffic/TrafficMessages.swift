@@ -68,14 +68,13 @@ package struct TrafficReport: Sendable {
 package struct TrafficEntry: Equatable, Sendable {
     package let subject: OperatorRule.Subject
     package let rule: OperatorRule
-    /// Wall nanoseconds.
-    package let begin: Int64
+    package let begin: WallTime
     /// The instances that an evacuation keeps out, and the apps that are exempt from it.
     package var evacuatedCount = 0
     package var exemptCount = 0
 
-    package var end: Int64? {
-        rule.length == OperatorRule.endless ? nil : begin.addingSaturated(rule.length)
+    package var end: WallTime? {
+        rule.length == OperatorRule.endless ? nil : begin + rule.length
     }
 }
 
@@ -130,7 +129,7 @@ package struct TrafficListing: Sendable {
         return sorted.map { held in
             TrafficEntry(
                 subject: held.subject, rule: held.rule,
-                begin: moment.wall.subtractingSaturated(moment.instant - held.begin.instant),
+                begin: moment.wall - (moment.monotonic - held.begin.instant),
                 evacuatedCount: evacuated[held.record.key] ?? 0,
                 exemptCount: exempt[held.record.key] ?? 0)
         }

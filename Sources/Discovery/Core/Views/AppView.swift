@@ -20,7 +20,7 @@ package final class AppView: Sendable {
     /// The zone asked for; nil: all.
     let filter: [UInt8]?
     let statuses: UInt8
-    /// When the view was made, monotonic nanoseconds.
+    /// When the view was made.
     let made: Instant
     package let instanceCount: Int
     /// Roughly the memory of the instances in these zones, whatever their status.
@@ -32,7 +32,7 @@ package final class AppView: Sendable {
     package let attachment: (any ViewAttachment)?
 
     /// The memory for each instance, once the registry has changed and shares no block any more.
-    package static let rowBytes = MemoryLayout<(ZoneGroup.Member, renewed: Int64)>.stride
+    package static let rowBytes = MemoryLayout<(ZoneGroup.Member, renewed: WallTime)>.stride
 
     /// Neighbouring instances of a zone, whatever their status; never none. The views of an app
     /// share a block until one of its instances changes.
@@ -53,9 +53,9 @@ package final class AppView: Sendable {
         private let group: ZoneGroup
         private let statuses: UInt8
         /// When each member of the group was last renewed, in the order of the members.
-        private var renewals: [Int64] = []
+        private var renewals: [WallTime] = []
 
-        init(_ group: ZoneGroup, statuses: UInt8, renewed: (_ slot: Slot) -> Int64) {
+        init(_ group: ZoneGroup, statuses: UInt8, renewed: (_ slot: Slot) -> WallTime) {
             self.group = group
             self.statuses = statuses
             renewals.reserveCapacity(group.count)
@@ -101,5 +101,5 @@ package final class AppView: Sendable {
 
 extension AppView {
     /// Views that are older than this are dropped.
-    static let ageMax = 60 * Duration.second
+    static let ageMax = 60 * TimeSpan.second
 }

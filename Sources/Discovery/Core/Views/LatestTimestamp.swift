@@ -17,14 +17,14 @@ package struct LatestTimestamp {
     }
 
     /// `version`: that of the write that changed the application; nil if no write did.
-    mutating func change(version: Int64?) {
-        let written = (version ?? 0) >> LatestTimestamp.hashBits
+    mutating func change(version: RecordVersion?) {
+        let written = (version?.rawValue ?? 0) >> LatestTimestamp.hashBits
         lastChange = min(max(lastChange + 1, written), LatestTimestamp.lastChangeMax)
     }
 
     /// Changes that a wrong clock has dated into the future count as made now.
-    mutating func clamp(to wall: Int64) {
-        lastChange = min(lastChange, max(0, wall) >> LatestTimestamp.hashBits)
+    mutating func clamp(to wall: WallTime) {
+        lastChange = min(lastChange, max(0, wall.nanoseconds) >> LatestTimestamp.hashBits)
     }
 
     /// The timestamp that goes with a content, which is given as a hash.
@@ -47,8 +47,8 @@ package struct LatestTimestamp {
 
     /// A timestamp for a client's list of which only the time is known, and that it is not the list
     /// of `present`. The time is moved as far as needed to lie before or behind that one.
-    package static func standIn(at wall: Int64, isOlder: Bool, than present: Int64) -> Int64 {
-        let (time, own) = (wall >> hashBits, present >> hashBits)
+    package static func standIn(at wall: WallTime, isOlder: Bool, than present: Int64) -> Int64 {
+        let (time, own) = (wall.nanoseconds >> hashBits, present >> hashBits)
         let moved = isOlder ? min(time, own - 1) : min(max(time, own + 1), lastChangeMax)
         return moved < 0 ? 0 : moved << hashBits | (present & hashMask == 1 ? 2 : 1)
     }

@@ -2,7 +2,7 @@
 /// cursor.
 package struct RecentChanges: Sendable {
     /// Several times the usual pause between two requests of such a client.
-    static let window = 3 * Duration.minute
+    static let window = 3 * TimeSpan.minute
     static let countMax = 16_384
 
     package struct Change: Sendable {

@@ -2,9 +2,9 @@
 package final class RegistryView: Sendable {
     package struct Row: Sendable {
         package let instance: Instance
-        package let renewed: Int64
+        package let renewed: WallTime
 
-        package init(instance: Instance, renewed: Int64) {
+        package init(instance: Instance, renewed: WallTime) {
             self.instance = instance
             self.renewed = renewed
         }
@@ -12,18 +12,18 @@ package final class RegistryView: Sendable {
 
     /// In no particular order. An instance that registered anew during the copy may be there twice.
     package let rows: [Row]
-    /// For each row, how long ago its client was last heard of, nanoseconds.
-    package let silences: [Int64]
+    /// For each row, how long ago its client was last heard of.
+    package let silences: [TimeSpan]
     /// Each snapshot has a greater number than the one before.
     package let number: Int
     package let attachment: (any ViewAttachment)?
 
     package init(
-        rows: [Row], silences: [Int64]? = nil, number: Int = 0,
+        rows: [Row], silences: [TimeSpan]? = nil, number: Int = 0,
         attachment: (any ViewAttachment)? = nil
     ) {
         self.rows = rows
-        self.silences = silences ?? Array(repeating: 0, count: rows.count)
+        self.silences = silences ?? Array(repeating: .zero, count: rows.count)
         self.number = number
         self.attachment = attachment
     }

@@ -39,7 +39,7 @@ struct Catalogs {
     /// The greatest timestamp of all catalogs that are gone.
     private var lastTimestamp = LatestTimestamp()
 
-    init(wakeInterval: Int64, now: Instant) {
+    init(wakeInterval: TimeSpan, now: Instant) {
         watchers = Watchers(wakeInterval: wakeInterval, now: now)
     }
 
@@ -49,7 +49,9 @@ struct Catalogs {
     var isWatched: Bool { watchers.count > 0 || watchers.hasWakeUps }
 
     /// Takes over the app as it is after a change. `version`: as for `LatestTimestamp.change`.
-    mutating func update(_ app: AppIndex, _ application: App, version: Int64?, at now: Instant) {
+    mutating func update(
+        _ app: AppIndex, _ application: App, version: RecordVersion?, at now: Instant
+    ) {
         while listings.count <= Int(app) { listings.append(nil) }
         var listing = listings[Int(app)] ?? list(app, application.key)
         let index = Int(listing.catalog)
@@ -176,7 +178,7 @@ struct Catalogs {
     }
 
     /// See `LatestTimestamp.clamp`.
-    mutating func clamp(to wall: Int64) {
+    mutating func clamp(to wall: WallTime) {
         lastTimestamp.clamp(to: wall)
         for index in catalogs.indices { catalogs[index].timestamp.clamp(to: wall) }
         dropViews()

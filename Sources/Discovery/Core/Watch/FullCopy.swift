@@ -12,8 +12,8 @@ struct FullCopy {
         var permit: (any Sendable)?
     }
 
-    /// Nanoseconds: some twenty times as long as copying takes.
-    private static let pausePerRow: Int64 = 1_000
+    /// Some twenty times as long as copying takes.
+    private static let pausePerRow = TimeSpan.millisecond / 1_000
     /// Copying this many takes less than a millisecond.
     private static let slotsPerStepMax = 16_384
 
@@ -21,7 +21,7 @@ struct FullCopy {
     private var waiting: [Request] = []
     private var served: [Request] = []
     private var rows: [RegistryView.Row] = []
-    private var ages: [Int64] = []
+    private var ages: [TimeSpan] = []
     /// The first slot of the registry that has not been copied yet.
     private var next = 0
     /// How many copies have been made.
@@ -67,7 +67,7 @@ struct FullCopy {
                 request.inspection.map { .inspection($0, view) } ?? .everything(view))
         }
         (served, rows, ages, next, number) = ([], [], [], 0, number + 1)
-        pausedUntil = step.now + Int64(view.rows.count) * Self.pausePerRow
+        pausedUntil = step.now + view.rows.count * Self.pausePerRow
     }
 
     private mutating func copy(
@@ -75,7 +75,7 @@ struct FullCopy {
     ) {
         let held = slots[Int(slot)]
         guard let instance = held.instance, !instance.isHidden else { return }
-        rows.append(RegistryView.Row(instance: instance, renewed: held.renewed.nanoseconds))
+        rows.append(RegistryView.Row(instance: instance, renewed: held.renewed))
         ages.append(heartbeats.age(of: slot, at: now))
     }
 }

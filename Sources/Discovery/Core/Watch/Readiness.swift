@@ -9,8 +9,8 @@
 /// reads are refused only for a sign that they give themselves; see `Query.isJudgedAlone`.
 struct Readiness {
     /// Providers renew every 30 s, so each has had two chances to register again.
-    private static let emptyStartLength = Duration.minute
-    private static let backfillLead = 20 * Duration.second
+    private static let emptyStartLength = TimeSpan.minute
+    private static let backfillLead = 20 * TimeSpan.second
 
     /// Until when consumers' reads are refused after the start; nil once that is over.
     private(set) var protectedUntil: Instant?
@@ -19,9 +19,9 @@ struct Readiness {
     /// From when on the node knows all instances: every client has had a lease to renew here, or a
     /// peer has sent everything.
     private var completeFrom: Instant
-    private let lease: Int64
-    /// When the node was made, wall nanoseconds.
-    private let began: Int64
+    private let lease: TimeSpan
+    /// When the node was made.
+    private let began: WallTime
     private var emptyStartEnd: Instant
     /// Whether a client has shown that it knows more than the node.
     private var isBehindClients = false
@@ -30,10 +30,10 @@ struct Readiness {
 
     init(settings: NodeSettings, at now: Moment) {
         (lease, began) = (settings.lease, now.wall)
-        completeFrom = now.instant.addingSaturated(lease)
-        emptyStartEnd = now.instant.addingSaturated(Self.emptyStartLength)
+        completeFrom = now.monotonic.addingSaturated(lease)
+        emptyStartEnd = now.monotonic.addingSaturated(Self.emptyStartLength)
         let protection = settings.startupProtection
-        protectedUntil = protection > 0 ? now.instant.addingSaturated(protection) : nil
+        protectedUntil = protection > .zero ? now.monotonic.addingSaturated(protection) : nil
     }
 
     // MARK: What the node may say
@@ -83,7 +83,7 @@ struct Readiness {
 
     /// Whether `known` names a list from before the start, and another one than `present` does.
     func isFromBefore(_ known: Int64, present: Int64) -> Bool {
-        known > 0 && LatestTimestamp.isEarlier(known, than: began)
+        known > 0 && LatestTimestamp.isEarlier(known, than: began.nanoseconds)
             && LatestTimestamp.differ(known, present)
     }
 

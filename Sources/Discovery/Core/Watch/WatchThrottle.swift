@@ -14,10 +14,10 @@ struct WatchThrottle {
     /// So much of a list is free: apps of some 70 instances are never paced.
     static let freeBytes = 32 * 1024
     /// 64 MB a second for each app. A compressed list counts a tenth.
-    private static let nanosecondsPerByte: Int64 = 16
-    private static let compression: Int64 = 10
+    private static let pausePerByte = 16 * TimeSpan.nanosecond
+    private static let compression = 10
     /// Leaves time to send the lists within a second.
-    private static let pauseMax = 900 * Duration.millisecond
+    private static let pauseMax = 900 * TimeSpan.millisecond
 
     /// By app. Never walked: the order differs from run to run.
     private var rounds: [AppIndex: Round] = [:]
@@ -47,7 +47,7 @@ struct WatchThrottle {
     ) {
         var round = rounds[app] ?? Round(start: now, end: now, latest: latest)
         if now >= round.end { (round.start, round.end, round.latest) = (now, now, latest) }
-        let cost = Int64(byteCount - Self.freeBytes) * Self.nanosecondsPerByte
+        let cost = (byteCount - Self.freeBytes) * Self.pausePerByte
         round.end = min(
             round.end + cost / (isCompressed ? Self.compression : 1), round.start + Self.pauseMax)
         rounds[app] = round

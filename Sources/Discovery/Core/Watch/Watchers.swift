@@ -75,7 +75,7 @@ struct Watchers<Topic: SlabIndex> {
         let due: Instant
     }
 
-    private let wakeInterval: Int64
+    private let wakeInterval: TimeSpan
     private var waiters: [Waiter] = []
     /// The hostname that each waiter's client gives; empty if none. A name stays until its index is
     /// used again: freeing thousands of them would delay a wake-up.
@@ -93,10 +93,10 @@ struct Watchers<Topic: SlabIndex> {
     private var ready = Queue<Topic>()
     private var delayed = Queue<Wake>()
 
-    init(wakeInterval: Int64, now: Instant) {
+    init(wakeInterval: TimeSpan, now: Instant) {
         self.wakeInterval = wakeInterval
         // Ticks of 10 ms, 40.96 s in all: clients give up after 40 s.
-        wheel = TimerWheel(tick: 10 * Duration.millisecond, buckets: 4096, now: now)
+        wheel = TimerWheel(tick: 10 * TimeSpan.millisecond, buckets: 4096, now: now)
     }
 
     var count: Int { byRequest.count }

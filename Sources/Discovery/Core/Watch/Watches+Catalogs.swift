@@ -30,7 +30,7 @@ extension Watches {
         }
         if isStopping { return .stopping }
         if let rejection = rejectWait(newApps: 0, registry, in: &step) { return rejection }
-        let deadline = now.addingSaturated(max(0, min(wait.hold, settings.pollHold)))
+        let deadline = now.addingSaturated(max(.zero, min(wait.hold, settings.pollHold)))
         let subscription = CatalogWait(
             topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)

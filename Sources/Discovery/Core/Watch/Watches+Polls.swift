@@ -30,7 +30,7 @@ extension Watches {
         let now = step.now
         var polledApps: [PolledApp] = []
         polledApps.reserveCapacity(apps.count)
-        let hold = max(0, min(wait.hold, settings.pollHold))
+        let hold = max(.zero, min(wait.hold, settings.pollHold))
         var waiter = Waiter(
             request: id, zone: batch.zone(of: filter), statuses: filter.statuses,
             includesUnchanged: wait.options.contains(.includesUnchanged),

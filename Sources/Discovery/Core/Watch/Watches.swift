@@ -26,11 +26,11 @@ struct Watches {
     init(settings: NodeSettings, nodesAppKey: AppKey, at now: Moment) {
         (self.settings, self.nodesAppKey) = (settings, nodesAppKey)
         readiness = Readiness(settings: settings, at: now)
-        polls = Watchers(wakeInterval: settings.wakeInterval, now: now.instant)
-        catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.instant)
+        polls = Watchers(wakeInterval: settings.wakeInterval, now: now.monotonic)
+        catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.monotonic)
     }
 
-    mutating func setPollHold(_ hold: Int64) { settings.pollHold = hold }
+    mutating func setPollHold(_ hold: TimeSpan) { settings.pollHold = hold }
 
     var waiterCount: Int { polls.count + catalogs.watchers.count }
 
@@ -100,7 +100,7 @@ struct Watches {
     /// Gives the app a new timestamp, and plans the wake-up of its waiters. `version`: that of the
     /// write that changed it; nil if no write did.
     mutating func publish(
-        _ app: AppIndex, version: Int64?, _ registry: inout Registry, at now: Instant
+        _ app: AppIndex, version: RecordVersion?, _ registry: inout Registry, at now: Instant
     ) {
         registry.change(app, version: version)
         polls.changed(app, at: now)
@@ -124,7 +124,7 @@ struct Watches {
     }
 
     /// See `LatestTimestamp.clamp`.
-    mutating func clamp(_ registry: inout Registry, to wall: Int64) {
+    mutating func clamp(_ registry: inout Registry, to wall: WallTime) {
         registry.clamp(to: wall)
         catalogs.clamp(to: wall)
     }
@@ -140,7 +140,8 @@ struct Watches {
     mutating func dropCatalog(of app: AppIndex) { catalogs.dropViews(of: app) }
 
     mutating func view(
-        _ app: AppIndex, _ zone: [UInt8]?, _ statuses: UInt8, _ env: [UInt8]?, ageMax: Int64 = .max,
+        _ app: AppIndex, _ zone: [UInt8]?, _ statuses: UInt8, _ env: [UInt8]?,
+        ageMax: TimeSpan = .max,
         _ registry: inout Registry, at now: Instant
     ) -> AppView {
         let view = registry.view(

@@ -31,7 +31,7 @@ extension ConsulAgent {
         )
         return try find(.service(id), orElse: { _ in .text(404, Self.unknown(service: id)) }) {
             instance, _ in
-            let wait = ContentHashWait(known: hash ?? 0, hold: hash == nil ? 0 : hold)
+            let wait = ContentHashWait(known: hash ?? .zero, hold: hash == nil ? .zero : hold)
             return .blocking(
                 .app(instance.key.app), wait, AnyEncoder(AgentList.service(instance.key)))
         }
@@ -46,7 +46,8 @@ extension ConsulAgent {
         return try find(.service(id), orElse: { _ in .response(missing) }) { instance, batch in
             let list = AgentList.health(ofService: instance.key, scope, isText: isText)
             return .operation(
-                .query(Watched.app(instance.key.app).query(hold: 0, in: &batch)), AnyEncoder(list))
+                .query(Watched.app(instance.key.app).query(hold: .zero, in: &batch)),
+                AnyEncoder(list))
         }
     }
 
@@ -55,7 +56,7 @@ extension ConsulAgent {
             throw Rejection("Missing service name")
         }
         return .lookup(.app([app])) { found, batch in
-            let query = Watched.app(found.app ?? app).query(hold: 0, in: &batch)
+            let query = Watched.app(found.app ?? app).query(hold: .zero, in: &batch)
             return .operation(
                 .query(query), AnyEncoder(AgentList.healthOfName(scope, isText: isText)))
         }

@@ -183,7 +183,7 @@ struct ConsulAgent {
         let isPass = report.status == ConsulCheck.Report.passing.status
         let isOptional = report.status == old.status || (isPass && !found.namesakes.isEmpty)
         guard found.isWritable || !isOptional,
-            let next = report.following(old, at: found.wall.nanoseconds / Duration.second)
+            let next = report.following(old, at: found.wall.milliseconds / 1_000)
         else { return renewed }
         checks.all[index].report = next == .passing ? nil : next
         var change = SetRequest.Change(

@@ -54,14 +54,15 @@ struct ConsulCaller {
     }
 
     /// The node's `polls.hold_seconds` is the limit.
-    var hold: Int64 {
+    var hold: TimeSpan {
         get throws(Rejection) {
             guard let text = query.text("wait") else { return context.wire.pollHold }
             guard let wait = GoDuration.nanoseconds(text) else {
                 throw Rejection(
                     "Invalid wait time: it must be like 30s, got \(Message.quote(text))")
             }
-            return wait > 0 ? min(wait, context.wire.pollHold) : context.wire.pollHold
+            return wait > 0
+                ? min(TimeSpan(nanoseconds: wait), context.wire.pollHold) : context.wire.pollHold
         }
     }
 }

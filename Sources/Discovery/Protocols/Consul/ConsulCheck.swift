@@ -96,8 +96,8 @@ extension ConsulCheck {
         (declaration, headers) = (probe.check.declaration, probe.headers)
     }
 
-    private static func duration(_ milliseconds: Int, in range: ClosedRange<Int>) -> Int64 {
-        Int64(min(max(milliseconds, range.lowerBound), range.upperBound)) * Duration.millisecond
+    private static func duration(_ milliseconds: Int, in range: ClosedRange<Int>) -> TimeSpan {
+        Int64(min(max(milliseconds, range.lowerBound), range.upperBound)) * TimeSpan.millisecond
     }
 
     private static func count(_ key: String, in object: ConsulObject) throws(Rejection) -> Int {
@@ -128,8 +128,8 @@ extension ConsulCheck {
         ).checks.first
     }
 
-    private static func text(of duration: Int64) -> String {
-        let milliseconds = duration / Duration.millisecond
+    private static func text(of duration: TimeSpan) -> String {
+        let milliseconds = duration / TimeSpan.millisecond
         if milliseconds < 1_000 { return "\(milliseconds)ms" }
         var fraction = "." + String(1_000 + milliseconds % 1_000).dropFirst()
         while fraction.last == "0" || fraction.last == "." { fraction.removeLast() }

@@ -9,8 +9,8 @@ internal import DiscoveryProtocolKit
 struct ConsulIndex: Comparable {
     /// Release 1.1 gave out the timestamps of views, which lie above this.
     static let limit: Int64 = 1_000_000_000_000_000
-    private static let epoch = 1_735_689_600 * Duration.second
-    private static let tickLength = 10 * Duration.millisecond
+    private static let epoch = WallTime.epoch + 1_735_689_600 * TimeSpan.second
+    private static let tickLength = 10 * TimeSpan.millisecond
     private static let hashCount: Int64 = 1_000
 
     private var tick: Int64
@@ -19,8 +19,8 @@ struct ConsulIndex: Comparable {
 
     init(_ value: Int64) { (tick, hash) = value.quotientAndRemainder(dividingBy: Self.hashCount) }
 
-    init(at wall: Int64, digest: UInt64 = 0, isBlank: Bool = true) {
-        tick = max(1, (max(0, wall) - Self.epoch) / Self.tickLength)
+    init(at latest: Int64, digest: UInt64 = 0, isBlank: Bool = true) {
+        tick = max(1, (WallTime(max(0, latest)) - Self.epoch) / Self.tickLength)
         hash = Int64(digest % UInt64(Self.hashCount / 2)) * 2 + (isBlank ? 0 : 1)
     }
 
@@ -28,9 +28,8 @@ struct ConsulIndex: Comparable {
     /// Such a client has nothing that an empty list would take away.
     var isBlank: Bool { hash.isMultiple(of: 2) }
 
-    /// Wall nanoseconds.
-    var time: Int64 {
-        Self.epoch + min(tick, (.max - Self.epoch) / Self.tickLength) * Self.tickLength
+    var time: WallTime {
+        Self.epoch + min(tick, (WallTime(.max) - Self.epoch) / Self.tickLength) * Self.tickLength
     }
 
     func hasSameHash(as other: ConsulIndex) -> Bool { hash == other.hash }
@@ -76,11 +75,11 @@ struct ConsulIndex: Comparable {
 struct ConsulWait: BlockingQuery {
     /// How long a client waits whose index may be that of another data centre: kratos passes each
     /// one's to the next. It is long enough for this node to catch up with another.
-    fileprivate static let grace = 500 * Duration.millisecond
+    fileprivate static let grace = 500 * TimeSpan.millisecond
 
     private let known: ConsulIndex
     private let namesZone: Bool
-    private var hold: Int64
+    private var hold: TimeSpan
     private var hasRead = false
     /// Whether the client's list is older than this node's, whatever their indexes say. A node that
     /// was not asked while a list went from A to B and back still has the first index of A.
@@ -88,11 +87,11 @@ struct ConsulWait: BlockingQuery {
     /// The digest of the client's list, if that is this node's too.
     private var digest: UInt64?
 
-    init(_ known: ConsulIndex, hold: Int64, namesZone: Bool) {
+    init(_ known: ConsulIndex, hold: TimeSpan, namesZone: Bool) {
         (self.known, self.hold, self.namesZone) = (known, hold, namesZone)
     }
 
-    mutating func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+    mutating func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
         if !exchange(&hasRead, with: true) { return first(head) }
         guard let version = head.version else { return .respond() }
         let (own, isSame) = (ConsulIndex(version.index), version.digest == digest)
@@ -135,18 +134,18 @@ struct ConsulWait: BlockingQuery {
 /// answers any shorter index at once, so a client that goes to and fro has to pause here.
 struct TimestampWait: BlockingQuery {
     let known: Int64
-    let hold: Int64
+    let hold: TimeSpan
     var stage = Stage.reading
 
     enum Stage { case reading, pausing, waiting }
 
-    mutating func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+    mutating func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
         if stage == .waiting { return .respond() }
         if stage == .reading, let latest = head.version?.latest, latest > known,
             LatestTimestamp.differ(latest, known)
         {
             stage = .pausing
-            let later = LatestTimestamp.standIn(at: latest, isOlder: false, than: latest)
+            let later = LatestTimestamp.standIn(at: WallTime(latest), isOlder: false, than: latest)
             return .wait(latest: later, hold: min(hold, ConsulWait.grace))
         }
         stage = .waiting
@@ -157,9 +156,9 @@ struct TimestampWait: BlockingQuery {
 /// Holds a query with the `hash` of a service until that is another.
 struct ContentHashWait: BlockingQuery {
     let known: UInt64
-    let hold: Int64
+    let hold: TimeSpan
 
-    func next(after head: ResponseHead, waited: Int64) -> BlockingStep {
+    func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
         guard let version = head.version, version.digest == known, waited < hold else {
             return .respond()
         }

@@ -91,7 +91,7 @@ struct ConsulObject {
             if let text = tree.textIfAny { return text.isEmpty ? 0 : GoDuration.nanoseconds(text) }
             return tree.integerIfAny.flatMap { $0 < 0 ? nil : $0 }
         }
-        return nanoseconds.flatMap { $0 == 0 ? nil : Int($0 / Duration.millisecond) }
+        return nanoseconds.flatMap { $0 == 0 ? nil : Int(TimeSpan(nanoseconds: $0) / .millisecond) }
     }
 
     func status(_ key: String) throws(Rejection) -> Health.State? {

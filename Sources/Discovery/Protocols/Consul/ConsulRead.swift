@@ -9,7 +9,7 @@ struct ConsulRead {
     /// Nil: the whole catalog.
     private let app: AppKey?
     private let index: Int64
-    private let hold: Int64
+    private let hold: TimeSpan
     private let isOwnZone: Bool
 
     static let tagsMax = 32

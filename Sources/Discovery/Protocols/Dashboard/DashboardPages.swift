@@ -23,7 +23,7 @@ struct DashboardPages {
             case .nodes: nodes()
             case .events: ["events": .list(events(of: query.app))]
             }
-        members["now"] = .milliseconds(inspection.moment.wall)
+        members["now"] = .integer(inspection.moment.wall.milliseconds)
         members["env"] = .text(String(decoding: query.env, as: UTF8.self))
         members["envs"] = .list(
             Set(report.instances.counts.keys.map(\.env)).map { env in
@@ -71,12 +71,12 @@ struct DashboardPages {
         var zones: [String: [Int]] = [:]
         var apps: Set<String> = []
         var failingOpen: Set<String> = []
-        let width = max(1, query.node.lease / Int64(Self.ages - 1))
+        let width = max(.nanosecond, query.node.lease / (Self.ages - 1))
         for row in programs {
             counts.add(row.state)
             apps.insert(row.appid)
             if row.instance.isFailingOpen { failingOpen.insert(row.appid) }
-            let age = min(Int(max(0, row.silence) / width), Self.ages - 1)
+            let age = min(Int(max(.zero, row.silence) / width), Self.ages - 1)
             zones[row.zone, default: Array(repeating: 0, count: Self.ages)][age] += 1
         }
         let lost = report.peers.filter { !$0.isReachable && $0.silence != nil }
@@ -192,13 +192,14 @@ struct DashboardPages {
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
-            "registered": .milliseconds(row.instance.registered.nanoseconds),
+            "registered": .integer(row.instance.registered.milliseconds),
             "isPermanent": .boolean(row.declared.lifetime == .permanent),
             "overdueAfter": .milliseconds(row.overdueAfter),
             "health": inspection.health[row.instance.key].map { health in
                 .record([
                     "state": .text(health.state.name), "reason": text(health.reason.text),
-                    "node": text(health.observer), "since": .milliseconds(health.since),
+                    "node": text(health.observer),
+                    "since": .integer(health.since.time.milliseconds),
                 ])
             } ?? .null,
             "evacuation": row.instance.evacuation.flatMap(OperatorRule.Subject.init).map {
@@ -207,7 +208,7 @@ struct DashboardPages {
             "drain": drain.map { entry in
                 .record([
                     "reason": text(entry.drain.reason), "author": text(entry.drain.author),
-                    "end": .milliseconds(entry.end),
+                    "end": .integer(entry.end.milliseconds),
                 ])
             } ?? .null,
         ])
@@ -291,7 +292,8 @@ struct DashboardPages {
             }
             let key = event.key
             return .record([
-                "time": .milliseconds(event.time), "kind": .text(EventWriter.name(of: event.kind)),
+                "time": .integer(event.time.milliseconds),
+                "kind": .text(EventWriter.name(of: event.kind)),
                 "app": text(key.packed[key.appid.range]), "zone": text(key.packed[key.zone.range]),
                 "host": text(key.packed[key.hostname.range]), "author": text(event.author[...]),
                 "node": text(event.origin[...]), "text": text(event.text[...]),

@@ -15,7 +15,7 @@ package struct DashboardProtocol: RegistryProtocol {
 
     /// Browsers show how long ago each program renewed, and renewals are no changes. So they ask
     /// again after this time in any case.
-    private static let hold = 3 * Duration.second
+    private static let hold = 3 * TimeSpan.second
 
     package init(reading settings: inout some SettingsReader) {
         hasActions = settings.boolean("dashboard.actions", default: false)

@@ -13,12 +13,12 @@ struct InstanceRow {
     }
 
     let instance: Instance
-    let silence: Int64
+    let silence: TimeSpan
     let declared: Declarations
-    let overdueAfter: Int64
+    let overdueAfter: TimeSpan
     let state: State
 
-    init(_ instance: Instance, silence: Int64, overdueAfter: Int64) {
+    init(_ instance: Instance, silence: TimeSpan, overdueAfter: TimeSpan) {
         self.instance = instance
         self.silence = silence
         declared = instance.declared
@@ -124,7 +124,7 @@ extension JSONTree {
     static func count(_ value: Int) -> JSONTree { .integer(Int64(value)) }
 
     /// A time for a browser, whose numbers have no room for nanoseconds.
-    static func milliseconds(_ nanoseconds: Int64) -> JSONTree {
-        .integer(nanoseconds / Duration.millisecond)
+    static func milliseconds(_ duration: TimeSpan) -> JSONTree {
+        .integer(duration / TimeSpan.millisecond)
     }
 }

@@ -7,8 +7,8 @@ struct DashboardNode: Hashable, Sendable {
     let env: String
     let zone: String
     let hostname: String
-    let lease: Int64
-    let overdueAfter: Int64
+    let lease: TimeSpan
+    let overdueAfter: TimeSpan
     let hasActions: Bool
 
     init(_ settings: NodeSettings, hasActions: Bool) {

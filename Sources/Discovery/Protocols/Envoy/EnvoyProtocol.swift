@@ -66,10 +66,10 @@ package struct EnvoyProtocol: RegistryProtocol {
     }
 
     /// Most of the time that Envoy waits for a response: a second unless it says otherwise.
-    private static func hold(_ request: borrowing Request) -> Int64 {
+    private static func hold(_ request: borrowing Request) -> TimeSpan {
         let milliseconds = request.withHeader("x-envoy-expected-rq-timeout-ms") { value -> Int32? in
             if let value { Int32(String(decoding: value.copied, as: UTF8.self)) } else { nil }
         }
-        return Int64(milliseconds ?? 1_000) * Duration.millisecond / 4 * 3
+        return Int64(milliseconds ?? 1_000) * TimeSpan.millisecond / 4 * 3
     }
 }

@@ -34,10 +34,10 @@ struct EurekaInstance {
         isModified = override != nil || status != EurekaStatus.own(of: instance)
         // APISIX and Steeltoe prefer the override to the status.
         if override == .up, status != .up { override = nil }
-        let updated = instance.version / Duration.millisecond
+        let updated = instance.version.time.milliseconds
         times = (
-            instance.registered.nanoseconds / Duration.millisecond,
-            instance.upSince.nanoseconds / Duration.millisecond,
+            instance.registered.milliseconds,
+            instance.upSince.milliseconds,
             updated, EurekaRecord.dirtyTime(of: instance) ?? updated
         )
     }

@@ -84,7 +84,9 @@ struct AdminPages: Sendable {
     }
 
     private var busiest: String {
-        let lines = ClientRates.busiest(metrics.services.rates, at: Clocks.now.monotonic).map {
+        let lines = ClientRates.busiest(
+            metrics.services.rates, at: Clocks.now.monotonic.nanoseconds
+        ).map {
             "\($0.source)\t\($0.requests)\t\($0.late)\n"
         }
         return "address\trequests in a minute\ttoo fast\n" + lines.joined()

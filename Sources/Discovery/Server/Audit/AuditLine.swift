@@ -75,7 +75,7 @@ extension OperatorRule {
     func fields(about subject: Subject) -> [String: String] {
         var fields = ["order": subject.name, "reason": String(decoding: reason, as: UTF8.self)]
         if isEnd { return fields }
-        if length != Self.endless { fields["seconds"] = "\(length / Duration.second)" }
+        if length != Self.endless { fields["seconds"] = "\(length / TimeSpan.second)" }
         if [.spillOver, .envSpillOver].contains(subject.kind) { fields["percent"] = "\(percent)" }
         let all = shares.map { "\(String(decoding: $0.zone, as: UTF8.self))=\($0.weight)" }
         if !all.isEmpty { fields["shares"] = String(all.joined(separator: ",").prefix(1_000)) }

@@ -114,8 +114,8 @@ final class AuditLog: Sendable {
         }
         guard isBasic else { return }
         let (now, due) = (Clocks.now.monotonic, nextAddressWarning.load(ordering: .relaxed))
-        if now < due { return }
-        nextAddressWarning.store(now + Duration.hour, ordering: .relaxed)
+        if now < Instant(due) { return }
+        nextAddressWarning.store((now + .hour).nanoseconds, ordering: .relaxed)
         logger.warning(
             """
             \(request.remoteAddress) sends its token as in x:TOKEN@node. The Go SDK then logs the \
@@ -127,8 +127,8 @@ final class AuditLog: Sendable {
     /// Warns, at most once an hour, that secrets are open to whoever poses as a node.
     func noteOpenHeaders(of request: borrowing Request) {
         let now = Clocks.now.monotonic
-        if now < nextHeaderWarning.load(ordering: .relaxed) { return }
-        nextHeaderWarning.store(now + Duration.hour, ordering: .relaxed)
+        if now < Instant(nextHeaderWarning.load(ordering: .relaxed)) { return }
+        nextHeaderWarning.store((now + .hour).nanoseconds, ordering: .relaxed)
         logger.warning(
             """
             \(request.remoteAddress) has registered a check with headers, which every client can \

@@ -16,7 +16,7 @@ extension Configuration {
         let timeout = reader.duration(
             "httpClient.timeout", default: 40_000, in: 10...3_600_000)
         // The limit for all calls. Those that ask for little have shorter limits of their own.
-        let limit = Int64(timeout) * Duration.millisecond
+        let limit = Int64(timeout) * TimeSpan.millisecond
         node.cluster.callTimeout = min(node.cluster.callTimeout, limit)
         node.cluster.entriesTimeout = min(node.cluster.entriesTimeout, limit)
         goNodes.callTimeout = min(goNodes.callTimeout, limit)

@@ -8,7 +8,7 @@ internal import DiscoveryWire
 /// config/discovery.toml says when to change a setting.
 extension Configuration {
     /// Clients renew every 30 s. A lease that forgives no lost renewal deserves a warning.
-    private static let leaseAdvised = Duration.minute
+    private static let leaseAdvised = TimeSpan.minute
 
     /// The table `[registry]`. `protectsStart`: the key `enableprotect`, as in the file of a Go
     /// node.
@@ -18,9 +18,9 @@ extension Configuration {
         node.overdueAfter = node.lease / 3 * 2
         goNodes.silenceMax = node.lease / 3
         // Two renewals, so that every client has been heard of.
-        var protection = Duration.minute
+        var protection = TimeSpan.minute
         reader.seconds("registry.startup_protection_seconds", &protection, in: 0...3600)
-        node.startupProtection = protectsStart ? protection : 0
+        node.startupProtection = protectsStart ? protection : .zero
         reader.integer(
             "registry.eviction_percent_per_minute", &node.evictionPercentMax, in: 1...100)
         reader.integer(
@@ -31,9 +31,9 @@ extension Configuration {
         if node.protectionCeiling < node.lease {
             reader.reject(
                 "registry.protection_ceiling_seconds",
-                found: "\(node.protectionCeiling / Duration.second)",
+                found: "\(node.protectionCeiling / TimeSpan.second)",
                 allowed: "at least registry.lease_seconds, which is "
-                    + "\(node.lease / Duration.second)")
+                    + "\(node.lease / TimeSpan.second)")
         }
         reader.seconds("registry.tombstone_seconds", &node.tombstoneLifetime, in: 60...604_800)
         // Not 0, because a cancel without its tombstone cannot be told to other nodes.
@@ -50,8 +50,8 @@ extension Configuration {
     mutating func readPolls(_ reader: inout SettingReader, requestSeconds: Int) {
         // The Go SDK gives up after 40 s: 38 s leaves room for the network.
         reader.seconds("polls.hold_seconds", &node.pollHold, in: 1...38)
-        node.pollHold = min(node.pollHold, Int64(requestSeconds) * Duration.second)
-        reader.note("polls.hold_seconds", "\(node.pollHold / Duration.second)")
+        node.pollHold = min(node.pollHold, Int64(requestSeconds) * TimeSpan.second)
+        reader.note("polls.hold_seconds", "\(node.pollHold / TimeSpan.second)")
         wire.pollHold = node.pollHold
         reader.milliseconds("polls.coalesce_milliseconds", &node.wakeInterval, in: 0...1000)
         reader.integer("polls.apps_per_poll_max", &wire.limits.appsMax, in: 1...1000)
@@ -61,9 +61,9 @@ extension Configuration {
     var registryAdvice: [String] {
         guard node.lease < Self.leaseAdvised else { return [] }
         return [
-            "registry.lease_seconds is \(node.lease / Duration.second): clients renew every 30 s, "
+            "registry.lease_seconds is \(node.lease / TimeSpan.second): clients renew every 30 s, "
                 + "so one lost renewal removes a healthy instance; use "
-                + "\(Self.leaseAdvised / Duration.second) or more"
+                + "\(Self.leaseAdvised / TimeSpan.second) or more"
         ]
     }
 }

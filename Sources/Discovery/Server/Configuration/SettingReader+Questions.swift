@@ -21,15 +21,15 @@ extension SettingReader {
     }
 
     /// Reads whole seconds.
-    mutating func seconds(_ key: String, _ value: inout Int64, in range: ClosedRange<Int>) {
-        let seconds = integer(key, default: Int(value / Duration.second), in: range)
-        value = Int64(seconds) * Duration.second
+    mutating func seconds(_ key: String, _ value: inout TimeSpan, in range: ClosedRange<Int>) {
+        let seconds = integer(key, default: Int(value / TimeSpan.second), in: range)
+        value = Int64(seconds) * TimeSpan.second
     }
 
     /// Reads whole milliseconds.
-    mutating func milliseconds(_ key: String, _ value: inout Int64, in range: ClosedRange<Int>) {
-        let milliseconds = integer(key, default: Int(value / Duration.millisecond), in: range)
-        value = Int64(milliseconds) * Duration.millisecond
+    mutating func milliseconds(_ key: String, _ value: inout TimeSpan, in range: ClosedRange<Int>) {
+        let milliseconds = integer(key, default: Int(value / TimeSpan.millisecond), in: range)
+        value = Int64(milliseconds) * TimeSpan.millisecond
     }
 
     mutating func boolean(_ key: String, default standard: Bool) -> Bool {

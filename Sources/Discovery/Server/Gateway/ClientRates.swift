@@ -35,7 +35,7 @@ final class ClientRates: Sendable {
 
         /// Returns how many requests wait in this second, with one more.
         mutating func wait(at now: Int64) -> Int {
-            if now >= waitingEnd { (waiting, waitingEnd) = (0, now + Duration.second) }
+            if now >= waitingEnd { (waiting, waitingEnd) = (0, now + TimeSpan.second.nanoseconds) }
             waiting += 1
             return waiting
         }

@@ -123,7 +123,7 @@ final class Gateway {
                 channel: Channel(id: request.watchConnection(), source: request.clientBits))
             return admission
         case .blocking(let watched, let query, let encoder):
-            let read = Decoded.operation(.query(watched.query(hold: 0, in: &batch)), encoder)
+            let read = Decoded.operation(.query(watched.query(hold: .zero, in: &batch)), encoder)
             let admission = try admit(read, of: request, entry, &entered, &batch)
             entered.sequel = Sequel(watching: watched, query, isCompressed: request.acceptsGzip)
             // The encoder keeps the parameters, and a compiled filter is several times its text.
@@ -350,7 +350,7 @@ final class Gateway {
     private func head(endingWith head: ResponseHead, _ request: PendingRequest) -> ResponseHead? {
         guard let sequel = request.sequel else { return head }
         let waited = Int64(clamping: loop.monotonicNanoseconds) - Int64(clamping: request.start)
-        if let last = sequel.end(after: head, waited: waited) { return last }
+        if let last = sequel.end(after: head, waited: TimeSpan(nanoseconds: waited)) { return last }
         if resumed.isEmpty { loop.handle.wake() }
         resumed.append(request.ticket)
         var request = request

@@ -103,7 +103,7 @@ final class MessageGateway {
             let caller = authorizer.isChecked(Self.policy.right) ? caller(message.sender) : nil
             let found = try authorizer.lookUp(
                 .app(apps), for: caller, Self.policy, in: context.queue)
-            let now = Int64(clamping: loop.monotonicNanoseconds)
+            let now = Instant(Int64(clamping: loop.monotonicNanoseconds))
             // The port is open during the bootstrap, when an app may be there in part.
             guard found.isComplete else { return .refused }
             guard let app = found.app else {

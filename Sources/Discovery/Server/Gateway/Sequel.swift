@@ -10,7 +10,7 @@ final class Sequel {
     }
 
     private var kind: Kind
-    private var wait: (latest: Int64, hold: Int64) = (0, 0)
+    private var wait: (latest: Int64, hold: TimeSpan) = (0, .zero)
     private var ending: Outcome?
 
     init(writes: ArraySlice<Write>, ending: Outcome?, author: [UInt8], channel: Channel) {
@@ -30,7 +30,7 @@ final class Sequel {
     }
 
     /// Returns the head to respond with, or nil if `operation` is to follow.
-    func end(after head: ResponseHead, waited: Int64) -> ResponseHead? {
+    func end(after head: ResponseHead, waited: TimeSpan) -> ResponseHead? {
         switch kind {
         case .writes(let rest, _, _): return rest.isEmpty || head.code != .outcome(0) ? head : nil
         case .blocking(let watched, var query, let isCompressed):

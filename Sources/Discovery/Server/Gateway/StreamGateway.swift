@@ -25,7 +25,7 @@ final class StreamGateway {
     private let context: GatewayContext
     private var authorizer: Authorizer
     private var responder: Responder
-    private var hold: Int64
+    private var hold: TimeSpan
     /// By the position of the listener.
     private var routes: [[Entry]] = []
     /// The waits whose next query is due, and those for which it is after a pause.
@@ -128,8 +128,8 @@ final class StreamGateway {
         if let source = wait.client?.stream.source { line.add(wait, from: source, byteCount: 1) }
     }
 
-    private func pauses(in time: Int64) -> Int32 {
-        max(1, Int32(clamping: time / Int64(Self.pauseNanoseconds)))
+    private func pauses(in time: TimeSpan) -> Int32 {
+        max(1, Int32(clamping: time.nanoseconds / Int64(Self.pauseNanoseconds)))
     }
 
     private func pause(_ wait: StreamWait) {

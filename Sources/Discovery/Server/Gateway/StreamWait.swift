@@ -42,7 +42,7 @@ final class StreamWait {
 
     /// How long a node may lag behind the one that a client comes from; see the guarantees. Envoy
     /// waits three times as long for a list that it lacks.
-    static let catchUpTime = 5 * Duration.second
+    static let catchUpTime = 5 * TimeSpan.second
 
     init(_ subscription: Subscription, of client: StreamClient, isKnownShared: Bool) {
         (name, target, self.client) = (subscription.name, subscription.target, client)
@@ -67,7 +67,8 @@ final class StreamWait {
     /// Whether the client cannot start without this response, and so should ask another node.
     var isEssential: Bool { isOfCatalog && basis == .nothing }
 
-    func query(of watched: Watched, hold: Int64, consumer: [UInt8], in batch: inout Batch) -> Query
+    func query(of watched: Watched, hold: TimeSpan, consumer: [UInt8], in batch: inout Batch)
+        -> Query
     {
         switch watched {
         case .app(let app):

@@ -120,7 +120,7 @@ final class CheckRunner {
         let (check, rest, now) = (
             flight.hop.check, addresses.dropFirst(), loop.monotonicNanoseconds
         )
-        let deadline = flight.deadline ?? now + UInt64(check.timeout)
+        let deadline = flight.deadline ?? now + UInt64(check.timeout.nanoseconds)
         let address = "\(addresses[addresses.startIndex])"
         // On the instance's machine the same URL may well work: its port is bound to loopback.
         let place = check.host == "localhost" ? " at \(address)" : ""
@@ -141,7 +141,7 @@ final class CheckRunner {
             case .refused: finish(flight, .failed("refuses connections\(place)"))
             case .timedOut:
                 let time = DurationText.text(
-                    milliseconds: Int(check.timeout / Duration.millisecond))
+                    milliseconds: Int(check.timeout / TimeSpan.millisecond))
                 finish(flight, .silent("does not answer within \(time)"))
             case .unreachable(let reason): finish(flight, .silent("is not reached: \(reason)"))
             case .notTried(let reason): finish(flight, .skipped(reason))

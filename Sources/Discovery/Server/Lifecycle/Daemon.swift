@@ -26,14 +26,14 @@ struct Daemon {
     private var configuration: Configuration { loaded.configuration }
 
     /// How long the node may take from the end of its bootstrap until it listens.
-    private static let opening = 30 * Duration.second
+    private static let opening = 30 * TimeSpan.second
     /// How long the node goes on serving after the signal. Clients that were answered -503 ask once
     /// more before they go to another node.
-    private static let farewell = Duration.second
+    private static let farewell = TimeSpan.second
     /// How much longer the node may take to send writes that other nodes have not acknowledged.
-    private static let flush = Duration.second
+    private static let flush = TimeSpan.second
     /// How long the node may take to write the rest of its records to the store.
-    private static let save = 10 * Duration.second
+    private static let save = 10 * TimeSpan.second
     private static let flushCheckMicroseconds: UInt32 = 10_000
 
     /// Runs until SIGTERM or SIGINT. Throws if the node cannot start, and `WritesNotStored` if it
@@ -55,7 +55,7 @@ struct Daemon {
         services.audit.note("started", ["version": Version.number])
         if !configuration.node.cluster.configured.isEmpty {
             let bootstrap = configuration.node.cluster.joinTimeout + Daemon.opening
-            manager.askForTime(seconds: bootstrap / Duration.second)
+            manager.askForTime(seconds: bootstrap / TimeSpan.second)
         }
         tellNode(.started, context)
 

@@ -30,7 +30,7 @@ struct NodeLog: Sendable {
                 metadata: fields(of: key))
         case .evicted(let key, let silence, _), .evictedElsewhere(let key, let silence):
             var fields = fields(of: key)
-            fields["silent_seconds"] = "\(silence / Duration.second)"
+            fields["silent_seconds"] = "\(silence / TimeSpan.second)"
             logger.info("instance evicted: its lease ran out", metadata: fields)
         case .superseded(let key, let new):
             var fields = fields(of: key)
@@ -88,7 +88,7 @@ struct NodeLog: Sendable {
             var fields = fields(of: key)
             fields["reason"] = "\(String(decoding: drain.reason, as: UTF8.self))"
             fields["by"] = "\(String(decoding: drain.author, as: UTF8.self))"
-            if !drain.isEnd { fields["seconds"] = "\(drain.length / Duration.second)" }
+            if !drain.isEnd { fields["seconds"] = "\(drain.length / TimeSpan.second)" }
             logger.notice(
                 drain.isEnd
                     ? "an operator has put an instance back into traffic"
@@ -110,7 +110,7 @@ struct NodeLog: Sendable {
             logger.notice(
                 "restored this node's records from the store",
                 metadata: [
-                    "instances": "\(instances)", "away_seconds": "\(away / Duration.second)",
+                    "instances": "\(instances)", "away_seconds": "\(away / TimeSpan.second)",
                 ])
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")
@@ -184,14 +184,14 @@ struct NodeLog: Sendable {
                 some instances are not compared with other nodes: one part of the registry has \
                 too many names, or too long ones
                 """, metadata: ["bytes": "\(bytes)", "bytes_max": "\(bytesMax)"])
-        case .clockCorrected(by: 0):
+        case .clockCorrected(by: .zero):
             logger.notice("this machine's clock is right again")
         case .clockCorrected(let correction):
             logger.error(
                 """
                 this machine's clock differs from the other nodes' clocks by more than a day: \
                 correct it. Until then this node uses their time
-                """, metadata: ["seconds": "\(correction / Duration.second)"])
+                """, metadata: ["seconds": "\(correction / TimeSpan.second)"])
         case .versionRefused(let key, let version):
             var fields = fields(of: key)
             fields["dirty_timestamp"] = "\(version)"

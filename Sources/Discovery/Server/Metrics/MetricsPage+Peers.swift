@@ -38,12 +38,12 @@ extension MetricsPage {
         text.gauge(
             "discovery_peer_lag_milliseconds",
             help: "How long the oldest write for the peer has waited.",
-            labels: labels, Int(peer.lag / Duration.millisecond))
+            labels: labels, Int(peer.lag / TimeSpan.millisecond))
         if let silence = peer.silence {
             text.gauge(
                 "discovery_peer_silence_milliseconds",
                 help: "Time since the last response of the peer.",
-                labels: labels, Int(silence / Duration.millisecond))
+                labels: labels, Int(silence / TimeSpan.millisecond))
         }
         for (kind, count) in [("write", peer.writesQueued), ("renewal", peer.renewalsQueued)] {
             text.gauge(

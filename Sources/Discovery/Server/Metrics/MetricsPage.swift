@@ -233,7 +233,7 @@ struct MetricsPage: Sendable {
         text.gauge(
             "discovery_store_lag_milliseconds",
             help: "How long the store has been behind the node without a break.",
-            Int(clamping: report.savingLag / Duration.millisecond))
+            Int(clamping: report.savingLag / TimeSpan.millisecond))
         text.counter(
             "discovery_store_failures_total",
             help: "Times that the store could not be read or written. The log says why.",

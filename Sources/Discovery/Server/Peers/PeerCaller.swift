@@ -98,7 +98,7 @@ final class PeerCaller {
         return replies
     }
 
-    private var now: Int64 { Int64(clamping: loop.monotonicNanoseconds) }
+    private var now: Instant { Instant(Int64(clamping: loop.monotonicNanoseconds)) }
 
     private func carryOut(_ outputs: [Translator.Output]) {
         for output in outputs {
@@ -141,7 +141,7 @@ final class PeerCaller {
             // A Go node answers a write only after its own peers have answered. It waits 40 s for
             // one that hangs, although it has stored the write long before. This header shortens
             // the wait.
-            let half = request.timeout / Duration.millisecond / 2
+            let half = request.timeout / TimeSpan.millisecond / 2
             headers.append((name: "x1-bmspy-timeout", value: "\(half)"))
         }
         let security = tls?.status.value.calls
@@ -151,7 +151,7 @@ final class PeerCaller {
                 host: address.host, port: address.port, authorities: security?.authorities,
                 dialedPort: security?.port,
                 alias: security == nil ? nil : seeds.names[request.address]),
-            timeoutMilliseconds: Int(clamping: request.timeout / Duration.millisecond),
+            timeoutMilliseconds: Int(clamping: request.timeout / TimeSpan.millisecond),
             replyBytesMax: question == .fetchAll
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
         (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
@@ -178,7 +178,7 @@ final class PeerCaller {
         // The age of a renewal is measured by the other node's clock, if the answer has a date.
         // That is cut to whole seconds, so one is added: no renewal may seem to come after it.
         let wall =
-            date?.addingSaturated(Duration.second) ?? Int64(clamping: loop.wallNanoseconds)
+            date.map { $0 + .second } ?? WallTime(Int64(clamping: loop.wallNanoseconds))
         let status = reply.status
         if question == .fetchAll, status == 200 {
             let answer = PeerAnswer(node: node, wall: date, outcome: .unable("not read yet"))
@@ -194,7 +194,7 @@ final class PeerCaller {
         answered(id, answer)
     }
 
-    private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: Int64) {
+    private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: WallTime) {
         let (handle, limits, memory) = (loop.handle, limits, loop.memory)
         memory.charge(body.count)
         bulk.async {

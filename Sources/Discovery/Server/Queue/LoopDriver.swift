@@ -30,9 +30,9 @@ final class LoopDriver: LoopDelegate {
     private var turn: Turn
     /// When the node has to be run again, monotonic. At first at once, because the node has not
     /// said yet when.
-    private var deadline = Int64.min
+    private var deadline = Instant.min
     /// When the names of other nodes are looked at next, monotonic.
-    private var nextRefresh = Int64.min
+    private var nextRefresh = Instant.min
 
     init(loop: EventLoop, context: Context) {
         self.loop = loop
@@ -73,8 +73,8 @@ final class LoopDriver: LoopDelegate {
 
     func turnEnded(_ loop: EventLoop) {
         let now = Moment(
-            wall: Int64(clamping: loop.wallNanoseconds),
-            monotonic: Int64(clamping: loop.monotonicNanoseconds))
+            wall: WallTime(Int64(clamping: loop.wallNanoseconds)),
+            monotonic: Instant(Int64(clamping: loop.monotonicNanoseconds)))
         if deadline <= now.monotonic {
             turn.batch.inputs.append(.ticked)
             if nextRefresh <= now.monotonic {
@@ -102,7 +102,7 @@ final class LoopDriver: LoopDelegate {
         let due = context.queue.run(&turn, at: now)
         deadline = min(due ?? .max, StallWatch.nextBeat(after: now.monotonic))
         context.stalls.ran(at: now.monotonic, next: deadline)
-        loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline))
+        loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline.nanoseconds))
         turn.post(to: context.loops)
         deliver(turn.own)
         if !turn.errands.isEmpty { start(turn.errands) }

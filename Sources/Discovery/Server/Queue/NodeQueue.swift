@@ -26,10 +26,10 @@ actor NodeQueue {
     /// The bytes of the node that are charged to `memory`.
     private var chargedBytes = 0
     /// The earliest time at which the cached views may be dropped again, monotonic.
-    private var nextDrop = Int64.min
+    private var nextDrop = Instant.min
     /// The time that all turns have taken.
     private var busyNanoseconds: UInt64 = 0
-    private static let dropPause = 100 * Duration.millisecond
+    private static let dropPause = 100 * TimeSpan.millisecond
 
     init(
         node: consuming Node, log: NodeLog, memory: MemoryBudget,
@@ -46,7 +46,7 @@ actor NodeQueue {
 
     /// Applies a loop's turn, leaves the outcomes in it and returns the node's next deadline.
     /// Callable from any thread, but not on the node's queue.
-    nonisolated func run(_ turn: inout Turn, at now: Moment) -> Int64? {
+    nonisolated func run(_ turn: inout Turn, at now: Moment) -> Instant? {
         executor.queue.sync { assumeIsolated { $0.apply(&turn, at: now) } }
     }
 
@@ -64,7 +64,7 @@ actor NodeQueue {
         executor.queue.sync { assumeIsolated { read(&$0.node) } }
     }
 
-    private func apply(_ turn: inout Turn, at now: Moment) -> Int64? {
+    private func apply(_ turn: inout Turn, at now: Moment) -> Instant? {
         let start = Clocks.monotonic
         defer { busyNanoseconds &+= Clocks.monotonic &- start }
         node.step(turn.batch, at: now, effects: &effects)
@@ -84,7 +84,7 @@ actor NodeQueue {
         return node.nextDeadline
     }
 
-    private func balanceMemory(at now: Int64) {
+    private func balanceMemory(at now: Instant) {
         let byteCount = node.byteCount
         if byteCount != chargedBytes {
             memory.charge(byteCount - chargedBytes)

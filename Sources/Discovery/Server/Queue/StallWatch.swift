@@ -14,27 +14,29 @@ final class StallWatch: Sendable {
 
     /// The process counts as stopped if the node is run so late. A busy machine is late too, but
     /// less.
-    private static let lateness = 2 * Duration.second
+    private static let lateness = 2 * TimeSpan.second
     /// How long old requests may arrive after a stop. By then the sockets have been read.
-    private static let echo = Duration.second
+    private static let echo = TimeSpan.second
 
     /// When even an idle node is to be run again: a stop shows only as a missed deadline. A whole
     /// second, so that a busy loop does not move its timer in every turn.
-    static func nextBeat(after now: Int64) -> Int64 {
-        (now / Duration.second + 1) * Duration.second
+    static func nextBeat(after now: Instant) -> Instant {
+        Instant(0) + ((now - Instant(0)) / .second + 1) * TimeSpan.second
     }
 
-    /// Notes that the node was run at `now` and wants to be run again at `next`. `Int64.min` means
+    /// Notes that the node was run at `now` and wants to be run again at `next`. `.min` means
     /// at once, nil means that nothing is due.
-    func ran(at now: Int64, next: Int64?) {
-        due.store(max(now, next ?? .max), ordering: .relaxed)
+    func ran(at now: Instant, next: Instant?) {
+        due.store(max(now, next ?? .max).nanoseconds, ordering: .relaxed)
     }
 
     /// `hasBacklog`: requests wait in line, and the echo lasts until they have been read.
-    func isBehindStall(at now: Int64, hasBacklog: Bool = false) -> Bool {
-        let isLate = due.load(ordering: .relaxed) < now - StallWatch.lateness
-        guard isLate || now < echoEnd.load(ordering: .relaxed) else { return false }
-        if isLate || hasBacklog { echoEnd.store(now + StallWatch.echo, ordering: .relaxed) }
+    func isBehindStall(at now: Instant, hasBacklog: Bool = false) -> Bool {
+        let isLate = Instant(due.load(ordering: .relaxed)) < now - StallWatch.lateness
+        guard isLate || now < Instant(echoEnd.load(ordering: .relaxed)) else { return false }
+        if isLate || hasBacklog {
+            echoEnd.store((now + StallWatch.echo).nanoseconds, ordering: .relaxed)
+        }
         return true
     }
 }

@@ -19,7 +19,7 @@ final class EncodingLine: Sendable {
             /// An empty list is a view of its own for each client.
             case apps([ObjectIdentifier], empty: [EmptyList], missing: [MissingApp])
             /// Clients that renew the same instance at once may get the same.
-            case instance(InstanceKey, version: Int64, status: Int)
+            case instance(InstanceKey, version: RecordVersion, status: Int)
             case unshared(Ticket)
         }
 

@@ -98,7 +98,7 @@ final class StoreWriter: Sendable {
             health.succeeded()
             let use = ProcessorUse.now - start
             let pause = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
-            say(.saved(isEmpty: written == .emptied, pause: pause))
+            say(.saved(isEmpty: written == .emptied, pause: TimeSpan(nanoseconds: pause)))
         } catch {
             health.failed(error)
             if isStopping.load(ordering: .relaxed) { return }
@@ -118,7 +118,8 @@ private struct ProcessorUse {
     static var now: ProcessorUse {
         let own = Clocks.processorTimeOfThread
         return ProcessorUse(
-            wall: Clocks.now.monotonic, own: own, others: Clocks.processorTimeOfProcess - own)
+            wall: Clocks.now.monotonic.nanoseconds, own: own,
+            others: Clocks.processorTimeOfProcess - own)
     }
 
     static func - (end: ProcessorUse, start: ProcessorUse) -> ProcessorUse {

@@ -31,8 +31,8 @@ struct BinaryReader {
     }
 
     /// Reads a duration. A negative one counts as 0, because it would make a lease longer.
-    mutating func duration(_ bytes: Span<UInt8>) throws(Rejection) -> Int64 {
-        max(0, try number(Int64.self, bytes))
+    mutating func duration(_ bytes: Span<UInt8>) throws(Rejection) -> TimeSpan {
+        TimeSpan(nanoseconds: max(0, try number(Int64.self, bytes)))
     }
 
     /// Reads how many `things` follow. Each of them has at least `bytesMin` bytes.

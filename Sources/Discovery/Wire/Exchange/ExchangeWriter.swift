@@ -24,9 +24,9 @@ package enum ExchangeWriter {
 
     /// Rounds up, so that a lease never ends later on the receiving node. The most that fits is 49
     /// days, and any lease is over by then.
-    static func milliseconds(_ silence: Int64) -> UInt32 {
-        let whole = max(0, silence)
-        let (count, rest) = whole.quotientAndRemainder(dividingBy: Duration.millisecond)
+    static func milliseconds(_ silence: TimeSpan) -> UInt32 {
+        let whole = max(0, silence.nanoseconds)
+        let (count, rest) = whole.quotientAndRemainder(dividingBy: TimeSpan.millisecond.nanoseconds)
         return UInt32(clamping: rest > 0 ? count + 1 : count)
     }
 }

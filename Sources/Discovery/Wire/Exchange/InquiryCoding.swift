@@ -9,7 +9,7 @@ enum InquiryCoding {
                 out.append(Field.key, bytes: inquiry.key.packed)
                 out.append(Field.signature, fixed64: inquiry.signature)
                 if let age = inquiry.ageMax {
-                    out.append(Field.ageMax, varint: UInt64(max(0, age)))
+                    out.append(Field.ageMax, varint: age)
                 }
                 if inquiry.isSuspected { out.append(Field.isSuspected, flag: true) }
                 if inquiry.hasNews { out.append(Field.hasNews, flag: true) }
@@ -26,7 +26,7 @@ enum InquiryCoding {
                 out.append(Field.isRecent, flag: testimony.isRecent)
                 out.append(Field.reason, text: testimony.reason.text)
                 if let age = testimony.outFor {
-                    out.append(Field.outFor, varint: UInt64(max(0, age)))
+                    out.append(Field.outFor, varint: age)
                 }
                 if testimony.isOfMassTimeout { out.append(Field.isOfMassTimeout, flag: true) }
             }
@@ -57,12 +57,12 @@ enum InquiryCoding {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Inquiry {
         var (message, key, signature) = (message, 0..<0, 0 as UInt64)
-        var (ageMax, isSuspected, hasNews): (Int64?, _, _) = (nil, false, false)
+        var (ageMax, isSuspected, hasNews): (TimeSpan?, _, _) = (nil, false, false)
         while let (field, value) = try message.next(Schema.Inquiry.self, bytes) {
             switch field {
             case .key: key = try value.range()
             case .signature: signature = try value.fixed64(UInt64.self)
-            case .ageMax: ageMax = try value.varint(Int64.self)
+            case .ageMax: ageMax = try value.duration()
             case .isSuspected: isSuspected = try value.flag()
             case .hasNews: hasNews = try value.flag()
             }
@@ -83,7 +83,7 @@ enum InquiryCoding {
             case .findings:
                 testimony.findings = try bytes.copy(value.range().prefix(Declarations.checksMax))
                     .map { Finding(rawValue: $0) ?? .unable }
-            case .outFor: testimony.outFor = try value.varint(Int64.self)
+            case .outFor: testimony.outFor = try value.duration()
             case .isOfMassTimeout: testimony.isOfMassTimeout = try value.flag()
             case .isRecent: testimony.isRecent = try value.flag()
             case .reason:

@@ -15,15 +15,15 @@ enum RecordReader {
     ) throws(Rejection) -> Outcome {
         var message = message
         var (packed, origin) = (0..<0, 0..<0)
-        var (version, silence): (Int64, Int64) = (0, 0)
+        var (version, silence) = (RecordVersion.zero, TimeSpan.zero)
         var (kind, last): (Record.Kind?, Record.Last?) = (nil, nil)
         var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
-        var (sharedSilence, isDrain): (Int64?, Bool) = (nil, false)
+        var (sharedSilence, isDrain): (TimeSpan?, Bool) = (nil, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
             case .key: packed = try value.range()
-            case .version: version = try value.fixed64(Int64.self)
-            case .silence: silence = try value.varint(Int64.self)
+            case .version: version = try value.version()
+            case .silence: silence = try value.duration()
             case .origin: origin = try value.range()
             case .instance:
                 let state = try state(value.reader(), bytes, limits, sharedSilence: &sharedSilence)
@@ -62,15 +62,15 @@ enum RecordReader {
         var message = message
         var kind: Event.Kind?
         var (packed, origin, author, detail) = (0..<0, 0..<0, 0..<0, 0..<0)
-        var (version, time, silence): (Int64, Int64, Int64) = (0, 0, 0)
+        var (version, time, silence) = (RecordVersion.zero, WallTime.epoch, TimeSpan.zero)
         while let (field, value) = try message.next(Schema.Event.self, bytes) {
             switch field {
             case .kind:
                 kind = UInt8(exactly: try value.varint(UInt64.self)).flatMap(Event.Kind.init)
             case .key: packed = try value.range()
-            case .version: version = try value.fixed64(Int64.self)
-            case .time: time = try value.fixed64(Int64.self)
-            case .silence: silence = try value.varint(Int64.self)
+            case .version: version = try value.version()
+            case .time: time = try value.wallTime()
+            case .silence: silence = try value.duration()
             case .origin: origin = try value.range()
             case .author: author = try value.range()
             case .text: detail = try value.range()
@@ -86,23 +86,23 @@ enum RecordReader {
     /// Nil if the content breaks a limit. `sharedSilence`: set if checks have their own heartbeats.
     private static func state(
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits,
-        sharedSilence: inout Int64?
+        sharedSilence: inout TimeSpan?
     ) throws(Rejection) -> Record.State? {
         var message = message
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
-        var (registered, upSince, healthAge): (Int64, Int64, Int64) = (0, 0, 0)
+        var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
         var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
-        var (orders, ages, port): (OrderVersions?, [Int64], OpenPort?) = (nil, [], nil)
+        var (orders, ages, port): (OrderVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
-            case .registered: registered = try value.fixed64(Int64.self)
-            case .upSince: upSince = try value.fixed64(Int64.self)
+            case .registered: registered = try value.wallTime()
+            case .upSince: upSince = try value.wallTime()
             case .content: packed = try value.range()
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
-            case .healthAge: healthAge = try value.varint(Int64.self)
+            case .healthAge: healthAge = try value.duration()
             case .silence: silence = try Self.silence(value.reader(), bytes)
             case .openPort: port = try openPort(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
@@ -148,8 +148,8 @@ enum RecordReader {
         var (message, versions) = (message, OrderVersions())
         while let (field, value) = try message.next(Schema.Orders.self, bytes) {
             switch field {
-            case .maintenance: versions.maintenance = try value.fixed64(Int64.self)
-            case .override: versions.override = try value.fixed64(Int64.self)
+            case .maintenance: versions.maintenance = try value.version()
+            case .override: versions.override = try value.version()
             case .isClientWaiting: versions.isClientWaiting = try value.flag()
             }
         }
@@ -158,13 +158,13 @@ enum RecordReader {
 
     private static func heartbeats(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> (all: Int64?, checks: [Int64]) {
-        var (message, all, checks) = (message, 0 as Int64, [Int64]())
+    ) throws(Rejection) -> (all: TimeSpan?, checks: [TimeSpan]) {
+        var (message, all, checks) = (message, TimeSpan.zero, [TimeSpan]())
         while let (field, value) = try message.next(Schema.Heartbeats.self, bytes) {
             switch field {
-            case .all: all = try value.varint(Int64.self)
+            case .all: all = try value.duration()
             case .checks where checks.count < Declarations.checksMax:
-                checks.append(try value.varint(Int64.self))
+                checks.append(try value.duration())
             case .checks: break
             }
         }
@@ -174,11 +174,11 @@ enum RecordReader {
     private static func amendment(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Amendment {
-        var (message, amendment) = (message, Amendment(registerVersion: 0))
+        var (message, amendment) = (message, Amendment(registerVersion: .zero))
         var room = Amendment.keyBytesMax
         while let (field, value) = try message.next(Schema.Amendment.self, bytes) {
             switch field {
-            case .registerVersion: amendment.registerVersion = try value.fixed64(Int64.self)
+            case .registerVersion: amendment.registerVersion = try value.version()
             case .hasStatus: amendment.hasStatus = try value.flag()
             case .keys:
                 let key = try value.range()
@@ -192,7 +192,7 @@ enum RecordReader {
     private static func lastRecord(
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits
     ) throws(Rejection) -> Record.Last? {
-        var (message, last, unused) = (message, Record.Last?.none, Int64?.none)
+        var (message, last, unused) = (message, Record.Last?.none, TimeSpan?.none)
         while let (_, value) = try message.next(Schema.Evicted.self, bytes) {
             last = try state(value.reader(), bytes, limits, sharedSilence: &unused).map {
                 .instance($0)
@@ -204,13 +204,13 @@ enum RecordReader {
     private static func silence(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> SilenceReport? {
-        var (message, health, check, age) = (message, Health?.none, 0, 0 as Int64)
+        var (message, health, check, age) = (message, Health?.none, 0, TimeSpan.zero)
         var isOfMass = false
         while let (field, value) = try message.next(Schema.Silence.self, bytes) {
             switch field {
             case .health: health = try Self.health(value.reader(), bytes)
             case .check: check = try value.varint(Int.self)
-            case .age: age = try value.varint(Int64.self)
+            case .age: age = try value.duration()
             case .isOfMassTimeout: isOfMass = try value.flag()
             }
         }
@@ -241,12 +241,12 @@ enum RecordReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Health? {
         var message = message
-        var (number, since): (UInt64, Int64) = (0, 0)
+        var (number, since): (UInt64, RecordVersion) = (0, .zero)
         var (reason, observer, results) = (0..<0, 0..<0, [CheckResult]())
         while let (field, value) = try message.next(Schema.Health.self, bytes) {
             switch field {
             case .state: number = try value.varint(UInt64.self)
-            case .since: since = try value.fixed64(Int64.self)
+            case .since: since = try value.version()
             case .reason: reason = try value.range()
             case .observer: observer = try value.range()
             case .results where results.count < Declarations.checksMax:
@@ -293,12 +293,12 @@ enum RecordReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> OperatorRule {
         var message = message
-        var (length, remembered): (Int64, Int64) = (0, 0)
+        var (length, remembered) = (TimeSpan.zero, TimeSpan.zero)
         var (reason, author) = (0..<0, 0..<0)
         while let (field, value) = try message.next(Schema.Drain.self, bytes) {
             switch field {
-            case .length: length = try value.varint(Int64.self)
-            case .remembered: remembered = try value.varint(Int64.self)
+            case .length: length = try value.duration()
+            case .remembered: remembered = try value.duration()
             case .reason: reason = try value.range()
             case .author: author = try value.range()
             }

@@ -88,18 +88,18 @@ enum RecordWriter {
 
     private static func append(_ versions: OrderVersions, to out: inout [UInt8]) {
         typealias Field = Schema.Orders
-        if versions.maintenance != 0 {
+        if versions.maintenance != .zero {
             out.append(Field.maintenance, fixed64: versions.maintenance)
         }
-        if versions.override != 0 { out.append(Field.override, fixed64: versions.override) }
+        if versions.override != .zero { out.append(Field.override, fixed64: versions.override) }
         if versions.isClientWaiting { out.append(Field.isClientWaiting, flag: true) }
     }
 
-    private static func append(_ ages: [Int64], all: Int64, to out: inout [UInt8]) {
+    private static func append(_ ages: [TimeSpan], all: TimeSpan, to out: inout [UInt8]) {
         if ages.isEmpty { return }
         out.append(Schema.Instance.heartbeats) { out in
             out.append(Schema.Heartbeats.all, duration: all)
-            for age in ages { out.append(Schema.Heartbeats.checks, varint: UInt64(max(0, age))) }
+            for age in ages { out.append(Schema.Heartbeats.checks, varint: age) }
         }
     }
 
@@ -128,8 +128,8 @@ enum RecordWriter {
 
 extension [UInt8] {
     /// Nanoseconds. A negative duration counts as 0, because it would make a lease longer.
-    fileprivate mutating func append(_ field: some ProtobufField, duration: Int64) {
-        if duration > 0 { append(field, varint: UInt64(duration)) }
+    fileprivate mutating func append(_ field: some ProtobufField, duration: TimeSpan) {
+        if duration > .zero { append(field, varint: duration) }
     }
 
     mutating func append(_ field: some ProtobufField, text: [UInt8]) {

@@ -17,7 +17,7 @@ enum TrafficRuleCoding {
     }
 
     static func append(_ rule: OperatorRule, to out: inout [UInt8]) {
-        out.append(Field.length, varint: UInt64(rule.length))
+        out.append(Field.length, varint: rule.length)
         for share in rule.shares {
             out.append(Field.shares) {
                 $0.append(ShareField.zone, text: share.zone)
@@ -33,18 +33,18 @@ enum TrafficRuleCoding {
     static func rule(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
         -> OperatorRule
     {
-        var (message, rule) = (message, OperatorRule(length: 0))
+        var (message, rule) = (message, OperatorRule(length: .zero))
         while let (field, value) = try message.next(Field.self, bytes) {
             switch field {
-            case .length: rule.length = try value.varint(Int64.self)
+            case .length: rule.length = try value.duration()
             case .shares: rule.shares.append(try share(value.reader(), bytes))
             case .percent: rule.percent = try value.varint(Int64.self)
-            case .since: rule.since = try value.fixed64(Int64.self)
+            case .since: rule.since = try value.version()
             case .reason: rule.reason = try RecordReader.text(value.range(), bytes)
             case .author: rule.author = try RecordReader.text(value.range(), bytes)
             }
             guard rule.shares.count <= OperatorRule.zonesMax, (0...100).contains(rule.percent),
-                rule.length >= 0
+                rule.length >= .zero
             else { throw malformed }
         }
         return rule

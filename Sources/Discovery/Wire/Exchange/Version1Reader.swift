@@ -47,7 +47,7 @@ struct Version1Reader {
         case .compare: return .compare(digest: try place.number(UInt64.self, bytes))
         case .entries: return .entries(try entries(bytes))
         case .events:
-            let since = try place.number(Int64.self, bytes)
+            let since = WallTime(try place.number(Int64.self, bytes))
             let app = AppKey(packed: bytes.copy(try place.key(2, bytes)))
             return .events(EventQuery(app: app, hostname: try text(bytes), since: since))
         case .changesReply, .sameReply, .sumsReply, .entriesReply, .laterReply, .eventsReply:
@@ -105,7 +105,8 @@ struct Version1Reader {
         let (version, time) = (
             try place.number(Int64.self, bytes), try place.number(Int64.self, bytes)
         )
-        var event = Event(kind: kind, key: key, version: version, time: time)
+        var event = Event(
+            kind: kind, key: key, version: RecordVersion(version), time: WallTime(time))
         event.silence = try place.duration(bytes)
         event.origin = try text(bytes)
         event.author = try text(bytes)
@@ -140,15 +141,15 @@ struct Version1Reader {
         let key = try place.key(4, bytes)
         let start = changes.bytes.count
         changes.bytes.append(addingCapacity: key.count) { out in out.write(bytes.extracting(key)) }
-        let version = try place.number(Int64.self, bytes)
+        let version = RecordVersion(try place.number(Int64.self, bytes))
         changes.renewals.append(
             Changes.Renewal(
                 key: ByteRange(start: start, count: key.count), version: version,
                 silence: try milliseconds(bytes)))
     }
 
-    private mutating func milliseconds(_ bytes: Span<UInt8>) throws(Rejection) -> Int64 {
-        Int64(try place.number(UInt32.self, bytes)) * Duration.millisecond
+    private mutating func milliseconds(_ bytes: Span<UInt8>) throws(Rejection) -> TimeSpan {
+        Int64(try place.number(UInt32.self, bytes)) * TimeSpan.millisecond
     }
 
     private mutating func entries(_ bytes: Span<UInt8>) throws(Rejection) -> Entries {
@@ -158,7 +159,7 @@ struct Version1Reader {
         instances.reserveCapacity(count)
         for _ in 0..<count {
             let key = try instanceKey(bytes)
-            let version = try place.number(Int64.self, bytes)
+            let version = RecordVersion(try place.number(Int64.self, bytes))
             let digest = try place.number(UInt64.self, bytes)
             instances.append(Entries.Entry(key: key, version: version, digest: digest))
         }
@@ -206,7 +207,7 @@ struct Version1Reader {
     /// Nil if the record is left out.
     private mutating func record(_ bytes: Span<UInt8>) throws(Rejection) -> Record? {
         let key = try instanceKey(bytes)
-        let version = try place.number(Int64.self, bytes)
+        let version = RecordVersion(try place.number(Int64.self, bytes))
         let silence = try place.duration(bytes)
         let origin = try text(bytes)
         var record = Record(
@@ -250,8 +251,8 @@ struct Version1Reader {
     private mutating func state(
         _ status: InstanceStatus, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Record.State? {
-        let registered = try place.number(Int64.self, bytes)
-        let upSince = try place.number(Int64.self, bytes)
+        let registered = WallTime(try place.number(Int64.self, bytes))
+        let upSince = WallTime(try place.number(Int64.self, bytes))
         let length = Int(try place.number(UInt32.self, bytes))
         let packed = bytes.copy(try place.skip(length, bytes))
         return HeldContent.read(packed, limits).map { content in

@@ -137,7 +137,7 @@ enum Version1Writer {
     static func append(_ record: Record, _ out: inout [UInt8]) {
         append(record.key, &out)
         out.append(bigEndian: record.version)
-        out.append(bigEndian: max(0, record.leastSilence))
+        out.append(bigEndian: max(.zero, record.leastSilence))
         append(text: record.origin, &out)
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)
@@ -161,7 +161,9 @@ enum Version1Writer {
     static func append(_ event: Event, _ out: inout [UInt8]) {
         out.append(event.kind.rawValue)
         append(event.key, &out)
-        for number in [event.version, event.time, event.silence] { out.append(bigEndian: number) }
+        for number in [event.version.rawValue, event.time.nanoseconds, event.silence.nanoseconds] {
+            out.append(bigEndian: number)
+        }
         for text in [event.origin, event.author, event.text] { append(text: text, &out) }
     }
 

@@ -74,11 +74,11 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>, into changes: inout Changes
     ) throws(Rejection) {
         var (message, key) = (message, 0..<0)
-        var (version, silence): (Int64, Int64) = (0, 0)
+        var (version, silence) = (RecordVersion.zero, TimeSpan.zero)
         while let (field, value) = try message.next(Schema.Renewal.self, bytes) {
             switch field {
             case .key: key = try value.range()
-            case .version: version = try value.fixed64(Int64.self)
+            case .version: version = try value.version()
             case .silence: silence = try milliseconds(value)
             }
         }
@@ -119,12 +119,12 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> EventQuery {
         var message = message
-        var (app, hostname, since) = (0..<0, 0..<0, 0 as Int64)
+        var (app, hostname, since) = (0..<0, 0..<0, WallTime.epoch)
         while let (field, value) = try message.next(Schema.EventQuery.self, bytes) {
             switch field {
             case .app: app = try value.range()
             case .hostname: hostname = try value.range()
-            case .since: since = try value.fixed64(Int64.self)
+            case .since: since = try value.wallTime()
             }
         }
         try RecordReader.checkKey(app, fields: 2, bytes)
@@ -159,7 +159,7 @@ struct Version2Reader {
     private func heard(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> ChangesReply.Heard {
-        var (message, heard) = (message, ChangesReply.Heard(renewal: 0, silence: 0))
+        var (message, heard) = (message, ChangesReply.Heard(renewal: .zero, silence: .zero))
         while let (field, value) = try message.next(Schema.Heard.self, bytes) {
             switch field {
             case .renewal: heard.renewal = try value.varint(UInt32.self)
@@ -233,12 +233,12 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Entries.Entry? {
         var (message, packed, kind) = (message, 0..<0, KeyKind?.some(.instance))
-        var (version, digest): (Int64, UInt64) = (0, 0)
+        var (version, digest): (RecordVersion, UInt64) = (.zero, 0)
         while let (field, value) = try message.next(Schema.Entry.self, bytes) {
             switch field {
             case .key: packed = try value.range()
             case .kind: kind = KeyKind(rawValue: try value.varint(UInt64.self))
-            case .version: version = try value.fixed64(Int64.self)
+            case .version: version = try value.version()
             case .digest: digest = try value.fixed64(UInt64.self)
             }
         }
@@ -247,7 +247,7 @@ struct Version2Reader {
         return Entries.Entry(key: key, version: version, digest: digest)
     }
 
-    private func milliseconds(_ value: ProtobufValue) throws(Rejection) -> Int64 {
-        Int64(try value.varint(UInt32.self)) * Duration.millisecond
+    private func milliseconds(_ value: ProtobufValue) throws(Rejection) -> TimeSpan {
+        Int64(try value.varint(UInt32.self)) * TimeSpan.millisecond
     }
 }

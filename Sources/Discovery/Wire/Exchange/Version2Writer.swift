@@ -123,7 +123,7 @@ enum Version2Writer {
         if kind != .instance { out.append(Schema.Entry.kind, varint: kind.rawValue) }
     }
 
-    private static func milliseconds(_ silence: Int64) -> UInt64 {
+    private static func milliseconds(_ silence: TimeSpan) -> UInt64 {
         UInt64(ExchangeWriter.milliseconds(silence))
     }
 }

@@ -51,10 +51,10 @@ enum PeerJSON {
         var version: String
         var metadata: [InstanceContent.Entry]
         var status: Int64
-        var registered: Int64
-        var up: Int64
-        var renewed: Int64
-        var dirty: Int64
+        var registered: WallTime
+        var up: WallTime
+        var renewed: WallTime
+        var dirty: RecordVersion
 
         init?(_ tree: JSONTree) {
             guard let region = tree["region"].textIfAny, let zone = tree["zone"].textIfAny,
@@ -70,8 +70,10 @@ enum PeerJSON {
             else { return nil }
             (self.region, self.zone, self.env, self.appid) = (region, zone, env, appid)
             (self.hostname, self.version, self.status) = (hostname, version, status)
-            (self.registered, self.up, self.renewed) = (registered, up, renewed)
-            (self.dirty, self.addrs, self.metadata) = (dirty, addrs, metadata)
+            (self.registered, self.up, self.renewed) = (
+                WallTime(registered), WallTime(up), WallTime(renewed)
+            )
+            (self.dirty, self.addrs, self.metadata) = (RecordVersion(dirty), addrs, metadata)
         }
 
         /// The value is null or missing in a blank instance.
@@ -99,7 +101,7 @@ enum PeerJSON {
 extension PeerJSON.HeldInstance {
     /// `now`: the other node's time when it answered; nil if the instance counts as renewed just
     /// now. Returns nil if the instance is blank, or breaks the rules of this node.
-    func record(at now: Int64?, _ limits: WireLimits) -> Record? {
+    func record(at now: WallTime?, _ limits: WireLimits) -> Record? {
         guard let raw = UInt8(exactly: status), let status = InstanceStatus(rawValue: raw),
             let key, let content = content(limits)
         else { return nil }
@@ -109,7 +111,7 @@ extension PeerJSON.HeldInstance {
         let isEcho = renewed == registered && content.value(for: DrainMark.key) != nil
         return Record(
             key: key, version: dirty, kind: .instance(state),
-            silence: isEcho ? Record.noHeartbeat : now.map(silence) ?? 0)
+            silence: isEcho ? Record.noHeartbeat : now.map(silence) ?? .zero)
     }
 
     private var key: InstanceKey? {
@@ -131,11 +133,11 @@ extension PeerJSON.HeldInstance {
             addrs: pieces.map { Array($0) }, metadata: metadata, limits)
     }
 
-    private func silence(at now: Int64) -> Int64 {
-        let (silence, isOver) = now.subtractingReportingOverflow(renewed)
-        if isOver { return now < 0 ? 0 : .max }
+    private func silence(at now: WallTime) -> TimeSpan {
+        let silence = now - renewed
+        if silence == .min { return .zero }
         // Dates are in whole seconds, so a renewal may seem to be a little in the future. One that
         // is further ahead was made before the clock was set back.
-        return silence > -2 * Duration.second ? max(0, silence) : silence
+        return silence > -2 * TimeSpan.second ? max(.zero, silence) : silence
     }
 }

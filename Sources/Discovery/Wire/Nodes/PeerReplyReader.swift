@@ -1,4 +1,4 @@
-import DiscoveryCore
+package import DiscoveryCore
 package import DiscoveryGoNodes
 
 /// Reads the answers of other nodes: JSON as Go nodes write it, or the bytes of an exchange.
@@ -23,7 +23,7 @@ package enum PeerReplyReader {
     /// instances are sorted for a comparison.
     package static func read(
         _ question: Question, status: Int, contentType: Span<UInt8>?, body: Span<UInt8>,
-        now: Int64, buckets: Int = ClusterSettings().buckets, limits: WireLimits = WireLimits()
+        now: WallTime, buckets: Int = ClusterSettings().buckets, limits: WireLimits = WireLimits()
     ) -> PeerAnswer.Outcome {
         guard status == 200 else { return outcome(ofStatus: status) }
         do {
@@ -53,7 +53,7 @@ package enum PeerReplyReader {
     }
 
     private static func all(
-        _ body: Span<UInt8>, _ now: Int64, _ buckets: Int, _ limits: WireLimits
+        _ body: Span<UInt8>, _ now: WallTime, _ buckets: Int, _ limits: WireLimits
     ) throws(Rejection) -> PeerAnswer.Outcome {
         let answer = try decode(PeerJSON.All.self, body, limits.fetchAllBytesMax)
         guard answer.code == 0 else {

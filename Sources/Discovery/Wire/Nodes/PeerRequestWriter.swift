@@ -48,7 +48,7 @@ package enum PeerRequestWriter {
         switch write.action {
         case .register(let state): post(.register, formType, form(write, state))
         case .renew: post(.renew, formType, form(write, latest: nil))
-        case .cancel: post(.cancel, formType, form(write, latest: write.version))
+        case .cancel: post(.cancel, formType, form(write, latest: write.version.rawValue))
         }
     }
 
@@ -58,11 +58,11 @@ package enum PeerRequestWriter {
         var form = FormWriter()
         for address in content.addrs { form.append("addrs", address.span) }
         form.append("appid", key.appid, of: key)
-        form.append("dirty_timestamp", write.version)
+        form.append("dirty_timestamp", write.version.rawValue)
         form.append("env", key.env, of: key)
         form.append("from_zone", true)
         form.append("hostname", key.hostname, of: key)
-        form.append("latest_timestamp", write.version)
+        form.append("latest_timestamp", write.version.rawValue)
         form.append("metadata", metadataText(content.metadata).span)
         form.append("reg_timestamp", state.registered.nanoseconds)
         form.append("region", content.region.span)
@@ -78,7 +78,7 @@ package enum PeerRequestWriter {
         let key = write.key
         var form = FormWriter()
         form.append("appid", key.appid, of: key)
-        form.append("dirty_timestamp", write.version)
+        form.append("dirty_timestamp", write.version.rawValue)
         form.append("env", key.env, of: key)
         form.append("from_zone", true)
         form.append("hostname", key.hostname, of: key)

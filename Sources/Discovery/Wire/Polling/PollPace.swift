@@ -13,19 +13,19 @@ package struct PollPace: Sendable {
 
     /// After this many quick answers in a row, there is a pause after each further one.
     private static let burst = 10
-    private static let burstPause = Swift.Duration.milliseconds(50)
+    private static let burstPause = Duration.milliseconds(50)
     /// A node holds a poll while there is no news. After an answer without news that came sooner
     /// than this, the consumer waits. Otherwise it would poll without end.
-    private static let heldMin = Swift.Duration.seconds(1)
+    private static let heldMin = Duration.seconds(1)
 
     package init() {}
 
     /// How long to wait before the next poll; nil if not at all. `time`: how long the last poll
     /// took. `timeMax`: how long it could have taken.
     package mutating func pause(
-        after outcome: Outcome, in time: Swift.Duration, of timeMax: Swift.Duration,
+        after outcome: Outcome, in time: Duration, of timeMax: Duration,
         using random: inout some RandomNumberGenerator
-    ) -> Swift.Duration? {
+    ) -> Duration? {
         switch outcome {
         case .news:
             backoff.reset()

@@ -103,7 +103,9 @@ extension Fields {
 
     /// The version that another node gives a write; 0 if there is none. A negative one counts as
     /// none.
-    func version(_ name: FieldName) throws(Rejection) -> Int64 { max(0, try number(name)) }
+    func version(_ name: FieldName) throws(Rejection) -> RecordVersion {
+        RecordVersion(max(0, try number(name)))
+    }
 
     /// A field of a key. Throws if it is missing.
     func required(_ name: FieldName, _ limits: WireLimits) throws(Rejection) -> ByteRange {

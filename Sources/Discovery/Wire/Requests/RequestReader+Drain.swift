@@ -17,13 +17,13 @@ extension RequestReader {
     }
 
     /// `seconds`, in nanoseconds.
-    func length() throws(Rejection) -> Int64 {
+    func length() throws(Rejection) -> TimeSpan {
         let seconds = try fields.number(.seconds)
-        let secondsMax = OperatorRule.drainLengthMax / Duration.second
+        let secondsMax = OperatorRule.drainLengthMax / TimeSpan.second
         guard (1...secondsMax).contains(seconds) else {
             throw Rejection("seconds must be from 1 to \(secondsMax) (7 days), got \(seconds)")
         }
-        return seconds * Duration.second
+        return seconds * TimeSpan.second
     }
 
     func undrainRequest() throws(Rejection) -> DrainRequest {

@@ -66,7 +66,7 @@ extension RequestReader {
         if hasSkippedParameter { throw Rejection("the request has an unknown parameter") }
         let reason = fields.first(.reason)
         try fields.check(.reason, reason, bytesMax: OperatorRule.reasonBytesMax)
-        if try strictFlag(.revoke) { return OperatorRule(length: 0, reason: array(reason)) }
+        if try strictFlag(.revoke) { return OperatorRule(length: .zero, reason: array(reason)) }
         if fields.first(.seconds).isEmpty {
             if needsEnd {
                 throw Rejection("seconds is required: say how long the evacuation lasts")

@@ -10,6 +10,7 @@ extension RequestReader {
         guard let app = AppKey(env: array(env), appid: array(appid)) else {
             throw Rejection("the names are too long")
         }
-        return EventQuery(app: app, hostname: array(hostname), since: try fields.number(.since))
+        return EventQuery(
+            app: app, hostname: array(hostname), since: WallTime(try fields.number(.since)))
     }
 }

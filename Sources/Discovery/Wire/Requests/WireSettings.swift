@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+package import DiscoveryCore
 
 /// What a request may hold at most. A request over a limit is answered -400, with the limit and
 /// what was found. Nothing is cut off silently.
@@ -40,7 +40,7 @@ package enum InstancesShape: Hashable, Sendable {
 package struct WireSettings: Sendable, Equatable {
     package var limits = WireLimits()
     /// How long a poll is held without a header that shortens it, nanoseconds.
-    package var pollHold = 30 * Duration.second
+    package var pollHold = 30 * TimeSpan.second
 
     package init() {}
 }

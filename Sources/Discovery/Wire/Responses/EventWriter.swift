@@ -19,7 +19,7 @@ package enum EventWriter {
             out.append(#","liveness":"\#(row.liveness.name)""#)
             out.append(#","drained":\#(row.isDrained),"overdue":\#(row.isOverdue)"#)
             out.append(#","silent_milliseconds":"#)
-            out.append(number: row.silence / Duration.millisecond)
+            out.append(number: row.silence / TimeSpan.millisecond)
             if let health = row.health { append(health, to: &out) }
             if row.isPermanent { out.append(#","permanent":true"#) }
             if row.isHidden { out.append(#","hidden":true"#) }
@@ -77,7 +77,7 @@ package enum EventWriter {
             out.append(quoted: text.span)
         }
         out.append(#","silent_milliseconds":"#)
-        out.append(number: event.silence / Duration.millisecond)
+        out.append(number: event.silence / TimeSpan.millisecond)
         out.append("}")
     }
 

@@ -24,7 +24,7 @@ enum InstanceWriter {
     /// `env`: written instead of the instance's own one, if given. An empty one leaves out the
     /// addresses.
     static func write(
-        _ instance: Instance, renewed: Int64, env: [UInt8]?, to out: inout OutputSpan<UInt8>
+        _ instance: Instance, renewed: WallTime, env: [UInt8]?, to out: inout OutputSpan<UInt8>
     ) {
         let content = instance.shown
         let isPlain = content.isPlain
@@ -85,7 +85,7 @@ enum InstanceWriter {
     }
 
     private static func writeNumbers(
-        _ instance: Instance, _ renewed: Int64, to out: inout OutputSpan<UInt8>
+        _ instance: Instance, _ renewed: WallTime, to out: inout OutputSpan<UInt8>
     ) {
         out.write(#"},"status":"#)
         out.append(UInt8(ascii: "0") + instance.status.rawValue)
@@ -94,11 +94,11 @@ enum InstanceWriter {
         out.write(#","up_timestamp":"#)
         out.write(instance.upSince.nanoseconds)
         out.write(#","renew_timestamp":"#)
-        out.write(renewed)
+        out.write(renewed.nanoseconds)
         out.write(#","dirty_timestamp":"#)
-        out.write(instance.version)
+        out.write(instance.version.rawValue)
         out.write(#","latest_timestamp":"#)
-        out.write(instance.version)
+        out.write(instance.version.rawValue)
         out.append(UInt8(ascii: "}"))
     }
 

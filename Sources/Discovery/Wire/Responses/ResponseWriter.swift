@@ -78,7 +78,7 @@ package enum ResponseWriter {
 
     /// Writes the answer to a renewal. It is more frequent than all other answers together, so room
     /// for it is reserved only once.
-    private static func append(_ instance: Instance, _ renewed: Int64, to out: inout [UInt8]) {
+    private static func append(_ instance: Instance, _ renewed: WallTime, to out: inout [UInt8]) {
         let room = 40 + InstanceWriter.bound(instance, env: nil)
         out.append(addingCapacity: room) { out in
             out.write(#"{"code":0,"message":"0","ttl":1,"data":"#)
@@ -88,7 +88,7 @@ package enum ResponseWriter {
     }
 
     private static func appendAlone(
-        _ instance: Instance, _ renewed: Int64, to out: inout [UInt8]
+        _ instance: Instance, _ renewed: WallTime, to out: inout [UInt8]
     ) {
         out.append(addingCapacity: 1 + InstanceWriter.bound(instance, env: nil)) { out in
             InstanceWriter.write(instance, renewed: renewed, env: nil, to: &out)

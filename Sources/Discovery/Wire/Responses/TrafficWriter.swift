@@ -58,8 +58,8 @@ package enum TrafficWriter {
                 "evacuated": isEvacuation ? .integer(Int64(entry.evacuatedCount)) : nil,
                 "spared_apps": isEvacuation ? .integer(Int64(entry.exemptCount)) : nil,
                 "reason": text(order.reason), "author": text(order.author),
-                "begin_timestamp": .integer(entry.begin),
-                "end_timestamp": entry.end.map { .integer($0) },
+                "begin_timestamp": .integer(entry.begin.nanoseconds),
+                "end_timestamp": entry.end.map { .integer($0.nanoseconds) },
             ], of: subject.app)
     }
 

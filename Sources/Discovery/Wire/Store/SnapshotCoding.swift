@@ -41,11 +41,11 @@ package enum SnapshotCoding {
     /// Throws for a record of an unknown kind: a backup must not lack one in silence.
     package static func read(_ bytes: Span<UInt8>) throws(Rejection) -> Transaction {
         var (message, stored, isWhole) = (
-            ProtobufReader(bytes.indices), Transaction(time: 0), false
+            ProtobufReader(bytes.indices), Transaction(time: .epoch), false
         )
         while let (field, value) = try message.next(Field.self, bytes) {
             switch field {
-            case .time: stored.time = try value.fixed64(Int64.self)
+            case .time: stored.time = try value.wallTime()
             case .missing: stored.missing = try value.varint(Int.self)
             case .rows: stored.rows.append(try row(value.reader(), bytes))
             case .events:
@@ -61,10 +61,10 @@ package enum SnapshotCoding {
     private static func row(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Transaction.Row {
-        var (message, heard, content) = (message, Int64?.none, ProtobufReader(0..<0))
+        var (message, heard, content) = (message, WallTime?.none, ProtobufReader(0..<0))
         while let (field, value) = try message.next(RowField.self, bytes) {
             switch field {
-            case .heard: heard = try value.fixed64(Int64.self)
+            case .heard: heard = try value.wallTime()
             case .record: content = try value.reader()
             }
         }
