@@ -14,6 +14,8 @@ package struct Declarations: Equatable, Sendable {
     package static let removeAfterKey = "discovery.remove_after"
     /// Names the importer that a pod belongs to.
     package static let importerKey = "discovery.source"
+    /// The metadata key that names the machine of a container, for evacuations.
+    package static let machineKey = "discovery.machine"
     package static let permanent = "permanent"
     package static let checksMax = 8
 

@@ -80,6 +80,9 @@ struct Evacuations {
             visit(ByteHash.common.wide(address.extracting(URLParts.Layout(address).host)))
         }
         guard content.hasReservedKey else { return }
+        if let name = content.value(for: Declarations.machineKey) {
+            visit(ByteHash.common.wide(name.span))
+        }
         for host in ExternalIDs(content)?.hosts ?? [] { visit(ByteHash.common.wide(host.span)) }
     }
 
@@ -154,7 +157,7 @@ extension [ZoneGroup] {
 }
 
 extension Instance {
-    var isUpUnlessEvacuated: Bool {
+    package var isUpUnlessEvacuated: Bool {
         status == .up || (evacuation != nil && availability.causes == [.evacuation])
     }
 }

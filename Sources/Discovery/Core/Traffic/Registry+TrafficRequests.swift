@@ -70,7 +70,7 @@ extension Registry {
             return .failure(TrafficRejection(outcome: .refused(.invalid, message)))
         }
         let place = given.isEmpty ? "" : " in zone \(text(given))"
-        let cause = "no instance\(place) has \(text(host)) as its address or hostname"
+        let cause = "no instance\(place) has \(text(host)) as its address, hostname or machine"
         return .failure(
             TrafficRejection(
                 outcome: .unknown(cause, besides: given.isEmpty ? "its zone and " : "")))
