@@ -10,6 +10,8 @@ package struct InstanceFacts {
         /// Without brackets.
         package let host: String
         package let port: UInt16
+        /// What the metadata calls the port, in lower case.
+        let portNames: [String]
 
         /// False too for an address that names a link, which means nothing on another machine.
         package var isIP: Bool { !host.contains("%") && IPAddress(host) != nil }
@@ -29,8 +31,12 @@ package struct InstanceFacts {
     package let bareHost: String?
     private let content: InstanceContent
 
+    private static let portNamesMax = 2
     /// The metadata key for tags, as a JSON list.
     package static let tagsKey = "discovery.tags"
+
+    /// The name or the number of the port that the instance calls its main one.
+    var mainPort: String? { content.text(for: PortRole.mainKey)?.lowercased() }
 
     /// The instance's own tags, or else its metadata as `key=value`, and its version.
     package var tags: [String] {
@@ -61,14 +67,22 @@ package struct InstanceFacts {
         zone = text(key.packed[key.zone.range])
         hostname = text(key.packed[key.hostname.range])
         (region, version) = (text(content.region), text(content.version))
+        metadata = content.metadata.map { (text($0.key), text($0.value)) }
+            .filter { !$0.0.hasPrefix("discovery.") }
+        var portNames: [UInt16: [String]] = [:]
+        for (key, value) in metadata where key.hasPrefix(PortRole.namePrefix) {
+            guard let port = UInt16(value), portNames[port]?.count ?? 0 < Self.portNamesMax else {
+                continue
+            }
+            portNames[port, default: []].append(
+                key.dropFirst(PortRole.namePrefix.count).lowercased())
+        }
         addresses = content.addrs.compactMap { url in
             guard let parts = URLParts(url), !parts.host.isEmpty else { return nil }
             return Address(
                 url: text(url), scheme: text(parts.scheme).lowercased(), host: text(parts.host),
-                port: parts.port)
+                port: parts.port, portNames: portNames[parts.port] ?? [])
         }
-        metadata = content.metadata.map { (text($0.key), text($0.value)) }
-            .filter { !$0.0.hasPrefix("discovery.") }
         let first = text(content.addrs.first ?? [])
         bareHost = addresses.isEmpty && Self.isHost(first) ? first : nil
         self.content = instance.shown

@@ -10,6 +10,8 @@ final class DNSApp {
         var weight: Int64 = 0
         /// As in `DNSHostTable`; -1 if the instance has no record.
         var host: Int32 = -1
+        /// The host in the other IP family; -1 if there is none.
+        var otherFamily: Int32 = -1
         /// The number of host and port together; -1 without a port.
         var endpoint: Int32 = -1
         var port: UInt16 = 0
@@ -106,6 +108,7 @@ final class DNSApp {
         choice.hasWarningWeight = selection.isConsul && parsed.consul.hasWarningWeight
         guard let host = address.host else { return choice }
         (choice.host, choice.kind, choice.port) = (hosts.number(of: host), host.kind, address.port)
+        if let other = address.otherFamily { choice.otherFamily = hosts.number(of: other) }
         if address.port == 0 { return choice }
         let endpoint = DNSRecords.Item(host: choice.host, port: address.port)
         choice.endpoint = endpoints[endpoint] ?? Int32(endpoints.count)

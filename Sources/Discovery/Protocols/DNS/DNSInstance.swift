@@ -6,16 +6,17 @@ internal import DiscoveryProtocolKit
 /// many names clients invent.
 final class DNSInstance {
     struct Address {
-        /// A host without a port has no scheme.
-        let scheme: String?
         /// Nil for a name that DNS cannot hold.
         let host: DNSHost?
         /// 0: none.
         let port: UInt16
+        /// For an instance with IPv4 and IPv6: its address in the family that `host` is not of.
+        var otherFamily: DNSHost?
     }
 
     let instance: Instance
-    private let addresses: [Address]
+    /// Nil for the name of the app alone, or else a scheme or a port's name.
+    private var addresses: [String?: Address] = [:]
     /// In lower case.
     private let tags: Set<String>
     private let hostname: String
@@ -34,10 +35,10 @@ final class DNSInstance {
     init(_ instance: Instance) {
         let facts = InstanceFacts(instance)
         self.instance = instance
-        addresses =
-            facts.bareHost.map { [Address(scheme: nil, host: DNSHost($0), port: 0)] }
-            ?? facts.addresses.filter { InstanceFacts.isHost($0.host) }
-            .map { Address(scheme: $0.scheme, host: DNSHost($0.host), port: $0.port) }
+        if let host = facts.bareHost { addresses[nil] = Address(host: DNSHost(host), port: 0) }
+        for name in [nil] + facts.addressNames where !facts.addresses.isEmpty {
+            addresses[name] = Self.address(for: name.map(AddressUse.named) ?? .any, of: facts)
+        }
         tags = Set(facts.tags.map { $0.lowercased() })
         hostname = facts.hostname.lowercased()
     }
@@ -46,6 +47,19 @@ final class DNSInstance {
     func address(for selection: DNSSelection) -> Address? {
         guard selection.tags.allSatisfy(tags.contains), selection.hostname ?? hostname == hostname
         else { return nil }
-        return addresses.first { selection.scheme == nil || $0.scheme == selection.scheme }
+        return addresses[selection.scheme]
+    }
+
+    private static func address(for use: AddressUse, of facts: InstanceFacts) -> Address? {
+        guard let main = facts.address(for: use, where: { InstanceFacts.isHost($0.host) }) else {
+            return nil
+        }
+        var address = Address(host: DNSHost(main.host), port: main.port)
+        if facts.addresses.count > 1, main.isIP {
+            let isIPv6 = main.host.contains(":")
+            let other = facts.address(for: use) { $0.isIP && $0.host.contains(":") != isIPv6 }
+            address.otherFamily = other.flatMap { DNSHost($0.host) }
+        }
+        return address
     }
 }

@@ -50,6 +50,9 @@ final class DNSTargets {
             largest = max(largest, weight)
             guard choice.host >= 0 else { continue }
             kinds |= 1 << choice.kind.rawValue
+            if choice.otherFamily >= 0 {
+                kinds |= 1 << hosts[Int(choice.otherFamily)].kind.rawValue
+            }
             (numbers[count], weights[count]) = (numbers[position], weight)
             count += 1
         }
@@ -97,8 +100,9 @@ final class DNSTargets {
         var builder = DNSRecords.Builder(capacity: numbers.count, numberCount: hosts.count)
         for (number, weight) in zip(numbers, weights) {
             let choice = choices[Int(number)]
-            guard choice.kind == kind else { continue }
-            builder.add(DNSRecords.Item(host: choice.host), numbered: choice.host, weight: weight)
+            let host = choice.kind == kind ? choice.host : kind == .name ? -1 : choice.otherFamily
+            guard host >= 0 else { continue }
+            builder.add(DNSRecords.Item(host: host), numbered: host, weight: weight)
         }
         return builder.finish(hosts)
     }

@@ -80,14 +80,14 @@ struct EurekaRecord: Codable {
 extension EurekaRecord {
     /// For an instance of another protocol. Clients call `hostName`, and find an app by its VIP.
     init(_ facts: InstanceFacts) {
-        let web = facts.addresses.filter { $0.scheme == "http" || $0.scheme == "https" }
-        let host = (web.first ?? facts.addresses.first)?.host ?? facts.bareHost ?? facts.hostname
+        let main = facts.address(for: .plainHTTP)
+        let secure = facts.address(for: .any) { $0.scheme == "https" }
+        // Beside an `https://` address, only an `http://` one is known to serve the same callers.
+        let plain = secure == nil || main?.scheme == "http" ? main : nil
+        let host = (plain ?? secure)?.host ?? facts.bareHost ?? facts.hostname
         self.init(hostName: host, ipAddr: host)
-        let own = (web.isEmpty ? facts.addresses : web).filter { $0.host == host }
-        if let plain = own.first(where: { $0.scheme != "https" }) {
-            port = Port(number: plain.port, isEnabled: true)
-        }
-        if let secure = own.first(where: { $0.scheme == "https" }) {
+        if let plain { port = Port(number: plain.port, isEnabled: true) }
+        if let secure, secure.host == host {
             securePort = Port(number: secure.port, isEnabled: true)
         }
         // Behind a comma, the name could list the instance under another app's VIP.
