@@ -75,7 +75,7 @@ def dig(port, *words, server="127.0.0.1"):
 
 
 def post(node, route, **form):
-    body = urllib.parse.urlencode(form).encode()
+    body = urllib.parse.urlencode(form, doseq=True).encode()
     with HTTP.open(f"http://{node}/discovery/{route}", body, timeout=5) as response:
         assert json.load(response)["code"] == 0
 

@@ -96,8 +96,12 @@ def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path)
         eventually(lambda: served("demo.new", 1) == {host: 1}, seconds=5)
         post(node, "cancel", appid="demo.new", hostname=host, env="dev", zone="sh001")
         eventually(lambda: "demo.new" not in get(f"http://127.0.0.1:{admin}/clusters"))
-    with pytest.raises(OSError, match="404"):
-        served("registry", 1)
+    for host in ["registry", f"registry:{port}"]:
+        with pytest.raises(OSError, match="404"):
+            served(host, 1)
+    both = ["https://127.0.0.1:1", "grpc://127.0.0.1:2", start_backend("plain")]
+    register(node, "demo.both", "a", both, "dev", "sh001")
+    eventually(lambda: served(f"demo.both:{port}", 1) == {"plain": 1}, seconds=5)
     # After a restart Envoy asks for all at once, and they share a response.
     backend = start_backend("many")
     for number in range(40):

@@ -36,6 +36,8 @@ package struct StreamRequest {
     package var token: [UInt8]?
     /// The name under which operators see the client.
     package var consumer: [UInt8] = []
+    /// The client's env and zone, unless both are the node's.
+    package var place: (env: [UInt8], zone: [UInt8])?
     /// A subscription replaces one of the same name.
     package var begun: [Subscription] = []
     /// Whether `Subscription.known` is one timestamp for several apps, and so not each one's own.

@@ -146,6 +146,9 @@ final class AggregatedStream: StreamExchange {
         let introduced = Client(
             zone: node.zone.isEmpty ? settings.zone : settings.shared(node.zone),
             env: node.env.isEmpty ? settings.env : settings.shared(node.env), isGRPC: node.isGRPC)
+        if introduced.zone != settings.zone || introduced.env != settings.env {
+            changes.place = (introduced.env, introduced.zone)
+        }
         client = introduced
         return introduced
     }
@@ -197,8 +200,9 @@ final class AggregatedStream: StreamExchange {
         let resource = try ResourceName(name, env: client.env)
         let choice = EndpointChoice(
             zone: client.zone,
-            scheme: resource.scheme.map { .only($0) } ?? (client.isGRPC ? .preferringGRPC : .any))
-        let encoder = StreamedAssignment(name: name, choice: choice, hasDetails: !client.isGRPC)
+            use: resource.scheme.map(AddressUse.named) ?? (client.isGRPC ? .grpc : .plainHTTP),
+            isForGRPC: client.isGRPC)
+        let encoder = StreamedAssignment(name: name, choice: choice)
         let app = AppKey(packed: settings.shared(resource.app.packed))
         return (.app(app), settings.encoders.shared(encoder))
     }

@@ -56,7 +56,7 @@ package struct EnvoyProtocol: RegistryProtocol {
         let known = max(0, Int64(version) ?? 0)
         let apps = batch.store(apps: [(resource.app, known)])
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
-        let choice = EndpointChoice(zone: zone, scheme: resource.scheme.map { .only($0) } ?? .any)
+        let choice = EndpointChoice(zone: zone, use: resource.scheme.map(AddressUse.named) ?? .any)
         let read = Decoded.operation(
             .query(Query(.apps(apps), wait: wait)),
             AnyEncoder(LoadAssignment(name: name, choice: choice, known: known)))

@@ -73,7 +73,7 @@ private struct Group: Encodable {
     let lbEndpoints: [Member]
 
     init(_ group: Locality) {
-        locality = ["region": group.region, "zone": group.zone, "subZone": "\(group.weight)"]
+        locality = ["region": group.region, "zone": group.zone]
         (priority, loadBalancingWeight) = (group.priority, group.totalWeight)
         lbEndpoints = group.endpoints.map { each in
             let socket = SocketAddress(address: each.host.description, portValue: each.port)
@@ -81,7 +81,7 @@ private struct Group: Encodable {
             return Member(
                 endpoint: Endpoint(
                     hostname: each.facts.hostname, address: ["socketAddress": socket]),
-                loadBalancingWeight: group.weight,
+                loadBalancingWeight: each.weight,
                 metadata: ["filterMetadata": [LoadAssignment.metadataNamespace: metadata]])
         }
     }

@@ -2,39 +2,38 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
-/// Endpoints of one zone and one weight.
+/// Endpoints of one zone, and for gRPC of one weight.
 ///
-/// gRPC obeys only the weights of localities, and Envoy by default only those of endpoints. With a
-/// locality for each weight, which weighs the sum of its endpoints, both get the same shares.
+/// Envoy obeys the weights of endpoints, and gRPC only those of localities. gRPC dials all
+/// endpoints of a renamed locality again, so the name has the instances' own weight, and nothing
+/// that depends on other instances or on a traffic rule.
 struct Locality {
     struct Endpoint {
+        let instance: Instance
         let facts: InstanceFacts
         let host: IPAddress
         let port: UInt16
+        /// The weight that the instance has registered.
+        fileprivate var ownWeight: Int64
+        /// The final weight.
+        fileprivate(set) var weight: Int64
+
+        fileprivate var zone: [UInt8] { Array(instance.key.packed[instance.key.zone.range]) }
     }
 
     let region: String
     let zone: String
+    let subZone: String
     /// 0: what `balance` gives. 1: where calls go if all of those refuse.
     let priority: Int
-    /// The weight of each endpoint, and as a text the locality's `sub_zone`.
-    let weight: Int64
     fileprivate(set) var endpoints: [Endpoint] = []
 
-    var totalWeight: Int64 { weight * Int64(endpoints.count) }
+    var totalWeight: Int64 { endpoints.reduce(0) { $0 + $1.weight } }
 }
 
 /// Chooses the endpoints of a caller.
 struct EndpointChoice: Hashable {
-    enum Scheme: Hashable {
-        /// An instance's first address.
-        case any
-        /// Its first one of gRPC, or else its first.
-        case preferringGRPC
-        case only(String)
-    }
-
-    private typealias Weighted = (endpoint: Locality.Endpoint, zone: [UInt8], weight: Int64)
+    private typealias Endpoint = Locality.Endpoint
 
     private struct Socket: Hashable {
         let host: IPAddress
@@ -43,66 +42,70 @@ struct EndpointChoice: Hashable {
 
     private struct Place: Hashable {
         let zone: [UInt8]
-        let weight: Int64
+        let subZone: String
     }
 
     let zone: [UInt8]
-    let scheme: Scheme
+    let use: AddressUse
+    var isForGRPC = false
 
     /// No address comes twice, no weight is 0, and the sum of a priority fits into 32 bits. gRPC
     /// would refuse the whole list for any of these.
     func localities(of view: AppView) -> [Locality] {
-        var usable: [(instance: Instance, endpoint: Locality.Endpoint)] = []
+        var usable: [Endpoint] = []
         var positions: [ObjectIdentifier: Int] = [:]
         let balanced = view.balanced(for: zone) { instance in
             guard let endpoint = endpoint(of: instance) else { return false }
             positions[ObjectIdentifier(instance)] = usable.count
-            usable.append((instance, endpoint))
+            usable.append(endpoint)
             return true
         }
-        func place(of instance: Instance) -> [UInt8] {
-            Array(instance.key.packed[instance.key.zone.range])
-        }
-        let first = balanced.rows.compactMap { row -> Weighted? in
-            positions[ObjectIdentifier(row.instance)].map {
-                (usable[$0].endpoint, place(of: row.instance), row.weight)
+        let first = balanced.rows.compactMap { row in
+            positions[ObjectIdentifier(row.instance)].map { position in
+                var endpoint = usable[position]
+                endpoint.weight = row.weight
+                return endpoint
             }
         }
         let rule = view.schedule?.rules.first { $0.caller == zone }
         let drained = (rule?.shares ?? []).filter { $0.weight == 0 }
         let taken = Set(first.map(\.zone) + drained.map(\.zone))
-        let spare = usable.compactMap { instance, endpoint -> Weighted? in
-            let zone = place(of: instance)
-            return taken.contains(zone)
-                ? nil : (endpoint, zone, min(instance.weight, Balancing.weightMax))
-        }
+        let priorities =
+            usable.isEmpty
+            ? [evacuated(in: view)] : [first, usable.filter { !taken.contains($0.zone) }]
         var seen: Set<Socket> = []
-        return [first, spare].enumerated().flatMap { priority, all in
-            Self.group(Self.merge(all, besides: &seen), priority: priority)
+        return priorities.enumerated().flatMap { priority, all in
+            group(Self.merge(all, besides: &seen), priority: priority)
         }
+    }
+
+    /// A caller that can use none of the remaining instances is exempt from the evacuations, as an
+    /// app is that has no other instance.
+    private func evacuated(in view: AppView) -> [Endpoint] {
+        view.zones.flatMap(\.blocks).flatMap { block in (0..<block.count).map { block[$0] } }
+            .filter { $0.liveness == .healthy && $0.isUpUnlessEvacuated }.compactMap(endpoint)
     }
 
     /// One host name would make a client refuse the whole list.
-    private func endpoint(of instance: Instance) -> Locality.Endpoint? {
+    private func endpoint(of instance: Instance) -> Endpoint? {
         let facts = InstanceFacts(instance)
-        let all = facts.addresses.filter(\.isIP)
-        let address =
-            switch scheme {
-            case .any: all.first
-            case .preferringGRPC: all.first { ["grpc", "grpcs"].contains($0.scheme) } ?? all.first
-            case .only(let name): all.first { $0.scheme == name }
-            }
-        guard let address, let host = IPAddress(address.host) else { return nil }
-        return Locality.Endpoint(facts: facts, host: host, port: address.port)
+        guard let address = facts.address(for: use, where: \.isIP),
+            let host = IPAddress(address.host)
+        else { return nil }
+        let weight = min(instance.weight, Balancing.weightMax)
+        return Endpoint(
+            instance: instance, facts: facts, host: host, port: address.port, ownWeight: weight,
+            weight: weight)
     }
 
     /// An address gets the weights of all its instances, as it does from a client of `balance`.
-    private static func merge(_ all: [Weighted], besides seen: inout Set<Socket>) -> [Weighted] {
-        var (merged, positions): ([Weighted], [Socket: Int]) = ([], [:])
+    private static func merge(_ all: [Endpoint], besides seen: inout Set<Socket>) -> [Endpoint] {
+        var (merged, positions): ([Endpoint], [Socket: Int]) = ([], [:])
         for each in all {
-            let socket = Socket(host: each.endpoint.host, port: each.endpoint.port)
+            let socket = Socket(host: each.host, port: each.port)
             if let position = positions[socket] {
                 merged[position].weight += each.weight
+                merged[position].ownWeight += each.ownWeight
             } else if seen.insert(socket).inserted {
                 positions[socket] = merged.count
                 merged.append(each)
@@ -111,18 +114,21 @@ struct EndpointChoice: Hashable {
         return merged
     }
 
-    private static func group(_ all: [Weighted], priority: Int) -> [Locality] {
+    private func group(_ all: [Endpoint], priority: Int) -> [Locality] {
         let divisor = all.reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
         var (localities, positions): ([Locality], [Place: Int]) = ([], [:])
-        for (endpoint, zone, whole) in all {
-            let place = Place(zone: zone, weight: max(1, whole / divisor))
+        for var endpoint in all {
+            endpoint.weight = max(1, endpoint.weight / divisor)
+            let place = Place(
+                zone: endpoint.zone, subZone: isForGRPC ? "\(endpoint.ownWeight)" : "")
             let position = positions[place] ?? localities.count
             if position == localities.count {
                 positions[place] = position
+                // The instances of a zone may name different regions, and any of them may be first.
                 localities.append(
                     Locality(
-                        region: endpoint.facts.region, zone: endpoint.facts.zone,
-                        priority: priority, weight: place.weight))
+                        region: isForGRPC ? "" : endpoint.facts.region, zone: endpoint.facts.zone,
+                        subZone: place.subZone, priority: priority))
             }
             localities[position].endpoints.append(endpoint)
         }

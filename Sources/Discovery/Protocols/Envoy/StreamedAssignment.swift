@@ -8,8 +8,6 @@ struct StreamedAssignment: ResponseEncoder {
     /// The resource's name, exactly as the client has asked for it.
     let name: [UInt8]
     let choice: EndpointChoice
-    /// Hostnames and metadata. gRPC has no use for them, and takes at most 4 MiB in a message.
-    let hasDetails: Bool
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
         guard case .apps(let views, _) = outcome, let view = views.first else {
@@ -30,10 +28,10 @@ struct StreamedAssignment: ResponseEncoder {
         out.append(XDS.Group.locality) {
             $0.append(XDS.Locality.region, bytes: locality.region.utf8)
             $0.append(XDS.Locality.zone, bytes: locality.zone.utf8)
-            $0.append(XDS.Locality.subZone, bytes: "\(locality.weight)".utf8)
+            $0.append(XDS.Locality.subZone, bytes: locality.subZone.utf8)
         }
         for endpoint in locality.endpoints {
-            out.append(XDS.Group.members) { write(endpoint, weight: locality.weight, to: &$0) }
+            out.append(XDS.Group.members) { write(endpoint, to: &$0) }
         }
         out.append(XDS.Group.weight) {
             $0.append(XDS.Wrapper.value, varint: UInt64(locality.totalWeight))
@@ -41,7 +39,7 @@ struct StreamedAssignment: ResponseEncoder {
         out.append(XDS.Group.priority, varint: UInt64(locality.priority))
     }
 
-    private func write(_ endpoint: Locality.Endpoint, weight: Int64, to out: inout [UInt8]) {
+    private func write(_ endpoint: Locality.Endpoint, to out: inout [UInt8]) {
         out.append(XDS.Member.endpoint) {
             $0.append(XDS.Endpoint.address) {
                 $0.append(XDS.Address.socket) {
@@ -49,12 +47,17 @@ struct StreamedAssignment: ResponseEncoder {
                     $0.append(XDS.SocketAddress.port, varint: UInt64(endpoint.port))
                 }
             }
-            if hasDetails { $0.append(XDS.Endpoint.hostname, bytes: endpoint.facts.hostname.utf8) }
+            let name =
+                choice.isForGRPC ? Self.incarnation(of: endpoint.instance) : endpoint.facts.hostname
+            $0.append(XDS.Endpoint.hostname, bytes: name.utf8)
         }
         let healthy: UInt64 = 1
         out.append(XDS.Member.health, varint: healthy)
-        out.append(XDS.Member.weight) { $0.append(XDS.Wrapper.value, varint: UInt64(weight)) }
-        guard hasDetails, !endpoint.facts.metadata.isEmpty else { return }
+        out.append(XDS.Member.weight) {
+            $0.append(XDS.Wrapper.value, varint: UInt64(endpoint.weight))
+        }
+        // gRPC has no use for metadata, and takes at most 4 MiB in a message.
+        guard !choice.isForGRPC, !endpoint.facts.metadata.isEmpty else { return }
         out.append(XDS.Member.metadata) {
             Self.write(LoadAssignment.metadataNamespace, to: &$0) { entries in
                 for (key, value) in endpoint.facts.metadata {
@@ -62,6 +65,16 @@ struct StreamedAssignment: ResponseEncoder {
                 }
             }
         }
+    }
+
+    /// A name that changes when the instance registers or recovers, and is the same at all nodes.
+    ///
+    /// gRPC's C core keeps a removed locality for 15 minutes, and goes on dialling its endpoints
+    /// with a back-off of up to two minutes. An endpoint that returns shares that subchannel, and
+    /// so its back-off, unless its `hostname` differs: that is part of a subchannel's key.
+    private static func incarnation(of instance: Instance) -> String {
+        let time = max(instance.registered, instance.conditions.health?.since.time ?? .epoch)
+        return String(time.milliseconds, radix: 36)
     }
 
     /// An entry of a map.

@@ -36,7 +36,11 @@ enum XDS {
     enum RouteMatch: UInt8, ProtobufField { case prefix = 1 }
     enum RouteAction: UInt8, ProtobufField { case cluster = 1 }
 
-    enum Cluster: UInt8, ProtobufField { case name = 1, type, eds }
+    enum Cluster: UInt8, ProtobufField { case name = 1, type, eds, circuitBreakers = 10 }
+    enum CircuitBreakers: UInt8, ProtobufField { case thresholds = 1 }
+    enum Thresholds: UInt8, ProtobufField, CaseIterable {
+        case connections = 2, pendingRequests, requests
+    }
     enum EDSConfig: UInt8, ProtobufField { case source = 1 }
     enum ConfigSource: UInt8, ProtobufField { case ads = 3, apiVersion = 6 }
 
@@ -103,6 +107,16 @@ extension [UInt8] {
                 $0.append(XDS.EDSConfig.source) {
                     $0.append(XDS.ConfigSource.ads) { _ in }
                     $0.append(XDS.ConfigSource.apiVersion, varint: version3)
+                }
+            }
+            // Without these, a client drops every call to an app beyond 1,024 at a time.
+            $0.append(XDS.Cluster.circuitBreakers) {
+                $0.append(XDS.CircuitBreakers.thresholds) { out in
+                    for limit in XDS.Thresholds.allCases {
+                        out.append(limit) {
+                            $0.append(XDS.Wrapper.value, varint: UInt64(Int32.max))
+                        }
+                    }
                 }
             }
         }
