@@ -28,18 +28,25 @@ import Testing
     }
 
     @Test(arguments: [
-        ("registry:7171", "dns:///registry:7171"), ("a:1,b:1", nil),
-        ("https://[::1]:1,[::2]:1", nil),
-        ("10.0.0.1:1,10.0.0.2:1", "ipv4:10.0.0.1:1,10.0.0.2:1"), ("a:1/path", nil),
-        ("https://[::1]:1,https://[::2]:1", "ipv6:[::1]:1,[::2]:1"), ("10.0.0.1:1,[::1]:1", nil),
+        ("registry:7171", "dns:///registry:7171", false),
+        ("a:1,b:1", "dns:///a:1 dns:///b:1", false),
+        (
+            "10.0.0.1:1,10.0.0.2:1",
+            "ipv4:10.0.0.1:1,10.0.0.2:1 dns:///10.0.0.1:1 dns:///10.0.0.2:1", true
+        ),
+        ("https://[::1]:1,https://[::2]:1", "dns:///[::1]:1 dns:///[::2]:1", true),
+        ("https://[::1]:1,[::2]:1", nil, false), ("a:1/path", nil, false),
     ])
-    func `gRPC gets one target for all nodes, or none`(nodes: String, target: String?) throws {
+    func `gRPC gets a target for all nodes, and one for each`(
+        nodes: String, targets: String?, warns: Bool
+    ) throws {
         let addresses = try NodeOptions.addresses(nodes, of: "--server")
         do {
-            let found = try XDSBootstrapCommand.target(of: addresses)
-            #expect(found == target)
+            let found = try XDSBootstrapCommand.targets(of: addresses)
+            #expect(found.joined(separator: " ") == targets)
+            #expect(XDSBootstrapCommand.warnings(for: addresses).isEmpty != warns)
         } catch {
-            #expect(target == nil)
+            #expect(targets == nil)
         }
     }
 

@@ -8,8 +8,8 @@ struct XDSBootstrapCommand: ClientCommand {
         commandName: "xds-bootstrap",
         abstract: "Print the file with which a gRPC program dials xds:///APPID.",
         discussion: """
-            The nodes need envoy.enabled. Give one name for all of them, or several IP addresses, \
-            which Go and Java do not take. No node is called: without an env or a zone, the \
+            The nodes need envoy.enabled. Give one name for all of them, and behind it each \
+            node, for a program whose first node refuses it. No node is called: without an env or a zone, the \
             program gets that of the node that it connects to. The file has DISCOVERY_TOKEN, if \
             set, and with https:// the paths in DISCOVERY_CA, DISCOVERY_CERT and DISCOVERY_KEY.
 
@@ -39,11 +39,16 @@ struct XDSBootstrapCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let addresses = try nodes.addresses
-        let server = Self.object([
-            "server_uri": .text(try Self.target(of: addresses)),
-            "channel_creds": .list([Self.credentials(isSecure: addresses[0].isSecure)]),
-            "server_features": .list([.text("xds_v3")]),
-        ])
+        let servers = try Self.targets(of: addresses).map {
+            Self.object([
+                "server_uri": .text($0),
+                "channel_creds": .list([Self.credentials(isSecure: addresses[0].isSecure)]),
+                "server_features": .list([.text("xds_v3")]),
+            ])
+        }
+        for warning in Self.warnings(for: addresses) {
+            StandardStream.error.write(line: "warning: \(warning)")
+        }
         let node = Self.object([
             "id": .text(hostname ?? Environment["HOSTNAME"] ?? Machine.current().hostName),
             "locality": Self.texts(["zone": zone.zone ?? Environment["ZONE"]]),
@@ -53,24 +58,44 @@ struct XDSBootstrapCommand: ClientCommand {
             ]),
         ])
         try CommandOutput.write(
-            line: Self.object(["xds_servers": .list([server]), "node": node]).json)
+            line: Self.object(["xds_servers": .list(servers), "node": node]).json)
     }
 
-    /// One target for all nodes. A second entry in `xds_servers` would be no failover: a client
-    /// that has its resources stays with the first.
-    static func target(of nodes: [Endpoint]) throws(CommandFailure) -> String {
+    /// A client that has its endpoints stays with the first target, which therefore has to reach
+    /// all nodes. It turns to the others if the first fails before any response.
+    static func targets(of nodes: [Endpoint]) throws(CommandFailure) -> [String] {
         guard nodes.allSatisfy({ $0.path.isEmpty && $0.isSecure == nodes[0].isSecure }) else {
             throw .broken("gRPC takes no path behind an address, and TLS for all nodes or for none")
         }
         let sockets = nodes.map { Endpoint(host: $0.host, port: $0.port).description }
-        if nodes.count == 1 { return "dns:///\(sockets[0])" }
+        let all = listScheme(of: nodes).map { [$0 + sockets.joined(separator: ",")] } ?? []
+        return all + sockets.map { "dns:///\($0)" }
+    }
+
+    /// Nil unless one target can list the nodes. With TLS it cannot, because gRPC would check every
+    /// certificate against the whole list.
+    private static func listScheme(of nodes: [Endpoint]) -> String? {
+        guard nodes.count > 1, !nodes[0].isSecure else { return nil }
         let widths = Set(nodes.map { IPAddress($0.host)?.width })
-        guard widths == [32] || widths == [128] else {
-            throw .broken(
-                "gRPC takes one name, or several IP addresses of one family: give a name that "
-                    + "resolves to all nodes")
+        return widths == [32] ? "ipv4:" : widths == [128] ? "ipv6:" : nil
+    }
+
+    static func warnings(for nodes: [Endpoint]) -> [String] {
+        var warnings: [String] = []
+        if nodes.count > 1, IPAddress(nodes[0].host) != nil {
+            warnings.append(
+                (listScheme(of: nodes) == nil
+                    ? "a running program does not leave its node when that node fails"
+                    : "gRPC for Go and Java cannot use a list of IP addresses")
+                    + ": give first a name that resolves to all nodes")
         }
-        return (widths == [32] ? "ipv4:" : "ipv6:") + sockets.joined(separator: ",")
+        if nodes[0].isSecure, (Environment["DISCOVERY_CA"] ?? Environment["DISCOVERY_CERT"]) != nil
+        {
+            warnings.append(
+                "gRPC for Java ignores the CA and the client certificate in this file, and uses "
+                    + "the JVM's trust store")
+        }
+        return warnings
     }
 
     private static func credentials(isSecure: Bool) -> JSONTree {

@@ -69,7 +69,7 @@ struct OrderReport {
         let unable = data["unable"].items.map(\.text).joined(separator: ", ")
         let warning = "consumers of these nodes do not follow, as they are of another release: "
         return [headline] + shares + spared + (unable.isEmpty ? [] : [warning + unable])
-            + shapeAdvice
+            + addressWarnings + shapeAdvice
     }
 
     private var headline: String {
@@ -113,6 +113,14 @@ struct OrderReport {
                     ? "an earlier evacuation has taken its other instances"
                     : "it has no other instance that takes traffic")
         } + (more > 0 ? ["and \(OrderText.many(more, "more app")); --json lists them"] : [])
+    }
+
+    private var addressWarnings: [String] {
+        data["apps"].items.filter { !$0["zones_without_ip"].items.isEmpty }.map {
+            let zones = $0["zones_without_ip"].items.map(\.text).joined(separator: ", ")
+            return "warning: \(Self.name(of: $0)) has no instance with an IP address in \(zones), "
+                + "so gRPC and Envoy go on calling its other zones"
+        }
     }
 
     private var shapeAdvice: [String] {

@@ -142,7 +142,17 @@ struct TrafficPreview {
         let isChanged = callers.contains { $0.before != $0.after }
         if isChanged { effect.changedCount += 1 }
         if isChanged || request.subject.app != nil, effect.apps.count < TrafficEffect.appsMax {
-            effect.apps.append(.init(key: app.key, callers: callers))
+            let used = Set(callers.flatMap { $0.after.map(\.zone) })
+            let lacking = app.zones.filter { zone in
+                !zone.members.contains {
+                    $0.instance.isUpUnlessEvacuated && $0.instance.content.hasIPAddress
+                }
+            }.map(\.name)
+            effect.apps.append(
+                .init(
+                    key: app.key, callers: callers,
+                    zonesWithoutIP: lacking.count < app.zones.count
+                        ? lacking.filter(used.contains) : []))
         }
     }
 }
@@ -151,5 +161,15 @@ extension App {
     /// The zones that would take traffic without any evacuation.
     fileprivate var usableZoneCount: Int {
         zones.count { $0.members.contains { $0.instance.isUpUnlessEvacuated } }
+    }
+}
+
+extension InstanceContent {
+    /// A host name has a letter, and no colon.
+    fileprivate var hasIPAddress: Bool {
+        unpacked.addrs.contains { address in
+            guard let host = URLParts(address)?.host, !host.isEmpty else { return false }
+            return host.contains(UInt8(ascii: ":")) || host.allSatisfy { $0 <= UInt8(ascii: "9") }
+        }
     }
 }

@@ -139,6 +139,12 @@ package final class GRPCStream {
         server.flushSoon()
     }
 
+    /// Sends GOAWAY. The connection's calls go on until they end, and new ones need another.
+    package func endConnection(_ reason: String) {
+        server?.session.goAway(reason, isFault: false)
+        server?.flushSoon()
+    }
+
     private static let head = [(":status", "200"), ("content-type", GRPCMessage.contentType)]
 
     private func dropInput() {

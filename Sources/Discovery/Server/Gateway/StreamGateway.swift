@@ -85,6 +85,14 @@ final class StreamGateway {
                 context.noteComplaint(
                     complaint, of: client.stream.remoteAddress, from: client.stream.source)
             }
+            if let (env, zone) = request.place,
+                let cause = context.queue.look({ $0.unknownName(env: env, zones: [zone]) })
+            {
+                context.audit.noteRefusal(
+                    "the xDS client at \(client.stream.remoteAddress) may have a wrong name in its "
+                        + "bootstrap file: \(Message.shown(cause))", .complaints,
+                    from: client.stream.source)
+            }
             for name in request.ended { end(name, of: client) }
             if !request.ended.isEmpty { maybeRefused.append(client) }
             if !request.begun.isEmpty { try begin(request, of: client) }
@@ -279,6 +287,10 @@ final class StreamGateway {
         count(.outcome(-rejection.outcome.httpStatus), for: client)
         client.ended()
         client.stream.finish(GRPCStatus(code, rejection.message))
+        // A client opens its next stream on the same connection for as long as that lasts.
+        if [.unavailable, .resourceExhausted].contains(code) {
+            client.stream.endConnection(rejection.message)
+        }
     }
 
     /// Responses leave after the delegate's part of a turn, so they are recorded in the next one.

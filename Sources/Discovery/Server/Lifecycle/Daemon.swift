@@ -104,6 +104,12 @@ struct Daemon {
         repeatEvery(milliseconds: 1_000, "lists") {
             lists.sweep(retiredBytes: queue.look { $0.retiredBytes })
         }
+        if services.scheduler != nil {
+            let review = ScheduleReview(logger: logger)
+            repeatEvery(milliseconds: ScheduleReview.intervalMilliseconds, "schedules") {
+                review.run(on: queue)
+            }
+        }
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
             identity: configuration.identity, queue: queue, counts: counts, services: services,

@@ -19,7 +19,12 @@ package enum TrafficWriter {
             let callers = app.callers.map {
                 object(["zone": text($0.zone), "before": tree($0.before), "after": tree($0.after)])
             }
-            return object(["callers": .list(callers)], of: app.key)
+            return object(
+                [
+                    "callers": .list(callers),
+                    "zones_without_ip": app.zonesWithoutIP.isEmpty
+                        ? nil : .list(app.zonesWithoutIP.map(text)),
+                ], of: app.key)
         }
         let spared = effect.exempt.map {
             object(["partly_evacuated": .boolean($0.isPartlyEvacuated)], of: $0.app)
