@@ -41,7 +41,8 @@ struct SelfRegistration {
     {
         let content = InstanceContent(
             region: Array(settings.region.utf8), version: Array(settings.version.utf8),
-            addrs: addresses.map { Array($0.utf8) }, metadata: [])
+            addrs: addresses.map { Array($0.utf8) },
+            metadata: settings.metadata.map { .init(key: Array($0.utf8), value: Array($1.utf8)) })
         guard let content else {
             preconditionFailure("the region and the address are checked at the start")
         }

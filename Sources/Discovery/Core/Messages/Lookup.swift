@@ -57,6 +57,8 @@ package struct LookupResult: Sendable {
     package var instance: Instance?
     /// For apps of which none was found: whether another app's name ends with a dot and the first.
     package var isSuffix = false
+    /// For an app, if several differ only in case: all of them.
+    package var spellings: [AppKey] = []
     /// Several instances fit equally well. `instance` is nil then.
     package var isAmbiguous = false
     /// For a register: the machine's services with the ID that it has given up.

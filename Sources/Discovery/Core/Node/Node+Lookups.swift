@@ -13,6 +13,9 @@ extension Node {
             for key in keys where result.app == nil {
                 result.app = registry.spelling(of: key, admits: admits)
             }
+            if let app = result.app {
+                result.spellings = registry.allSpellings(of: app, admits: admits)
+            }
             if result.app == nil, let first = keys.first {
                 result.isSuffix = registry.hasApp(endingWith: first, admits: admits)
             }

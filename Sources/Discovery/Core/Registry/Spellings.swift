@@ -7,6 +7,8 @@ struct Spellings {
     /// Never walked.
     private var table: [[UInt8]: [AppIndex]] = [:]
 
+    var isEmpty: Bool { table.isEmpty }
+
     func apps(like folded: [UInt8]) -> [AppIndex] { table.isEmpty ? [] : table[folded] ?? [] }
 
     mutating func insert(_ app: AppIndex, _ key: AppKey) {
@@ -18,18 +20,6 @@ struct Spellings {
         guard !table.isEmpty, let folded = key.folded else { return }
         table[folded]?.removeAll { $0 == app }
         if table[folded]?.isEmpty == true { table[folded] = nil }
-    }
-}
-
-extension AppKey {
-    /// The packed key with the ASCII letters of its appid in lower case; nil if that has no
-    /// capital.
-    fileprivate var folded: [UInt8]? {
-        var folded = packed
-        for index in appid.range where (0x41...0x5A).contains(packed[index]) {
-            folded[index] |= 0x20
-        }
-        return folded == packed ? nil : folded
     }
 }
 
@@ -47,5 +37,16 @@ extension Registry {
             if let found = fitting(app) { return found }
         }
         return nil
+    }
+
+    /// All apps with instances whose keys differ from this one at most in case, sorted. Empty
+    /// unless there are several.
+    func allSpellings(of key: AppKey, admits: (AppKey) -> Bool) -> [AppKey] {
+        if spellings.isEmpty { return [] }
+        let folded = key.folded ?? key.packed
+        let found = spellings.apps(like: folded) + [findApp(folded.span)].compactMap(\.self)
+        let keys = found.map { apps[Int($0)] }.filter { $0.instanceCount > 0 }.map(\.key).filter(
+            admits)
+        return keys.count > 1 ? keys.sorted { $0.isListed(before: $1) } : []
     }
 }

@@ -50,7 +50,7 @@ package final class AppView: Sendable {
     }
 
     package struct Zone: Sendable {
-        private let group: ZoneGroup
+        let group: ZoneGroup
         private let statuses: UInt8
         /// When each member of the group was last renewed, in the order of the members.
         private var renewals: [WallTime] = []

@@ -3,6 +3,7 @@ package final class CatalogView: Sendable {
     package struct App: Sendable {
         package let key: AppKey
         let zones: [ZoneGroup]
+        var schedule: ZoneSchedule?
 
         package var byteCount: Int { zones.reduce(0) { $0 + $1.byteCount } }
 

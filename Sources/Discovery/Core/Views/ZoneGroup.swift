@@ -50,7 +50,7 @@ struct ZoneGroup: Sendable {
         for member in members where member.instance.status == .up { serve(member.instance, by: 1) }
     }
 
-    /// No member may have the hostname yet.
+    /// A group with two members of one hostname can only be read.
     mutating func insert(_ instance: Instance, slot: Slot) {
         if blocks.isEmpty { blocks = [[]] }
         let (block, index) = position(of: instance.key)

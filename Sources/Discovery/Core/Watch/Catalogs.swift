@@ -141,7 +141,9 @@ struct Catalogs {
     ) -> CatalogView {
         let catalog = index.map { catalogs[Int($0)] }
         let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {
-            CatalogView.App(key: apps[Int($0)].key, zones: apps[Int($0)].zones)
+            CatalogView.App(
+                key: apps[Int($0)].key, zones: apps[Int($0)].zones, schedule: apps[Int($0)].schedule
+            )
         }
         viewCount += 1
         viewsEnd = viewsEnd ?? now.addingSaturated(AppView.ageMax)

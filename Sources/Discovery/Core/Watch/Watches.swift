@@ -114,6 +114,7 @@ struct Watches {
         }
         registry.change(app, version: nil)
         polls.changed(app, at: now)
+        catalogs.dropViews(of: app)
     }
 
     /// Removes empty zones, and the app if it has neither instances nor waiters.

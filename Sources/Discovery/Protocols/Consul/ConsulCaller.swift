@@ -38,7 +38,9 @@ struct ConsulCaller {
     /// A machine is named by its address, and that of a node by the node.
     var node: ConsulNode {
         let isOwn = address == context.host ?? "127.0.0.1"
-        return ConsulNode(name: isOwn ? context.node.hostname : address, address: address)
+        var node = ConsulNode(name: isOwn ? context.node.hostname : address, address: address)
+        if isOwn, !context.node.metadata.isEmpty { node.meta = context.node.metadata }
+        return node
     }
 
     /// `namespace`: that of a body, which outweighs `ns`.

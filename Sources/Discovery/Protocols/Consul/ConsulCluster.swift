@@ -82,7 +82,8 @@ struct ConsulCluster: ResponseEncoder {
                 "ConnectEnabled": .boolean(false), "GRPCPort": .integer(-1),
                 "DNSPort": .integer(-1), "DNSAddrs": .list([]),
             ]),
-            "Coord": .null, "Meta": .map([:]), "Stats": .record(["consul": .texts(stats)]),
+            "Coord": .null, "Meta": .texts(caller.meta ?? [:]),
+            "Stats": .record(["consul": .texts(stats)]),
             "Member": isOnNode ? member(own, isOwn: true) : client(of: own),
         ])
     }

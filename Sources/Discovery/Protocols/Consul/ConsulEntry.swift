@@ -27,6 +27,8 @@ struct ConsulEntry {
         var enableTagOverride = false
         var isAddressImplied = false
         var isConnectNative = false
+        /// False if a client of Consul has sent no `Meta`.
+        var hasMeta = true
         var index: Int64 = 1
     }
 
@@ -49,15 +51,15 @@ extension ConsulEntry {
     init?(_ instance: Instance, _ facts: InstanceFacts, weight: Int64) {
         if let record = ConsulRecord.of(instance) {
             self.init(instance, facts, record, weight: weight)
-        } else if let first = facts.addresses.first {
-            self.init(instance, facts, at: first, weight: weight)
+        } else if let main = facts.address(for: .any) {
+            self.init(instance, facts, at: main, weight: weight)
         } else {
             return nil
         }
         service.index = ConsulIndex(at: instance.upSince.nanoseconds).value
         if instance.key.isOfNode {
             (service.id, service.name, service.tags) = (Self.ownName, Self.ownName, [])
-            hasAgent = true
+            (hasAgent, node.meta) = (true, exchange(&service.meta, with: [:]))
         } else {
             checks = HealthCheck.all(of: instance, ConsulChecks(of: instance), service: service)
         }
@@ -81,7 +83,8 @@ extension ConsulEntry {
                 taggedAddresses: record.taggedAddresses ?? [:],
                 enableTagOverride: record.enableTagOverride ?? false,
                 isAddressImplied: record.isAddressImplied ?? false,
-                isConnectNative: record.isConnectNative ?? false))
+                isConnectNative: record.isConnectNative ?? false,
+                hasMeta: !meta.isEmpty || record.hasEmptyMeta == true))
         hasAgent = node.isExternal != true
         isAway = ExternalIDs(instance.content)?.hosts.count != 1
         let host = hasAgent ? record.address : node.name
@@ -102,7 +105,8 @@ extension ConsulEntry {
         var meta = Dictionary(facts.metadata) { $1 }
         // Spring calls an instance over TLS if it has this key.
         if first.scheme == "https", meta["secure"] == nil { meta["secure"] = "true" }
-        let tagged = facts.addresses.filter { !$0.scheme.isEmpty }
+        let tagged = Set(facts.addresses.map(\.scheme)).subtracting([""])
+            .compactMap { scheme in facts.address(for: .any) { $0.scheme == scheme } }
             .map { ($0.scheme, TaggedAddress(address: $0.url, port: $0.port)) }
         self.init(
             node: ConsulNode(name: facts.hostname, address: first.host), zone: facts.zone,
@@ -167,7 +171,7 @@ extension ConsulEntry.Service {
 
     var value: ConsulValue {
         ConsulValue.record(fields).adding(indexes).adding([
-            "Proxy": .record([:]), "Connect": connect,
+            "Proxy": .record([:]), "Connect": connect, "Meta": hasMeta ? .texts(meta) : .null,
         ])
     }
 

@@ -57,17 +57,24 @@ struct ConsulList: ResponseEncoder, ListForm {
         -> ResponseHead
     {
         switch outcome {
-        case .apps(let views, _) where views.count == 1:
-            let instances = chosen(from: views[0])
-            if let head = refuseUnknownZone(instanceCount: instances.count, to: &body) {
-                return head
-            }
-            let sieve = Sieve(filter, instanceCount: instances.count)
-            let summary = kind == .keys ? Summary() : try writeService(instances, sieve, to: &body)
-            return sieve.refusal(replacing: &body) ?? head(summary, views[0].latest, 0)
-        case .catalog(let view): return try encode(view, into: &body)
+        case .apps(let views, _) where views.count == 1: return try encode(views[0], 0, into: &body)
+        case .catalog(let view):
+            guard [.health, .checks, .catalog].contains(kind),
+                let app = AppKey(env: env, appid: Array(name.utf8))
+            else { return try encode(view, into: &body) }
+            return try encode(view.merging(spellingsOf: app), view.audience, into: &body)
         default: return StatusEncoder().encode(outcome, into: &body)
         }
+    }
+
+    private func encode(_ view: AppView, _ audience: Int, into body: inout ResponseBody)
+        throws(MemoryShortage) -> ResponseHead
+    {
+        let instances = chosen(from: view)
+        if let head = refuseUnknownZone(instanceCount: instances.count, to: &body) { return head }
+        let sieve = Sieve(filter, instanceCount: instances.count)
+        let summary = kind == .keys ? Summary() : try writeService(instances, sieve, to: &body)
+        return sieve.refusal(replacing: &body) ?? head(summary, view.latest, audience)
     }
 
     func refuseUnknownZone(instanceCount: Int, to body: inout ResponseBody) -> ResponseHead? {

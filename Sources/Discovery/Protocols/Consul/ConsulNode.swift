@@ -30,6 +30,7 @@ struct ConsulNode: Codable, Hashable {
         let facts = InstanceFacts(instance)
         guard let host = facts.addresses.first?.host else { return nil }
         self.init(name: facts.hostname, address: host)
+        if !facts.metadata.isEmpty { meta = Dictionary(facts.metadata) { $1 } }
     }
 
     /// The same on all nodes.

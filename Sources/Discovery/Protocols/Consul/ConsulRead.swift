@@ -83,7 +83,10 @@ struct ConsulRead {
         let isOwn = list.name.lowercased() == ConsulEntry.ownName
         let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
         return .lookup(.app([app])) { found, batch in
-            read(.app(found.app ?? absent), &batch, encoders)
+            // Only a wait on the whole env follows several apps as one.
+            found.spellings.isEmpty
+                ? read(.app(found.app ?? absent), &batch, encoders)
+                : read(.catalog(env: list.env), &batch, encoders)
         }
     }
 

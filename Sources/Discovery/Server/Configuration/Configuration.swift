@@ -191,6 +191,7 @@ extension Configuration {
         node.isolatesApps = auth.mode == .enforce
         tls = TLSSettings(reading: &reader)
         self.protocols = Protocols(protocols, reading: &reader)
+        readNodeMeta(&reader)
         scheduler = SchedulerSettings(reading: &reader)
         store = StoreSettings(reading: &reader)
         auditFile = reader.path("audit.file")

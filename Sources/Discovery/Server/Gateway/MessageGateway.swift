@@ -109,7 +109,10 @@ final class MessageGateway {
             guard let app = found.app else {
                 return now < found.withholdsEmptyUntil ? .refused : .noApp(isSuffix: found.isSuffix)
             }
-            let query = Operation.query(Query(.apps(batch.store(apps: [(app, 0)]))))
+            let asked = (found.spellings.isEmpty ? [app] : found.spellings).map {
+                (key: $0, latest: Int64(0))
+            }
+            let query = Operation.query(Query(.apps(batch.store(apps: asked))))
             if let caller {
                 var encoder = AnyEncoder(StatusEncoder())
                 try authorizer.authorize(
@@ -157,7 +160,8 @@ final class MessageGateway {
     func deliver(_ outcome: Outcome, toMessage number: Int) {
         let message = pending[number]
         if case .apps(let views, _) = outcome {
-            message.exchange.take(views.first.map { .app($0) } ?? .noApp(isSuffix: false))
+            message.exchange.take(
+                AppView.merging(views).map { .app($0) } ?? .noApp(isSuffix: false))
         } else {
             message.exchange.take(.refused)
         }
