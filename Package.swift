@@ -228,7 +228,7 @@ let package = Package(
             name: "CommandTests",
             dependencies: [
                 "Discovery", "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared",
-                "TestSupport",
+                "DiscoveryProtocolKit", "TestSupport",
             ],
             swiftSettings: strict),
         // The program itself, over real sockets.

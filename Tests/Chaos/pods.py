@@ -1,7 +1,7 @@
 """A real importer on a machine that the faults hit, behind a stand-in for the API server.
 
 Each second one pod comes, one stops being ready, and one goes. Those of `STEADY` never change.
-Those of `SPARED` are most of all, and are in no list once the changes have begun. Beside the
+Those of `DELETED` are most of all, and are in no list once the changes have begun. Beside the
 importer runs a newcomer: a node without store or peers whose startup protection outlasts the round.
 """
 import contextlib
@@ -19,10 +19,9 @@ from web import Connection, Refused
 APP = "pods"
 MACHINE = SHARED_MACHINES[0]
 NEWCOMER = f"127.0.0.1:{NODE_PORT}"
-# A backfill cancels no more pods than are ready: 4 steady + 3 others, for 11 names - 4 listed.
 STEADY = {"steady-1", "steady-2", "steady-3", "steady-4"}
-SPARED_APP = "spared-pods"
-SPARED = {f"spared-{number}": True for number in range(12)}
+DELETED_APP = "deleted-pods"
+DELETED = {f"deleted-{number}": True for number in range(12)}
 # Of each so many seconds, the API server fails in the last three.
 OUTAGE_PERIOD = 20
 
@@ -84,7 +83,7 @@ class Pods:
 
     def slices(self) -> list[object]:
         return [self.slice(APP, self.readiness()),
-                *([] if self.version else [self.slice(SPARED_APP, SPARED)])]
+                *([] if self.version else [self.slice(DELETED_APP, DELETED)])]
 
     def slice(self, app: str, readiness: dict[str, bool]) -> object:
         return {
@@ -103,7 +102,10 @@ class Pods:
 
     def answer(self, connection: socket.socket) -> None:
         with connection, contextlib.suppress(OSError):
-            is_watch = b"watch=1" in connection.recv(4096)
+            request = connection.recv(4096)
+            if b"/services?" in request:
+                return
+            is_watch = b"watch=1" in request
             connection.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
             while not self.is_failing():
                 body = {"type": "MODIFIED", "object": self.slices()[0]} if is_watch else {
@@ -122,7 +124,7 @@ class Pods:
         while self.clock.sleep(0.5):
             with contextlib.suppress(OSError, Refused):
                 listed = self.listed(node)
-                if not all(map(listed.get, STEADY)) or self.listed(node, SPARED_APP) != SPARED:
+                if not all(map(listed.get, STEADY)):
                     raise RuntimeError(f"{node} lacks a live pod at {self.clock.now():.1f} s")
 
     def unfilled(self) -> list[str]:
@@ -131,12 +133,12 @@ class Pods:
             held = Connection(MACHINE, 1, over_loopback=True).native(
                 "GET", "imported", source="kubernetes/chaos", partial="true")["instances"]
         pods = {each["hostname"].split(".")[0]: each["status"] == 1
-                for each in held if each["appid"] == APP}
+                for each in held}
         return [] if pods == self.readiness() else [f"the newcomer has the pods {pods}"]
 
     def unsettled(self) -> list[str]:
         """Stops the changes. The nodes that have other pods than the API server."""
         self.is_changing = False
         return [f"{node} has the pods {listed}" for node in NODES
-                if (listed := self.listed(node) | self.listed(node, SPARED_APP))
-                != self.readiness() | SPARED]
+                if (listed := self.listed(node) | self.listed(node, DELETED_APP))
+                != self.readiness()]

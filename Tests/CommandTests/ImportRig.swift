@@ -41,11 +41,11 @@ final class ImportRig {
                 next = reconciler.note(write, isDone: isDone)
             }
         }
-        return writes.isEmpty ? 0 : writes.count { $0.result?.mark == nil } + write(after: 0)
+        return writes.isEmpty ? 0 : writes.count + write(after: 0)
     }
 
     func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
-        reconciler.backfill(for: held, at: now)
+        reconciler.backfill(for: held)
     }
 
     func count(of app: String) -> Int { registry.keys.count { $0.app == app } }

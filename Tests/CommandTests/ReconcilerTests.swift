@@ -41,13 +41,14 @@ struct ReconcilerTests {
             rig.registry[.init(app: "demo.app", zone: "east-a", hostname: "a.shop.east.k8s")])
         #expect(
             pod.addresses == [
-                "http://10.0.0.1:80", "udp://10.0.0.1:53", "admin://10.0.0.1:70",
-                "h2c://10.0.0.1:90",
+                "http://10.0.0.1:80", "h2c://10.0.0.1:90", "admin://10.0.0.1:70",
+                "udp://10.0.0.1:53",
                 "http://[fd00::1]:80",
             ])
         #expect(
-            pod.namedPorts.map { "\($0.key)=\($0.number)" } == [
-                "port.admin=70", "port.http=80", "port.web=80",
+            pod.metadata == [
+                "port.admin": "70", "port.http": "80", "port.web": "80",
+                "discovery.machine": "worker-a",
             ])
     }
 

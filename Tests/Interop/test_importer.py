@@ -9,7 +9,7 @@ import time
 import yaml
 
 from control_plane import ControlPlane
-from support import DISCOVERY, ROOT, eventually, get, instances, needs, register, start_node
+from support import DISCOVERY, ROOT, eventually, get, instances, needs, post, register, start_node
 
 HERE = "/api/v1/namespaces/discovery"
 
@@ -85,7 +85,8 @@ def test_a_team_has_its_own_token_and_namespace(tmp_path):
     assert container["args"][-1] == "--namespace=shop"
     assert items["ClusterRole"]["rules"] == [{
         "apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"],
-        "verbs": ["list", "watch"]}]
+        "verbs": ["list", "watch"]},
+        {"apiGroups": [""], "resources": ["services"], "verbs": ["list"]}]
 
 
 @needs("kube-apiserver", "kube-controller-manager", "kustomize", "etcd")
@@ -97,6 +98,9 @@ def test_pods_are_imported_and_outlast_every_outage(programs, tmp_path):
     shutil.copy(api.authority, secrets / "ca.crt")
     (secrets / "token").write_text(new_token(api))
     register(node, "demo.hello", "vm", "http://10.79.1.1:80", "prod", "sh001")
+    api.call(f"{HERE}/services", {
+        "metadata": {"name": "db", "labels": {"discovery.app": "demo.db"}},
+        "spec": {"ports": [{"port": 5432}]}})
     importer = start_container(programs, api, items, node, secrets, log)
     create_service(api)
 
@@ -112,6 +116,14 @@ def test_pods_are_imported_and_outlast_every_outage(programs, tmp_path):
     eventually(lambda: read("fetch?status=1")["instances"]["sh002"][0]["addrs"] == [
         "http://10.79.0.1:8080", "admin://10.79.0.1:70", "http://[fd79::1]:8080",
         "admin://[fd79::1]:70"])
+    eventually(lambda: "discovery/db has no selector" in log.read_text())
+    post(node, "evacuate", machine="b", seconds=60, reason="test")
+    wait_for("p2 p3 p4 vm")
+    post(node, "evacuate", machine="b", revoke="true")
+    for label, first in [("admin", "admin://10.79.0.1:70"), (None, "http://10.79.0.1:8080")]:
+        labels = {"discovery.port": label}
+        api.call(f"{HERE}/services/hello", {"metadata": {"labels": labels}}, "PATCH")
+        eventually(lambda: first in instances(node, "demo.hello", "prod").values())
     begin = time.monotonic()
     set_ready(api, 5, True)
     api.call(f"{HERE}/pods/p4", method="DELETE")

@@ -7,7 +7,7 @@ package enum SliceText {
         zone: String = "east-a"
     ) -> String {
         #"{"addresses":["\#(ip)"],"conditions":{\#(conditions)},"zone":"\#(zone)","#
-            + #""targetRef":{"kind":"Pod","name":"\#(name)"}}"#
+            + #""nodeName":"worker-\#(name)","targetRef":{"kind":"Pod","name":"\#(name)"}}"#
     }
 
     /// Ports numbered from 1, the highest first.
@@ -18,11 +18,13 @@ package enum SliceText {
 
     package static func slice(
         _ name: String, _ pods: [String], app: String = "demo.app",
-        ports: String = #"[{"name":"http","port":80,"protocol":"TCP"}]"#
+        ports: String = #"[{"name":"http","port":80,"protocol":"TCP"}]"#, mainPort: String? = nil
     ) -> String {
         let endpoints = pods.isEmpty ? "null" : "[\(pods.joined(separator: ","))]"
+        let main = mainPort.map { #""discovery.port":"\#($0)","# } ?? ""
         return #"{"metadata":{"name":"\#(name)","namespace":"shop","resourceVersion":"8","#
-            + #""labels":{"discovery.app":"\#(app)","kubernetes.io/service-name":"web"}},"#
+            + #""labels":{\#(main)"discovery.app":"\#(app)","#
+            + #""kubernetes.io/service-name":"web"}},"#
             + #""endpoints":\#(endpoints),"ports":\#(ports)}"#
     }
 }

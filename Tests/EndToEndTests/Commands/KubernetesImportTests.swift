@@ -128,9 +128,7 @@ extension SideBySideTests {
             stop(importer)
         }
 
-        @Test func `a restart writes only what has changed, and cancels most pods only if told to`()
-            throws
-        {
+        @Test func `a restart that finds no Service removes pods only if told to`() throws {
             let node = try NodeProcess()
             let foreign = [("metadata", #"{"discovery.source":"kubernetes/west"}"#)]
             #expect(try node.register("west", foreign).code == 0)
@@ -139,30 +137,45 @@ extension SideBySideTests {
             stop(importer)
             api.delete("one")
             importer = try start(node)
-            #expect(try importer.shows("pods_spared", 2...2) && node.lists("a", "b", "c", "west"))
+            #expect(try node.lists("c", "west") && node.count(of: "register") == 4)
+            stop(importer)
+            api.delete("two")
+            importer = try start(node)
+            #expect(try importer.shows("pods_spared", 1...1) && node.lists("c", "west"))
             #expect(eventually { importer.errors.text.contains("give --allow-mass-cancel") })
             stop(importer)
             importer = try start(node, "--allow-mass-cancel")
-            #expect(try node.lists("c", "west") && node.count(of: "register") == 4)
+            #expect(try node.lists("west"))
             stop(importer)
         }
 
-        @Test func `spared pods outlast a restart, and go once they are replaced`() throws {
+        @Test func `a namespace is mapped to an env, and pruned there`() throws {
             let node = try NodeProcess()
-            api.put("many", (0..<12).map { SliceText.pod("m\($0)") })
             var importer = try start(node)
-            #expect(try importer.shows("pods", 15...15))
-            api.delete("many")
-            #expect(try importer.shows("pods_spared", 12...12))
+            #expect(try node.lists("a", "b", "c"))
+            #expect(eventually { importer.errors.text.contains("shop/db has no selector") })
+            let rule = "machine=worker-a&seconds=60&reason=x"
+            #expect(try node.post("/discovery/evacuate", rule).code == 0 && node.lists("b", "c"))
             stop(importer)
-            api.put("other", (0..<20).map { SliceText.pod("o\($0)") }, app: "other")
-            importer = try start(node)
-            #expect(try importer.shows("pods_spared", 12...12))
-            api.put("many", pods("m0"))
-            #expect(try eventually { try node.mentions("discovery.spared") == 11 })
-            api.put("new", (0..<11).map { SliceText.pod("n\($0)") })
-            #expect(try eventually(within: 60) { try node.count(of: "cancel") == 11 })
-            #expect(try node.upHosts.count == 15 && node.mentions("discovery.spared") == 0)
+            importer = try start(node, "--env-map", "shop=test")
+            let fetch = "/discovery/fetch?env=test&appid=demo.app&status=3"
+            #expect(
+                try eventually(within: 30) {
+                    try node.get(fetch).text.ranges(of: ".k8s").count == 3
+                })
+            #expect(try eventually(within: 30) { try node.count(of: "cancel") == 3 })
+            stop(importer)
+            let prune = Self.command + ["--prune", "--env-map", "shop=test"]
+            #expect(
+                try ClientCommandTests.run(prune, node).output == "cancelled 3 of 3 instances\n")
+        }
+
+        @Test func `the importer waits for as long as the API server asks`() throws {
+            let node = try NodeProcess()
+            api.refuseOnce()
+            let start = ContinuousClock.now
+            let importer = try self.start(node)
+            #expect(try node.lists("a", "b", "c") && ContinuousClock.now - start >= .seconds(2))
             stop(importer)
         }
 
@@ -246,24 +259,6 @@ extension SideBySideTests {
             api.put("two", pods("d"))
             importer = try start(second)
             #expect(try second.lists("a", "b", "d") && second.count(of: "register") == 1)
-            stop(importer)
-        }
-
-        @Test func `a protected node is not taken for an empty one`() throws {
-            let port = try ReservedPort()
-            let first = try NodeProcess(flags: ["--listen", port.address])
-            api.put("many", (0..<12).map { SliceText.pod("m\($0)") }, app: "many")
-            let importer = try start(first)
-            #expect(try importer.shows("pods", 15...15))
-            api.delete("many")
-            #expect(try importer.shows("pods_spared", 12...12))
-            _ = first.stop(SIGKILL)
-            let node = try NodeProcess("enableprotect = true\n", flags: ["--listen", port.address])
-            #expect(try eventually(within: 30) { try node.count(of: "register") >= 3 })
-            // The next comparison of digests comes after the cancels would have been due.
-            let reads = try node.count(of: "imported")
-            #expect(try eventually(within: 30) { try node.count(of: "imported") > reads })
-            #expect(try node.count(of: "cancel") == 0 && importer.shows("pods_spared", 12...12))
             stop(importer)
         }
 
@@ -358,6 +353,7 @@ extension SideBySideTests {
 
         @Test(arguments: [
             ("--cluster a.b", 64, "small letters"), ("--zone-map a", 64, "--zone-map must be like"),
+            ("--env-map a=b,a=c", 64, "--env-map must be like"),
             ("--zone x", 4, "this is no pod"), ("--api 127.0.0.1:1", 4, "--api must be"),
             ("--api http://127.0.0.1:1 --api-token-file /dev/null", 4, "must have one token"),
         ])

@@ -16,6 +16,7 @@ final class APIServer {
         var token = "first"
         var requests: [String] = []
         var isEnded = false
+        var isBusy = false
     }
 
     private final class Shared: Sendable { let state = Mutex(State()) }
@@ -40,7 +41,9 @@ final class APIServer {
                 let request = String(decoding: client.receiveSome() ?? [], as: UTF8.self)
                 let response = shared.state.withLock { $0.respond(to: request) }
                 client.send(response)
-                watch = response.contains("chunked") ? client : nil
+                if !request.contains("/services?") {
+                    watch = response.contains("chunked") ? client : nil
+                }
             }
             close(listener)
         }
@@ -59,6 +62,9 @@ final class APIServer {
             $0.events.append(#"{"type":"MODIFIED","object":\#(text)}"#)
         }
     }
+
+    /// Asks the next request for slices to come back in two seconds.
+    func refuseOnce() { shared.state.withLock { $0.isBusy = true } }
 
     /// The event still has the endpoints.
     func delete(_ name: String) {
@@ -91,7 +97,16 @@ extension APIServer.State {
             "HTTP/1.1 \(status) X\r\nConnection: close\r\n"
                 + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
         }
+        if request.contains("/services?") {
+            let service = #"{"metadata":{"name":"db","namespace":"shop"},"spec":{}}"#
+            let start = #"{"kind":"ServiceList","metadata":{"resourceVersion":"7"},"items":["#
+            return response(200, start + service + "]}")
+        }
         requests.append(request)
+        if exchange(&isBusy, with: false) {
+            return "HTTP/1.1 429 X\r\nConnection: close\r\nRetry-After: 2\r\n"
+                + "Content-Length: 5\r\n\r\nbusy\n"
+        }
         if fault == .hangsUp { return "" }
         if fault == .answersLikeAProxy { return response(200, "{}") }
         if fault == .refusesToken || !request.contains("Bearer \(token)\r") {

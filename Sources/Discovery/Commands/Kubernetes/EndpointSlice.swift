@@ -4,43 +4,13 @@ internal import DiscoveryWire
 
 /// What the importer needs of an object of `discovery.k8s.io/v1`.
 struct EndpointSlice {
-    struct Port: Comparable {
-        let name: String
-        let number: UInt16
-        let scheme: String
-
-        /// Nil for a port without a number, which stands for all.
-        init?(_ port: JSONTree) {
-            guard let number = UInt16(exactly: port["port"].integer), number > 0 else { return nil }
-            (self.number, name) = (number, port["name"].text)
-            // As in `kubernetes.io/h2c`.
-            let declared = port["appProtocol"].text.split(separator: "/").last ?? ""
-            let names = [String(declared), name, port["protocol"].text].map { $0.lowercased() }
-            scheme = names.first(where: Self.isScheme) ?? "tcp"
-        }
-
-        private static func isScheme(_ text: String) -> Bool {
-            text.first?.isLetter == true
-                && text.allSatisfy {
-                    $0.isASCII && ($0.isLetter || $0.isNumber || "+-.".contains($0))
-                }
-        }
-
-        private static let mainSchemes: Set = ["http", "https", "grpc", "grpcs"]
-
-        /// A slice does not keep the order of its Service's ports.
-        static func < (one: Port, other: Port) -> Bool { one.rank < other.rank }
-
-        private var rank: (Int, UInt16, String, String) {
-            (Self.mainSchemes.contains(scheme) ? 0 : 1, number, scheme, name)
-        }
-    }
-
     struct Member {
         /// The `name` of its slice.
         let slice: String
         let ip: IPAddress
-        let ports: [Port]
+        let ports: [ServicePort]
+        /// The name of its node in Kubernetes.
+        let machine: String?
         let isUp: Bool
     }
 
@@ -51,23 +21,34 @@ struct EndpointSlice {
 
     /// With the namespace.
     let name: String
+    let namespace: String
+    let app: String
+    /// The zones of its pods in Kubernetes.
+    private(set) var zones: Set<String> = []
     var members: [(key: Pod.Key, member: Member)] = []
     /// Why the Service is not imported, or only in part.
     private(set) var problem: String?
 
     init(_ object: JSONTree, _ naming: PodNaming) {
         let (metadata, endpoints) = (object["metadata"], object["endpoints"].items)
-        let (namespace, labels) = (metadata["namespace"].text, metadata["labels"])
+        let labels = metadata["labels"]
+        (namespace, app) = (metadata["namespace"].text, labels[Self.label].text)
         name = "\(namespace)/\(metadata["name"].text)"
-        let service = labels["kubernetes.io/service-name"].textIfAny.map { "\(namespace)/\($0)" }
-        let (app, all) = (labels[Self.label].text, object["ports"].items.compactMap(Port.init))
+        let owner = labels["kubernetes.io/service-name"].textIfAny ?? metadata["name"].text
+        let service = "\(namespace)/\(owner)"
+        let (main, items) = (labels[PortRole.mainKey].textIfAny, object["ports"].items)
+        let all = items.compactMap { ServicePort($0, main: main, isOnly: items.count == 1) }
         let ports = Array(all.sorted().prefix(Self.portsMax))
         if let cause = Self.obstacle(to: object, app: app, hasPort: !ports.isEmpty) {
-            problem = "Service \(service ?? name) is not imported: \(cause)"
+            problem = "Service \(service) is not imported: \(cause)"
             return
         }
         if all.count > ports.count {
-            problem = "Service \(service ?? name): only \(ports.count) of its ports are imported"
+            problem = "Service \(service): only \(ports.count) of its ports are imported"
+        } else if let main, ports.first?.isNamedMain == false {
+            problem =
+                "Service \(service): its label \(PortRole.mainKey) is \(JSONTree.text(main).found), "
+                + "which is neither the name nor the target port of one of its ports"
         }
         for endpoint in endpoints {
             // Kubernetes gives further addresses no meaning.
@@ -79,7 +60,10 @@ struct EndpointSlice {
                 app: app, zone: naming.zone(for: endpoint["zone"].text),
                 hostname: naming.hostname(of: pod, in: namespace))
             let isUp = Self.isUp(endpoint["conditions"])
-            members.append((key, Member(slice: name, ip: ip, ports: ports, isUp: isUp)))
+            let machine = endpoint["nodeName"].textIfAny.flatMap { $0.isEmpty ? nil : $0 }
+            members.append(
+                (key, Member(slice: name, ip: ip, ports: ports, machine: machine, isUp: isUp)))
+            zones.insert(endpoint["zone"].text)
         }
     }
 
@@ -107,6 +91,13 @@ struct PodNaming {
     /// By the zone in Kubernetes.
     var zones: [String: String] = [:]
     var otherZone: String?
+    /// By namespace.
+    var envs: [String: String] = [:]
+    var otherEnv = ""
+
+    var allEnvs: [String] { Set(envs.values + [otherEnv]).sorted() }
+
+    func env(for namespace: String) -> String { envs[namespace] ?? otherEnv }
 
     func zone(for own: String) -> String {
         zones[own] ?? otherZone ?? (own.isEmpty ? "default" : own)

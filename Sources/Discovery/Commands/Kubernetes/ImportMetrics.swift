@@ -8,24 +8,36 @@ internal import Synchronization
 final class ImportMetrics: Sendable {
     /// Needs no escapes in a label.
     private let source: String
-    private let figures = Mutex((heard: Clocks.now.monotonic, pods: 0, spared: 0, refused: 0))
+    private let figures: Mutex<[String: Figures]>
 
-    init(source: String) { self.source = source }
+    /// Those of one env.
+    private struct Figures {
+        var heard = Clocks.now.monotonic
+        var (pods, kept, refused) = (0, 0, 0)
+    }
+
+    init(source: String, envs: [String]) {
+        self.source = source
+        figures = Mutex(Dictionary(envs.map { ($0, Figures()) }) { $1 })
+    }
 
     /// `heard`: when the API server last spoke. All that it said has been written.
-    func update(_ reconciler: Reconciler, heard: Instant) {
-        figures.withLock {
-            $0 = (heard, reconciler.podCount, reconciler.sparedCount, reconciler.refused.count)
-        }
+    func update(_ reconciler: Reconciler, of env: String, heard: Instant) {
+        let new = Figures(
+            heard: heard, pods: reconciler.podCount, kept: reconciler.keptCount,
+            refused: reconciler.refused.count)
+        figures.withLock { $0[env] = new }
     }
 
     var text: String {
-        let (heard, pods, spared, refused) = figures.withLock { $0 }
-        let age = Int((Clocks.now.monotonic - heard) / TimeSpan.second)
+        let (all, now) = (figures.withLock { Array($0.values) }, Clocks.now.monotonic)
+        func sum(_ figure: (Figures) -> Int) -> Int { all.map(figure).reduce(0, +) }
+        let (pods, kept, refused) = (sum(\.pods), sum(\.kept), sum(\.refused))
+        let age = Int((now - (all.map(\.heard).min() ?? now)) / TimeSpan.second)
         let gauges = [
             ("age_seconds", "Time since the registry was last in step with the API server.", age),
             ("pods", "Pods of Services with the label, once for each app.", pods),
-            ("pods_spared", "Pods that are gone, and need --allow-mass-cancel.", spared),
+            ("pods_spared", "Pods that are kept because no labelled Service was found.", kept),
             ("pods_refused", "Pods whose last write the nodes have refused.", refused),
         ]
         return gauges.map { name, help, value in

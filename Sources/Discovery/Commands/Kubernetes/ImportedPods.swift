@@ -100,16 +100,12 @@ struct ImportedPods: Sendable {
         let route: Route
         switch write {
         case .cancel: route = .cancel
-        case .mark(_, _, let mark):
-            // A register would outweigh a cancel that this node has missed, and a set does not.
-            route = .set
-            fields.append(("metadata", #"{"\#(Pod.Mark.key)":"\#(mark.text)"}"#))
         case .register(_, let pod):
             route = .register
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
                 [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
-                + pod.namedPorts.map { ($0.key, $0.number) }
+                + pod.metadata.sorted(by: <).map { ($0.key, $0.value) }
             let metadata = JSONTree.object(entries.map { .init(name: $0, value: .text($1)) })
             fields += [("status", "\(pod.status.rawValue)"), ("metadata", metadata.json)]
             fields += pod.addresses.map { ("addrs", $0) }

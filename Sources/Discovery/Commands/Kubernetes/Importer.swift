@@ -14,12 +14,11 @@ struct Importer {
     let lag: LagWatch
     let metrics: ImportMetrics
     var reconciler: Reconciler
+    var review = ImportReview()
     var log = ImportLog()
     var backoff = Backoff()
 
     private static let roundLength = 5 * TimeSpan.minute
-    /// When a label comes back, all slices of its Service have so long to follow.
-    private static let releaseDelay = 10 * TimeSpan.second
     /// How often the node's digest is compared, which finds lost writes and a healed partition.
     private static let checkInterval = 2 * TimeSpan.second
     private static let backfillTime = 750 * TimeSpan.millisecond
@@ -44,8 +43,10 @@ struct Importer {
         // The digest has the shorter time-out, so it finds a node that responds.
         reconciler.beginRound(from: try pods.digest() == nil ? nil : try pods.read())
         let began = now
+        review = ImportReview()
         let version = try api.list { apply($0, isDeleted: false) }
         reconciler.finishList(at: now)
+        reportProblems()
         // However often the nodes differ, lists take no more than a fifth of the time.
         let earliestEnd = now + max(Self.checkInterval, 4 * (now - began))
         var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
@@ -66,7 +67,11 @@ struct Importer {
             }
             let wait = min(nextCheck, reconciler.nextDue ?? .max) - now
             do {
-                if try watch.read(within: wait, { apply($0, isDeleted: $1) }) { heard = now }
+                switch try watch.read(within: wait, { apply($0, isDeleted: $1) }) {
+                case .heard: heard = now
+                case .nothing: break
+                case .needsList: end = turn
+                }
             } catch {
                 reconciler.finishWatch()
                 _ = try write(heard: heard)
@@ -76,7 +81,7 @@ struct Importer {
     }
 
     /// A node that gives lists gets the next round. One that does not yet must have the pods before
-    /// its consumers ask, but knows too little for the guard to judge by, so it is only backfilled.
+    /// its consumers ask, but its lists are incomplete, so it is only backfilled.
     private mutating func serve(_ lagging: LagWatch.Lagging) {
         do {
             if try lagging.pods.digest() == nil {
@@ -93,7 +98,7 @@ struct Importer {
     /// not fit into `backfillTime` follows when the node is next found lagging.
     private mutating func backfill(_ lagging: LagWatch.Lagging) throws(CommandFailure) {
         guard let held = try lagging.pods.read(partial: true) else { return }
-        var writes = reconciler.backfill(for: held, at: now)[...]
+        var writes = reconciler.backfill(for: held)[...]
         let end = now + Self.backfillTime
         while !writes.isEmpty, now < end {
             let batch = Array(writes.prefix(ImportedPods.writesAtOnce))
@@ -105,6 +110,15 @@ struct Importer {
         }
     }
 
+    private mutating func reportProblems() {
+        if reconciler.conflicts.isRepeating {
+            log.reportOnce(
+                "something keeps undoing the writes of \(pods.source): make sure that no other "
+                    + "importer has this --cluster for the same namespaces")
+        }
+        if pods.env == naming.otherEnv { review.unusedFlags(naming).forEach { log.reportOnce($0) } }
+    }
+
     private mutating func noteProgress() {
         backoff.reset()
         log.noteSuccess()
@@ -113,11 +127,16 @@ struct Importer {
     private mutating func apply(_ object: JSONTree, isDeleted: Bool) {
         var slice = EndpointSlice(object, naming)
         if isDeleted { slice.members = [] }
-        if let problem = slice.problem { log.reportOnce(problem) }
+        if let problem = review.add(slice, naming, env: pods.env) { log.reportOnce(problem) }
+        if naming.env(for: slice.namespace) != pods.env {
+            slice.members = []
+        } else if let problem = slice.problem {
+            log.reportOnce(problem)
+        }
         reconciler.apply(slice, at: now)
     }
 
-    /// Returns after how long a new round is due for refused or spared pods; nil if there are none.
+    /// Returns after how long a new round is due for refused pods; nil if there are none.
     private mutating func write(heard: Instant) throws(CommandFailure) -> TimeSpan? {
         var retry: TimeSpan?
         // No events are read meanwhile, so no pod's grace may run out.
@@ -133,16 +152,14 @@ struct Importer {
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
         }
-        if reconciler.cancelGuard?.mayRelease == true {
-            retry = min(retry ?? .max, Self.releaseDelay)
-        }
-        if reconciler.sparedCount > 0 {
+        if reconciler.keptCount > 0 {
             log.reportOnce(
-                "most pods are gone at once, so \(reconciler.sparedCount) stay registered. "
-                    + "If that is no mistake, give --allow-mass-cancel")
+                "no Service has the label \(EndpointSlice.label), so \(reconciler.keptCount) pods "
+                    + "stay registered. Check the cluster and the namespace, or give "
+                    + "--allow-mass-cancel")
         }
         lag.expect(reconciler.digest)
-        metrics.update(reconciler, heard: heard)
+        metrics.update(reconciler, of: pods.env, heard: heard)
         return retry
     }
 }

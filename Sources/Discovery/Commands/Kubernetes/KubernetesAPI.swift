@@ -2,29 +2,41 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
+import Glibc
 
-/// Lists and watches the EndpointSlices that have the label. The caller waits.
+/// Lists and watches the objects that have the label. The caller waits.
 struct KubernetesAPI {
+    enum Kind: String {
+        case slices = "EndpointSlice"
+        case services = "Service"
+
+        fileprivate var group: String { self == .slices ? "apis/discovery.k8s.io/v1" : "api/v1" }
+    }
+
     let address: CallAddress
-    /// The path of the slices, of all namespaces or of one.
-    let path: String
+    /// The path of the API server behind a proxy.
+    let root: String
+    /// Nil: all namespaces.
+    let namespace: String?
     /// Read for each request, because tokens rotate.
     let tokenFile: String?
     let loop: LoopHandle
 
     /// A page of full slices takes some 10 MB while it is parsed.
     private static let pageSize = 50
-    /// The server ends a watch after this, and sends a bookmark just before.
+    /// The server ends a watch after this, and may send a bookmark just before.
     private static let watchSeconds = 60
     private static let callSeconds = watchSeconds + 10
+    private static let retryAfterMax: UInt32 = 60
     private static let valuesMax = 2_000_000
 
     /// Returns the version to watch from. Throws unless all pages have come.
-    func list(_ visit: (JSONTree) -> Void) throws(CommandFailure) -> String {
+    func list(_ kind: Kind = .slices, _ visit: (JSONTree) -> Void) throws(CommandFailure) -> String
+    {
         var next = ""
         while true {
             let stream = try get(
-                [("limit", "\(Self.pageSize)"), ("continue", next)], bytesMax: 1 << 25)
+                kind, [("limit", "\(Self.pageSize)"), ("continue", next)], bytesMax: 1 << 25)
             var body: [UInt8] = []
             while let lines = try Self.lines(of: stream, within: TimeSpan.minute) {
                 body += lines.joined()
@@ -32,8 +44,8 @@ struct KubernetesAPI {
             let page = try Self.parse(body)
             let version = page["metadata"]["resourceVersion"].text
             // Anything else would pass for an empty list.
-            guard page["kind"].text == "EndpointSliceList", !version.isEmpty else {
-                throw Self.failure("the response is no list of EndpointSlices; check --api")
+            guard page["kind"].text == "\(kind.rawValue)List", !version.isEmpty else {
+                throw Self.failure("the response is no list of \(kind.rawValue)s; check --api")
             }
             for item in page["items"].items { visit(item) }
             next = page["metadata"]["continue"].text
@@ -47,19 +59,29 @@ struct KubernetesAPI {
         fileprivate var version: String
         fileprivate var stream: LineStream
         fileprivate var isSilent = true
+        fileprivate var began = Clocks.now.monotonic
 
-        /// Visits the slices that have changed. Returns whether the server was heard, if only by a
-        /// bookmark. After an error only a new list is right.
+        enum News {
+            case nothing
+            /// If only by a bookmark.
+            case heard
+            /// A whole watch has brought nothing. That is usual in a quiet cluster, but a server is
+            /// also silent about a version from the future, as after a restore of etcd.
+            case needsList
+        }
+
+        /// Visits the slices that have changed. After an error only a new list is right.
         mutating func read(
             within time: TimeSpan, _ visit: (JSONTree, _ isDeleted: Bool) -> Void
         )
-            throws(CommandFailure) -> Bool
+            throws(CommandFailure) -> News
         {
             guard let lines = try lines(of: stream, within: time) else {
-                // A server is silent about a version from the future, as after a restore of etcd.
-                if isSilent { throw failure("a watch has ended without a bookmark") }
-                (stream, isSilent) = (try api.events(after: version), true)
-                return false
+                let now = Clocks.now.monotonic
+                if isSilent, now - began > watchSeconds / 2 * TimeSpan.second { return .needsList }
+                if isSilent { throw failure("a watch has ended early, without an event") }
+                (stream, isSilent, began) = (try api.events(after: version), true, now)
+                return .nothing
             }
             for line in lines {
                 let event = try parse(line)
@@ -75,7 +97,7 @@ struct KubernetesAPI {
                     object["metadata"]["resourceVersion"].textIfAny ?? version, false
                 )
             }
-            return !lines.isEmpty
+            return lines.isEmpty ? .nothing : .heard
         }
     }
 
@@ -88,14 +110,17 @@ struct KubernetesAPI {
             ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version),
             ("timeoutSeconds", "\(Self.watchSeconds)"),
         ]
-        return try get(query, bytesMax: 1 << 40)
+        return try get(.slices, query, bytesMax: 1 << 40)
     }
 
-    private func get(_ query: [(String, String)], bytesMax: Int) throws(CommandFailure)
+    private func get(_ kind: Kind, _ query: [(String, String)], bytesMax: Int)
+        throws(CommandFailure)
         -> LineStream
     {
         let query = FormText.join(
             [("labelSelector", EndpointSlice.label)] + query.filter { !$1.isEmpty })
+        let scope = namespace.map { "/namespaces/\($0)" } ?? ""
+        let path = "\(root)/\(kind.group)\(scope)/\(kind.rawValue.lowercased())s"
         var call = OutgoingCall(
             .get, "\(path)?\(query)", at: address, timeoutMilliseconds: Self.callSeconds * 1_000,
             replyBytesMax: bytesMax)
@@ -130,6 +155,7 @@ struct KubernetesAPI {
         ) {
             cause += ": \(status["message"].text.prefix(400))"
         }
+        if let seconds = stream.retryAfter(within: .second) { sleep(min(seconds, retryAfterMax)) }
         throw failure(cause)
     }
 

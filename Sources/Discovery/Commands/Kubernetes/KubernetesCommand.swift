@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
+internal import Dispatch
 
 struct KubernetesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -49,12 +50,20 @@ struct KubernetesImportCommand: ClientCommand {
             """, valueName: "name"))
     var zone: String?
 
+    @Option(
+        help: ArgumentHelp(
+            """
+            Env of the pods in a namespace, like staging=test. May be repeated. All other pods \
+            are in --env.
+            """, valueName: "namespace=env"))
+    var envMap: [String] = []
+
     @OptionGroup var api: KubernetesOptions
 
     @Option(help: ArgumentHelp("Address to serve metrics on.", valueName: "host:port"))
     var metrics: String?
 
-    @Flag(help: "Cancel pods that are gone even if they outnumber those that remain.")
+    @Flag(help: "Deregister all imported pods even if no labelled Service is found.")
     var allowMassCancel = false
 
     @Flag(help: "Cancel all that this --cluster and --namespace have imported, and end.")
@@ -64,8 +73,11 @@ struct KubernetesImportCommand: ClientCommand {
 
     @OptionGroup var nodes: NodeOptions
 
-    private var zonePairs: [[String]] {
-        zoneMap.flatMap { $0.split(separator: ",") }.map { pair in
+    private var zonePairs: [[String]] { Self.pairs(in: zoneMap) }
+    private var envPairs: [[String]] { Self.pairs(in: envMap) }
+
+    private static func pairs(in values: [String]) -> [[String]] {
+        values.flatMap { $0.split(separator: ",") }.map { pair in
             pair.split(separator: "=").map {
                 $0.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             }
@@ -85,35 +97,52 @@ struct KubernetesImportCommand: ClientCommand {
                     flag, JSONTree.text(name).found,
                     mustBe: "1 to 63 small letters, digits and hyphens."))
         }
-        guard zonePairs.allSatisfy({ $0.count == 2 && !$0.contains("") }),
-            Set(zonePairs.map(\.first)).count == zonePairs.count
-        else {
-            throw ValidationError("--zone-map must be like us-east-1a=sh001, once for each zone.")
+        for (pairs, rule) in [
+            (zonePairs, "--zone-map must be like us-east-1a=sh001, once for each zone."),
+            (envPairs, "--env-map must be like staging=test, once for each namespace."),
+        ]
+        where !pairs.allSatisfy({ $0.count == 2 && !$0.contains("") })
+            || Set(pairs.map(\.first)).count < pairs.count
+        {
+            throw ValidationError(rule)
         }
         if zone == "" { throw ValidationError("--zone must not be empty.") }
         try NameArgument.check(
-            [("--env", env.env), ("--zone", zone)] + zonePairs.map { ("--zone-map", $0[1]) })
+            [("--env", env.env), ("--zone", zone)] + zonePairs.map { ("--zone-map", $0[1]) }
+                + envPairs.map { ("--env-map", $0[1]) })
     }
 
     func carryOut() throws(CommandFailure) {
         Termination.begin()
         let registry = try nodes.connect()
         let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
-        let pods = ImportedPods(
-            registry: registry, env: try env.value(at: registry), source: source)
-        if prune { return try cancelAll(pods) }
-        let figures = ImportMetrics(source: source)
-        let group = try startLoop(serving: figures)
         let naming = PodNaming(
             cluster: cluster, zones: Dictionary(zonePairs.map { ($0[0], $0[1]) }) { $1 },
-            otherZone: zone ?? Environment["ZONE"])
-        var importer = Importer(
-            api: try api.connect(namespace: namespace, on: group.handles[0]), pods: pods,
-            naming: naming,
-            lag: try LagWatch(pods), metrics: figures,
-            reconciler: Reconciler(allowsMassCancel: allowMassCancel))
-        StandardStream.error.write(line: Message.shown("importing \(source) into env \(pods.env)"))
-        withExtendedLifetime(group) { importer.run() }
+            otherZone: zone ?? Environment["ZONE"],
+            envs: Dictionary(envPairs.map { ($0[0], $0[1]) }) { $1 },
+            otherEnv: try env.value(at: registry))
+        var all: [ImportedPods] = []
+        for env in naming.allEnvs {
+            all.append(ImportedPods(registry: try nodes.connect(), env: env, source: source))
+        }
+        if prune { return try cancelAll(all) }
+        let figures = ImportMetrics(source: source, envs: naming.allEnvs)
+        let group = try startLoop(serving: figures)
+        let api = try api.connect(namespace: namespace, on: group.handles[0])
+        // Each env has its own importer, because a node lists and compares one env at a time.
+        for pods in all {
+            let lag = try LagWatch(pods)
+            StandardStream.error.write(
+                line: Message.shown("importing \(source) into env \(pods.env)"))
+            DispatchQueue(label: "discovery.importer").async { [allowMassCancel] in
+                var importer = Importer(
+                    api: api, pods: pods, naming: naming, lag: lag, metrics: figures,
+                    reconciler: Reconciler(allowsMassCancel: allowMassCancel))
+                importer.run()
+            }
+        }
+        var review = ServiceReview(api: api)
+        withExtendedLifetime(group) { review.run() }
     }
 
     private func startLoop(serving figures: ImportMetrics) throws(CommandFailure) -> LoopGroup {
@@ -145,10 +174,10 @@ struct KubernetesImportCommand: ClientCommand {
     }
 
     /// Asks every node, because a pod that only one side of a partition has would return for good.
-    private func cancelAll(_ pods: ImportedPods) throws(CommandFailure) {
+    private func cancelAll(_ all: [ImportedPods]) throws(CommandFailure) {
         var (found, cancelled) = (Set<Pod.Key>(), Set<Pod.Key>())
         var failure: CommandFailure?
-        for node in pods.registry.nodes {
+        for (pods, node) in all.flatMap({ pods in pods.registry.nodes.map { (pods, $0) } }) {
             do throws(CommandFailure) {
                 let there = try pods.at(node)
                 guard let held = try there.read() else {
@@ -171,7 +200,8 @@ struct KubernetesImportCommand: ClientCommand {
             }
         }
         if found.isEmpty {
-            throw failure ?? .nothing("env \(pods.env) has no instance of \(pods.source)")
+            let envs = all.map(\.env).joined(separator: " or ")
+            throw failure ?? .nothing("env \(envs) has no instance of \(all[0].source)")
         }
         try CommandOutput.write(line: "cancelled \(cancelled.count) of \(found.count) instances")
         if let failure { throw failure }
@@ -210,10 +240,8 @@ struct KubernetesOptions: ParsableArguments {
         } catch {
             throw .broken("--api-ca: \(error)")
         }
-        let scope = namespace.map { "/namespaces/\($0)" } ?? ""
         let connected = KubernetesAPI(
-            address: CallAddress(server, authorities),
-            path: "\(server.path)/apis/discovery.k8s.io/v1\(scope)/endpointslices",
+            address: CallAddress(server, authorities), root: server.path, namespace: namespace,
             tokenFile: apiTokenFile ?? own.map { "\($0)/token" }, loop: loop)
         _ = try connected.token()
         return connected

@@ -7,6 +7,7 @@ internal import Synchronization
 final class LineStream: Sendable {
     private struct State {
         var status = 0
+        var retryAfter: UInt32?
         var lines: [[UInt8]] = []
         var partial: [UInt8] = []
         var unreadCount = 0
@@ -46,6 +47,13 @@ final class LineStream: Sendable {
     /// 0 until a line or the end has come.
     var status: Int { state.withLock { $0.status } }
 
+    /// The seconds in the header `Retry-After`, which is known only at the end of the response.
+    func retryAfter(within time: TimeSpan) -> UInt32? {
+        let deadline = DispatchTime.now() + .nanoseconds(Int(time.nanoseconds))
+        while state.withLock({ $0.end == nil }), news.wait(timeout: deadline) == .success {}
+        return state.withLock { $0.retryAfter }
+    }
+
     private func append(_ piece: [UInt8], status: Int) -> Bool {
         state.withLock { state in
             let wasEmpty = state.lines.isEmpty
@@ -69,6 +77,7 @@ final class LineStream: Sendable {
             state.end = outcome.map { _ in }
             guard case .success(let reply) = outcome else { return }
             state.status = reply.status
+            state.retryAfter = reply.header("Retry-After").flatMap { UInt32($0) }
             if !state.partial.isEmpty { state.lines.append(exchange(&state.partial, with: [])) }
         }
         news.signal()

@@ -1,8 +1,6 @@
 /// One request of an importer to a node.
 enum PodWrite {
     case register(Pod.Key, Pod)
-    /// Gives a registered pod its mark, and changes nothing else.
-    case mark(Pod.Key, Pod, Pod.Mark)
     case cancel(Pod.Key)
 
     struct Refusal {
@@ -17,18 +15,10 @@ enum PodWrite {
 
     var key: Pod.Key {
         switch self {
-        case .register(let key, _), .mark(let key, _, _), .cancel(let key): key
+        case .register(let key, _), .cancel(let key): key
         }
     }
 
     /// What the registry has after this write.
-    var result: Pod? {
-        switch self {
-        case .register(_, let pod): return pod
-        case .mark(_, var pod, let mark):
-            pod.mark = mark
-            return pod
-        case .cancel: return nil
-        }
-    }
+    var result: Pod? { if case .register(_, let pod) = self { pod } else { nil } }
 }

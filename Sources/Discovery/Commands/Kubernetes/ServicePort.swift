@@ -1,0 +1,59 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// A port of an EndpointSlice. A slice does not keep the order of its Service's ports, so they are
+/// ordered by how likely each is the main one.
+struct ServicePort: Comparable {
+    let name: String
+    let number: UInt16
+    let scheme: String
+    /// Whether the Service names it as its main port.
+    let isNamedMain: Bool
+    private let role: PortRole
+
+    private static let webSchemes = ["http", "https", "grpc", "grpcs"]
+
+    /// Nil for a port without a number, which stands for all. `main`: the name or the number of the
+    /// Service's main port. `isOnly`: the Service has no other port.
+    init?(_ port: JSONTree, main: String?, isOnly: Bool) {
+        guard let number = UInt16(exactly: port["port"].integer), number > 0 else { return nil }
+        (self.number, name) = (number, port["name"].text)
+        isNamedMain =
+            main.map { !$0.isEmpty && [port["name"].text, "\(number)"].contains($0) } == true
+        let transport = port["protocol"].textIfAny?.lowercased() ?? "tcp"
+        role = transport == "tcp" ? PortRole(name: name.lowercased()) : .udp
+        // As in `kubernetes.io/h2c`.
+        let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
+        var candidates = [declared.lowercased(), name.lowercased(), transport]
+        if role == .udp || role == .metrics && !isNamedMain && !isOnly {
+            // A client that looks for `http://` must not find this port.
+            candidates.removeAll(where: Self.webSchemes.contains)
+        } else if role == .service || isNamedMain || isOnly,
+            let named = Self.webScheme(in: name.lowercased())
+        {
+            // gRPC runs over HTTP/2, so charts declare it as HTTP too.
+            let isGRPC = named == "grpc" && ["http", "http2", "h2c"].contains(candidates[0])
+            candidates.insert(named, at: isGRPC ? 0 : 1)
+        }
+        scheme = candidates.first(where: Self.isScheme) ?? "tcp"
+    }
+
+    /// Istio's convention is `grpc-api`, and many charts write `otlp-grpc`.
+    private static func webScheme(in name: String) -> String? {
+        if name.hasPrefix("grpc-web") { return "http" }
+        let words = name.split(separator: "-").map(String.init)
+        return [words.first, words.last].compactMap(\.self).first(where: webSchemes.contains)
+    }
+
+    private static func isScheme(_ text: String) -> Bool {
+        text.first?.isLetter == true
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "+-.".contains($0)) }
+    }
+
+    static func < (one: ServicePort, other: ServicePort) -> Bool { one.rank < other.rank }
+
+    private var rank: (Int, PortRole, Int, UInt16, String, String) {
+        let protocolRank = scheme == "https" ? 1 : Self.webSchemes.contains(scheme) ? 0 : 2
+        return (isNamedMain ? 0 : 1, role, protocolRank, number, scheme, name)
+    }
+}
