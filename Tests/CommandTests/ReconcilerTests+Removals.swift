@@ -93,7 +93,8 @@ extension ReconcilerTests {
         let (key, pod) = try #require(rig.registry.first)
         let text = """
             {"status":1,"addrs":["http://10.0.0.0:80"],
-            "metadata":{"port.http":"80","discovery.machine":"worker-p0","discovery.spared":"12/12"}}
+            "metadata":{"port.http":"80","discovery.machine":"worker-p0",
+            "discovery.spared":"12/12"}}
             """
         rig.registry[key] = Pod(try JSONTree.read(text.utf8.span, "a pod"))
         rig.reconciler = Reconciler(allowsMassCancel: false)

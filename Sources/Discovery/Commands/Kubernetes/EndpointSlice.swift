@@ -47,8 +47,8 @@ struct EndpointSlice {
             problem = "Service \(service): only \(ports.count) of its ports are imported"
         } else if let main, ports.first?.isNamedMain == false {
             problem =
-                "Service \(service): its label \(PortRole.mainKey) is \(JSONTree.text(main).found), "
-                + "which is neither the name nor the target port of one of its ports"
+                "Service \(service): its label \(PortRole.mainKey) is "
+                + "\(JSONTree.text(main).found), which names none of its ports or target ports"
         }
         for endpoint in endpoints {
             // Kubernetes gives further addresses no meaning.

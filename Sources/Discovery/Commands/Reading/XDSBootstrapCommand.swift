@@ -8,10 +8,10 @@ struct XDSBootstrapCommand: ClientCommand {
         commandName: "xds-bootstrap",
         abstract: "Print the file with which a gRPC program dials xds:///APPID.",
         discussion: """
-            The nodes need envoy.enabled. Give one name for all of them, and behind it each \
-            node, for a program whose first node refuses it. No node is called: without an env or a zone, the \
-            program gets that of the node that it connects to. The file has DISCOVERY_TOKEN, if \
-            set, and with https:// the paths in DISCOVERY_CA, DISCOVERY_CERT and DISCOVERY_KEY.
+            The nodes need envoy.enabled. Give a name that resolves to all of them, and then each \
+            node, for a program whose first node refuses it. No node is called: without an env or \
+            a zone, the program gets that of its node. The file has DISCOVERY_TOKEN, if set, and \
+            with https:// the paths in DISCOVERY_CA, DISCOVERY_CERT and DISCOVERY_KEY.
 
             EXAMPLE
               $ discovery xds-bootstrap --zone sh001 > xds.json
