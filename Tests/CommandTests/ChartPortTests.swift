@@ -24,7 +24,7 @@ struct ChartPortTests {
         }
     }
 
-    /// The ports of Services in public Helm charts. Two need the label that names the main port.
+    /// The ports of Services in public Helm charts. One needs the label that names the main port.
     static let charts = [
         Chart(
             "rabbitmq", "amqp:5672 epmd:4369 dist:25672 http-stats:15672 metrics:9419", main: 5672),
@@ -49,14 +49,13 @@ struct ChartPortTests {
             label: "http-metrics"),
         Chart(
             "opentelemetry-collector",
-            "jaeger-grpc:14250 jaeger-thrift:14268 otlp:4317 zipkin:9411", main: 4317, grpc: 14250,
-            label: "otlp"),
-        Chart("temporal", "grpc-rpc:7233 http:7243", main: 7233, grpc: 7233, http: 7243),
+            "jaeger-grpc:14250 jaeger-thrift:14268 otlp:4317 zipkin:9411", main: 4317, grpc: 14250),
+        Chart("temporal", "grpc-rpc:7233 http:7243", main: 7243, grpc: 7233, http: 7243),
         Chart("elasticsearch", "http:9200 transport:9300", main: 9200, http: 9200),
         Chart("keycloakx", "http:8080 https:8443", main: 8080, http: 8080),
         Chart("jaeger", "query:16686 admin:16687", main: 16686, http: 16686),
         Chart(
-            "dex", "http:5556=http https:5554=https grpc:5557=http telemetry:5558=http", main: 5556,
+            "dex", "http:5556=http https:5554=https grpc:5557=http telemetry:5558=http", main: 5554,
             grpc: 5557, http: 5556),
         Chart(
             "openfga", "grpc:8081 http:8080 playground:3000 metrics:2112", main: 8080, grpc: 8081,
@@ -71,6 +70,8 @@ struct ChartPortTests {
         Chart("h2c", "grpc:9090=kubernetes.io/h2c http:8080", main: 8080, grpc: 9090, http: 8080),
         Chart("h2c alone", "api:9090=kubernetes.io/h2c http:8080", main: 8080, grpc: 9090),
         Chart("HTTP/3", "https:443 http:443/UDP web:8000", main: 443, http: 8000),
+        Chart("gRPC and JMX", "grpc:9090 jmx:9999", main: 9090, http: 9090),
+        Chart("a low gRPC port", "http:8080 grpc-api:7000", main: 8080, grpc: 7000),
         Chart("only metrics", "http-metrics:9100", main: 9100, http: 9100),
         Chart("a number as label", "http:80 web:81", main: 81, http: 81, label: "81"),
     ]

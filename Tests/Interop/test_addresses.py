@@ -26,6 +26,8 @@ def test_a_dual_stack_instance_has_both_kinds_of_record(programs, tmp_path):
     assert eventually(lambda: dig(port, "shop.service.consul", "A")) == ["127.0.0.8"]
     assert dig(port, "shop.service.consul", "AAAA") == ["fd00::8"]
     assert read(node, "health/service/shop")[0]["Service"]["Port"] == 8080
+    register(node, "cart", "a", ["web://127.0.0.8:80", "metrics://[fd00::8]:9100"], "dev", "sh001")
+    assert dig(port, "cart.service.consul", "AAAA") == []
 
 
 def test_names_that_differ_in_case_are_one_service(programs, tmp_path):

@@ -18,9 +18,9 @@ extension InstanceFacts {
     package func address(for use: AddressUse, where isUsable: (Address) -> Bool = { _ in true })
         -> Address?
     {
-        var usable = addresses.filter(isUsable)
-        if case .named(let name) = use {
-            usable.removeAll { $0.scheme != name && !$0.portNames.contains(name) }
+        let usable = addresses.filter { address in
+            guard case .named(let name) = use else { return isUsable(address) }
+            return (address.scheme == name || address.portNames.contains(name)) && isUsable(address)
         }
         if usable.count < 2 { return usable.first }
         return usable.map { ($0, rank(of: $0, for: use)) }.min { $0.1 < $1.1 }?.0
@@ -35,15 +35,17 @@ extension InstanceFacts {
         let isMain = mainPort.map { (names + [scheme, "\(address.port)"]).contains($0) } == true
         let role = isMain ? .service : (names + [scheme]).map(PortRole.init).max() ?? .service
         let isGRPC = ["grpc", "grpcs"].contains(scheme)
-        let isOtherProtocol =
+        let fits =
             switch use {
-            case .grpc: !isGRPC && scheme != "h2c"
-            case .plainHTTP: isGRPC || ["https", "h2c"].contains(scheme)
-            case .any, .named: false
+            case .grpc: isGRPC || scheme == "h2c"
+            case .plainHTTP:
+                role == .service && ["http", "web"].contains(scheme)
+                    || isMain && !isGRPC && !["https", "h2c"].contains(scheme)
+            case .any, .named: true
             }
-        let isExact = use == .grpc ? isGRPC : use == .plainHTTP && scheme == "http"
         return (
-            role >= .metrics ? 1 : 0, isOtherProtocol ? 1 : 0, isMain ? 0 : 1, role, isExact ? 0 : 1
+            role >= .metrics ? 1 : 0, fits ? 0 : 1, isMain ? 0 : 1, role,
+            use == .grpc && !isGRPC ? 1 : 0
         )
     }
 }

@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
-import Glibc
 
 /// Lists and watches the objects that have the label. The caller waits.
 struct KubernetesAPI {
@@ -21,13 +20,13 @@ struct KubernetesAPI {
     /// Read for each request, because tokens rotate.
     let tokenFile: String?
     let loop: LoopHandle
+    let retryAfter = RetryAfter()
 
     /// A page of full slices takes some 10 MB while it is parsed.
     private static let pageSize = 50
     /// The server ends a watch after this, and may send a bookmark just before.
     private static let watchSeconds = 60
     private static let callSeconds = watchSeconds + 10
-    private static let retryAfterMax: UInt32 = 60
     private static let valuesMax = 2_000_000
 
     /// Returns the version to watch from. Throws unless all pages have come.
@@ -126,7 +125,8 @@ struct KubernetesAPI {
             replyBytesMax: bytesMax)
         call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-importer")]
         if let token = try token() { call.headers.append(("Authorization", "Bearer \(token)")) }
-        return LineStream(call, on: loop)
+        retryAfter.wait()
+        return LineStream(call, on: loop, retryAfter: retryAfter)
     }
 
     func token() throws(CommandFailure) -> Substring? {
@@ -155,7 +155,7 @@ struct KubernetesAPI {
         ) {
             cause += ": \(status["message"].text.prefix(400))"
         }
-        if let seconds = stream.retryAfter(within: .second) { sleep(min(seconds, retryAfterMax)) }
+        stream.awaitEnd()
         throw failure(cause)
     }
 

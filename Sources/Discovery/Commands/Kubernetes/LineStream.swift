@@ -7,7 +7,6 @@ internal import Synchronization
 final class LineStream: Sendable {
     private struct State {
         var status = 0
-        var retryAfter: UInt32?
         var lines: [[UInt8]] = []
         var partial: [UInt8] = []
         var unreadCount = 0
@@ -17,11 +16,13 @@ final class LineStream: Sendable {
     /// Bounds a line, and what waits for the reader. An object of Kubernetes has 1.5 MB at most.
     private static let unreadBytesMax = 32 << 20
 
+    private let retryAfter: RetryAfter
     private let state = Mutex(State())
     private let news = DispatchSemaphore(value: 0)
 
     /// The call ends with the first piece that comes after this object has gone.
-    init(_ request: OutgoingCall, on handle: LoopHandle) {
+    init(_ request: OutgoingCall, on handle: LoopHandle, retryAfter: RetryAfter) {
+        self.retryAfter = retryAfter
         handle.perform { [weak self] loop in
             let call = loop.call(request) { [weak self] in self?.finish($0) }
             call.onBody = { [weak self, weak call] status, piece in
@@ -47,11 +48,10 @@ final class LineStream: Sendable {
     /// 0 until a line or the end has come.
     var status: Int { state.withLock { $0.status } }
 
-    /// The seconds in the header `Retry-After`, which is known only at the end of the response.
-    func retryAfter(within time: TimeSpan) -> UInt32? {
-        let deadline = DispatchTime.now() + .nanoseconds(Int(time.nanoseconds))
+    /// Waits for a second at most. Only then are the response's headers known.
+    func awaitEnd() {
+        let deadline = DispatchTime.now() + .seconds(1)
         while state.withLock({ $0.end == nil }), news.wait(timeout: deadline) == .success {}
-        return state.withLock { $0.retryAfter }
     }
 
     private func append(_ piece: [UInt8], status: Int) -> Bool {
@@ -77,7 +77,7 @@ final class LineStream: Sendable {
             state.end = outcome.map { _ in }
             guard case .success(let reply) = outcome else { return }
             state.status = reply.status
-            state.retryAfter = reply.header("Retry-After").flatMap { UInt32($0) }
+            retryAfter.note(reply.header("Retry-After"))
             if !state.partial.isEmpty { state.lines.append(exchange(&state.partial, with: [])) }
         }
         news.signal()

@@ -10,6 +10,8 @@ struct ServicePort: Comparable {
     /// Whether the Service names it as its main port.
     let isNamedMain: Bool
     private let role: PortRole
+    /// Whether its name or its `appProtocol` is exactly HTTP or gRPC.
+    private let isWeb: Bool
 
     private static let webSchemes = ["http", "https", "grpc", "grpcs"]
 
@@ -25,6 +27,7 @@ struct ServicePort: Comparable {
         // As in `kubernetes.io/h2c`.
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
         var candidates = [declared.lowercased(), name.lowercased(), transport]
+        isWeb = candidates.contains(where: Self.webSchemes.contains)
         if role == .udp || role == .metrics && !isNamedMain && !isOnly {
             // A client that looks for `http://` must not find this port.
             candidates.removeAll(where: Self.webSchemes.contains)
@@ -53,7 +56,6 @@ struct ServicePort: Comparable {
     static func < (one: ServicePort, other: ServicePort) -> Bool { one.rank < other.rank }
 
     private var rank: (Int, PortRole, Int, UInt16, String, String) {
-        let protocolRank = scheme == "https" ? 1 : Self.webSchemes.contains(scheme) ? 0 : 2
-        return (isNamedMain ? 0 : 1, role, protocolRank, number, scheme, name)
+        (isNamedMain ? 0 : 1, role, isWeb ? 0 : 1, number, scheme, name)
     }
 }

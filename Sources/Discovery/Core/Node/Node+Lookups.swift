@@ -13,7 +13,8 @@ extension Node {
             for key in keys where result.app == nil {
                 result.app = registry.spelling(of: key, admits: admits)
             }
-            if let app = result.app {
+            // Where teams are kept apart, another spelling may be another team's app.
+            if let app = result.app, !settings.isolatesApps {
                 result.spellings = registry.allSpellings(of: app, admits: admits)
             }
             if result.app == nil, let first = keys.first {

@@ -15,8 +15,13 @@ extension AppView {
         statuses: UInt8
     ) {
         var merged: [[UInt8]: ZoneGroup] = [:]
+        // One spelling may fail open, although another has healthy instances.
+        let hasHealthy = groups.contains { $0.healthy.count > 0 }
         for group in groups {
-            for member in group.members {
+            for member in group.members
+            where !hasHealthy || member.instance.status != .up
+                || member.instance.liveness == .healthy
+            {
                 merged[group.name, default: ZoneGroup(name: group.name)].insert(
                     member.instance, slot: member.slot)
             }

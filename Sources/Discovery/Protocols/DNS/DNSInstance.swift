@@ -57,7 +57,10 @@ final class DNSInstance {
         var address = Address(host: DNSHost(main.host), port: main.port)
         if facts.addresses.count > 1, main.isIP {
             let isIPv6 = main.host.contains(":")
-            let other = facts.address(for: use) { $0.isIP && $0.host.contains(":") != isIPv6 }
+            let other = facts.address(for: use) {
+                $0.port == main.port && $0.scheme == main.scheme && $0.host.contains(":") != isIPv6
+                    && $0.isIP
+            }
             address.otherFamily = other.flatMap { DNSHost($0.host) }
         }
         return address

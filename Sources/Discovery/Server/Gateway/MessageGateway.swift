@@ -34,12 +34,15 @@ final class MessageGateway {
     private var parked: [Message] = []
     private var resumption = UInt64.max
     private var responses: [RequestCounts.Sample] = []
+    /// The last few views of apps whose names differ only in case, with what they were made from.
+    private var mergedViews: [(sources: [AppView], view: AppView)] = []
     /// Used again for each response.
     private var bytes: [UInt8] = []
 
     private static let policy = Policy(of: .query)
     /// Further messages do not wait for host names.
     static let parkedMax = 256
+    private static let mergedViewsMax = 16
 
     /// Nil if no such protocol is on.
     init?(loop: EventLoop, context: GatewayContext) {
@@ -161,7 +164,7 @@ final class MessageGateway {
         let message = pending[number]
         if case .apps(let views, _) = outcome {
             message.exchange.take(
-                AppView.merging(views).map { .app($0) } ?? .noApp(isSuffix: false))
+                merged(views).map { .app($0) } ?? .noApp(isSuffix: false))
         } else {
             message.exchange.take(.refused)
         }
@@ -173,6 +176,17 @@ final class MessageGateway {
         // The batch of this turn has run.
         parked.append(message)
         resumeSoon()
+    }
+
+    private func merged(_ views: [AppView]) -> AppView? {
+        guard views.count > 1 else { return views.first }
+        if let known = mergedViews.first(where: { $0.sources.elementsEqual(views, by: ===) }) {
+            return known.view
+        }
+        guard let view = AppView.merging(views) else { return nil }
+        mergedViews.removeAll { $0.view.app == view.app }
+        mergedViews = mergedViews.suffix(Self.mergedViewsMax - 1) + [(views, view)]
+        return view
     }
 
     private func respond(to message: Message) {
