@@ -84,7 +84,7 @@ extension ConsulEntry {
                 enableTagOverride: record.enableTagOverride ?? false,
                 isAddressImplied: record.isAddressImplied ?? false,
                 isConnectNative: record.isConnectNative ?? false,
-                hasMeta: !meta.isEmpty || record.hasEmptyMeta == true))
+                hasMeta: !meta.isEmpty || record.lacksMeta != true))
         hasAgent = node.isExternal != true
         isAway = ExternalIDs(instance.content)?.hosts.count != 1
         let host = hasAgent ? record.address : node.name

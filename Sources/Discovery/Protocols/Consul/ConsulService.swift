@@ -17,8 +17,8 @@ struct ConsulRecord: Codable {
     /// The `weight` in `Meta`, if that is no weight to the registry and `Weights` has its place.
     var metaWeight: String?
     var isConnectNative: Bool?
-    /// Whether the client has sent `Meta` as an empty object, which Consul gives back as such.
-    var hasEmptyMeta: Bool?
+    /// Whether the client has sent no `Meta`, which Consul tells apart from an empty one.
+    var lacksMeta: Bool?
     /// Nil if the machine is named by the address of the service.
     var node: ConsulNode?
 
@@ -100,7 +100,7 @@ struct ConsulService {
             port: UInt16(try object.integer("Port", in: 0...65_535) ?? 0),
             enableTagOverride: try object.flag("EnableTagOverride") ? true : nil,
             isAddressImplied: address == nil ? true : nil)
-        if meta.isEmpty, try object.object("Meta") != nil { record.hasEmptyMeta = true }
+        if meta.isEmpty, try object.object("Meta") == nil { record.lacksMeta = true }
         record.isConnectNative = isNative ? true : nil
         hosts = host ?? ExternalIDs.hosts(address: record.address, machine: node.address)
         place = host ?? record.address
