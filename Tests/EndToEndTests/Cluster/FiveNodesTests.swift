@@ -65,6 +65,8 @@ extension SideBySideTests {
 
         @Test func `nodes are shown as they are reached, and never as they listen`() throws {
             let group = try start()
+            // Calls fail for as long as the other nodes take to start.
+            let failed = try group.nodes.map { try $0.metric("discovery_peer_calls_failed_total") }
             for (node, seat) in zip(group.nodes, group.seats) {
                 let zone = group.seats.filter { $0.zone == seat.zone }
                 let expected = Dictionary(
@@ -80,9 +82,9 @@ extension SideBySideTests {
             }
             // Nothing is left to tell, and all hold the same.
             #expect(try Set(group.nodes.map { try $0.contentMark("infra.discovery") }).count == 1)
-            for node in group.nodes {
+            for (node, before) in zip(group.nodes, failed) {
                 #expect(try eventually { try node.metric("discovery_peer_queue") == 0 })
-                #expect(try node.metric("discovery_peer_calls_failed_total") < 20)
+                #expect(try node.metric("discovery_peer_calls_failed_total") - before < 10)
             }
         }
 
