@@ -141,4 +141,4 @@ class Pods:
         self.is_changing = False
         return [f"{node} has the pods {listed}" for node in NODES
                 if (listed := self.listed(node) | self.listed(node, DELETED_APP))
-                != self.readiness()]
+                != self.readiness() | ({} if self.version else DELETED)]
