@@ -10,7 +10,7 @@ final class ImportMetrics: Sendable {
     private let source: String
     private let figures: Mutex<[String: Figures]>
 
-    /// Those of one env.
+    /// The figures of one env's importer.
     private struct Figures {
         var heard = Clocks.now.monotonic
         var (pods, kept, refused) = (0, 0, 0)

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 
 /// Works out the writes that bring the registry to a list of slices, and to the events behind it.
-/// It is pure. An event costs the size of its slice.
+/// The reconciler does no I/O. An event costs the size of its slice.
 ///
 /// Kubernetes is the authority: a pod that is in no slice is deregistered, however many are.
 struct Reconciler {

@@ -44,7 +44,7 @@ package struct Testimony: Equatable, Sendable {
     package var isRecent: Bool
     /// What the first silent check has run into.
     package var reason: Reason
-    /// For how long silence has kept the instance out at the node.
+    /// For how long time-outs have kept the instance out at the node.
     package var outFor: TimeSpan?
     /// Whether the node has seen the instance time out during a mass time-out.
     package var isOfMassTimeout = false

@@ -1,7 +1,7 @@
 /// Makes the records that a store holds. The store, backups and peers all get theirs from here, so
 /// no field can be missing in one of them.
 ///
-/// It shares the arrays of the node's parts, and has none of the registry's indices and views.
+/// A value shares the arrays of the node's parts, without the registry's indices and views.
 struct StoredRecords: Sendable {
     let slots: [Registry.Entry]
     let origins: Origins

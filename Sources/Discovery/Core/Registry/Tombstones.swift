@@ -86,7 +86,7 @@ struct Tombstones {
 
     /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
     /// is passed on does not live longer. Of two tombstones of a key the higher version is kept.
-    /// It is lasting if either is, because a node that was away may hold the permanent instance.
+    /// The tombstone is lasting if either is, because a returning node may hold the instance.
     mutating func bury(
         _ key: InstanceKey, version: RecordVersion, age: TimeSpan = .zero, isLasting: Bool = false,
         last: Record? = nil, at now: Instant
