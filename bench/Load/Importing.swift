@@ -4,6 +4,8 @@ import Glibc
 /// Stands in for the API server of Kubernetes: each app is a slice of 100 pods.
 private final class SliceServer {
     static let (podsPerSlice, slicesPerPage) = (100, 50)
+    private static let noServices =
+        #"{"kind":"ServiceList","metadata":{"resourceVersion":"1"},"items":[]}"#
 
     private(set) var port: UInt16 = 0
     private var listener: Int32 = -1
@@ -48,16 +50,26 @@ private final class SliceServer {
     /// Returns when the watch has begun.
     func serve(_ pages: [String]) throws {
         for body in pages + [""] {
-            close(client)
-            var entry = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
-            guard unsafe poll(&entry, 1, 120_000) == 1 else {
-                throw BenchError("the importer does not call")
-            }
-            client = accept(listener, nil, nil)
-            var request = [UInt8](repeating: 0, count: 4_096)
-            _ = unsafe read(client, &request, request.count)
-            try send("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n\(body)")
+            // The importer lists the Services on a thread of its own, at any time.
+            while try nextRequest().contains("/services?") { try respond(Self.noServices) }
+            try respond(body)
         }
+    }
+
+    private func nextRequest() throws -> String {
+        close(client)
+        var entry = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
+        guard unsafe poll(&entry, 1, 120_000) == 1 else {
+            throw BenchError("the importer does not call")
+        }
+        client = accept(listener, nil, nil)
+        var request = [UInt8](repeating: 0, count: 4_096)
+        let count = unsafe read(client, &request, request.count)
+        return String(decoding: request.prefix(max(0, count)), as: UTF8.self)
+    }
+
+    private func respond(_ body: String) throws {
+        try send("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n\(body)")
     }
 
     func send(_ line: String) throws {
