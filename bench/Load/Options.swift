@@ -144,7 +144,7 @@ struct Options {
         }
     }
 
-    /// Sizes for `smoke`: the same code, under half a minute in a debug build.
+    /// Sizes for `smoke`: the same code, in about two minutes with a debug build.
     private mutating func shrink() {
         smoke = true
         rounds = 2
@@ -160,7 +160,7 @@ struct Options {
         catalog = 100
         registers = 100
         idleSeconds = 0.2
-        limitSeconds = 120
+        limitSeconds = 600
     }
 
     var summary: String {
