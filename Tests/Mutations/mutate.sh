@@ -71,7 +71,7 @@ line() { printf '%-24s %-18s %8s  %s\n' "$@"; }
 judge() {
     local name=$1 what flags from=1 end result status seed checker
     what=$(sed -n 1p "$here/$name.txt")
-    read -ra flags <<<"$(sed -n '3{/^--/p}' "$here/$name.txt")"
+    read -ra flags <<<"$(sed -n '/^=== /q; /^--/p' "$here/$name.txt" | tr '\n' ' ')"
     if [ "${flags[0]:-}" = --from ]; then from=${flags[1]} flags=("${flags[@]:2}"); fi
     end=$((from + seeds))
     while ((from < end)); do

@@ -53,7 +53,7 @@ enum TreeRules {
                 let parts = mutation.lines.split { $0.hasPrefix("=== ") }
                 let heads = mutation.lines.filter { $0.hasPrefix("=== ") }
                 guard heads == ["=== is", "=== becomes"], parts.count >= 2,
-                    (2...3).contains(parts[0].count),
+                    parts[0].count >= 2,
                     parts[0].dropFirst(2).allSatisfy({ $0.hasPrefix("--") }),
                     let target = files.first(where: { $0.path == mutation.lines[1] })
                 else {
