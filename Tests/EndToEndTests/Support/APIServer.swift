@@ -80,6 +80,9 @@ final class APIServer {
         shared.state.withLock { ($0.fault, $0.events) = (fault, [error, nil]) }
     }
 
+    /// Ends the watch without a bookmark.
+    func endWatch() { shared.state.withLock { $0.events.append(nil) } }
+
     /// Ends the watch in order, and takes only this token from now on.
     func rotate(to token: String) {
         let bookmark = #"{"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"99"}}}"#
