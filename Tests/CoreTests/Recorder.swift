@@ -28,6 +28,7 @@ final class Recorder {
             return .answered(.entries(differences))
         case .inquiries: return .answered(.testimonies([]))
         case .events: return .answered(.events([]))
+        case .history, .consumers: return .answered(.later)
         }
     }
 

@@ -300,7 +300,6 @@ struct ReplicationTests {
         #expect(refusals(node) == [key("h1")])
         peer.answer = { exchange in
             switch exchange {
-            case .changes, .events, .inquiries: return Recorder.agree(exchange)
             case .compare:
                 return .answered(.digests(Array(repeating: 7, count: 16), isComplete: true))
             case .entries(let entries):
@@ -308,6 +307,7 @@ struct ReplicationTests {
                 differences.wanted = entries.instances.map(\.key).filter { $0 == key("h1") }
                 differences.bucketCount = entries.buckets.count
                 return .answered(.entries(differences))
+            default: return Recorder.agree(exchange)
             }
         }
         _ = node.register("h2")

@@ -119,7 +119,7 @@ final class TestNode {
             key: key(host, app: app, env: env, zone: zone),
             content: content(addrs: addrs, version: release, metadata: metadata), status: status,
             sender: sender, version: version)
-        registration.author = Array(author.utf8)
+        registration.author.address = author
         let input = registration
         return take(send { id, _ in .requested(id, .register(input)) })
     }
@@ -365,7 +365,7 @@ extension Outcome {
         switch self {
         case .apps(let views, _): views.isEmpty ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

@@ -35,8 +35,8 @@ extension SideBySideTests {
             #expect(unknown.status == 404)
             #expect(
                 unknown.text
-                    == "no such page; the pages are / (the dashboard) /metrics /livez /readyz "
-                    + "/clients /backup\n"
+                    == "no such page; the pages are / (the dashboard) /metrics /metrics/apps "
+                    + "/livez /readyz /clients /backup\n"
             )
             #expect(try node.adminPage("/ui/nope").status == 404)
             #expect(try node.adminPage("/livez?verbose=1").status == 200)

@@ -37,7 +37,7 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
-        @Test func `traffic orders are shown with their effect`() throws {
+        @Test func `traffic rules are shown with their effect`() throws {
             let node = try NodeProcess()
             for zone in ["sh001", "sh002", "sh003"] {
                 #expect(try node.register("h1", [("zone", zone)]).code == 0)
@@ -47,15 +47,19 @@ extension SideBySideTests {
             let evacuation = "zone=sh003&seconds=600&reason=power"
             #expect(try node.post("/discovery/evacuate", evacuation).code == 0)
             let browser = try Browser()
-            let cause = "25 % to sh002 by an operator's schedule and the evacuation of zone sh003"
+            let cause = "25 % to sh002 by an operator's schedule\n"
             for (page, words) in [("", "1 instance out"), ("apps/demo.app", cause)] {
                 try browser.open(address(node, page))
                 #expect(try eventually { try browser.text.contains(words) }, "\(page)")
                 let text = try browser.text
                 #expect(["canary", "power", "127.0.0.1"].allSatisfy { text.contains($0) })
-                #expect(text.contains("it is cleared"))
+                #expect(text.contains("when somebody clears it"))
                 #expect(text.contains(/power\s+127\.0\.0\.1\s+.*\d:\d\d/), "\(text)")
             }
+            let text = try browser.text
+            #expect(text.contains("50 % to sh002 by the evacuation of zone sh003"))
+            #expect(text.contains(/h1 evacuated\s+none\s+evacuation of zone sh003/), "\(text)")
+            #expect(text.contains("75 % from sh001, 50 % from sh003"))
             #expect(try browser.takeLog() == [])
         }
 
@@ -65,7 +69,8 @@ extension SideBySideTests {
             let browser = try Browser()
             try browser.open(address(node, ""))
             provider.kill()
-            #expect(try eventually { try browser.text.contains("1 critical instance") })
+            #expect(try eventually { try browser.text.contains("1 app is down") })
+            #expect(try browser.text.contains("No instance is serving: demo.app"))
             try browser.open(address(node, "apps/demo.app?open=sh001+h1"))
             let evidence = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
             #expect(try eventually { try browser.text.contains(evidence) })
@@ -79,7 +84,7 @@ extension SideBySideTests {
             let browser = try Browser()
             for (page, words) in [
                 ("", "1 app fails open"), ("apps", "fails open"),
-                ("apps/demo.app", "Liveness: 4 unreachable."),
+                ("apps/demo.app", "0 instances of 4 serving. 4 unreachable"),
                 ("apps/demo.app?open=sh001+h2", "unreachable: it times out"),
             ] {
                 try browser.open(address(node, page))
@@ -120,6 +125,69 @@ extension SideBySideTests {
             _ = try browser.value("\(form).querySelector('button').click()")
             #expect(try eventually { try !browser.text.contains("new disk, by") })
             #expect(try browser.takeLog() == [])
+        }
+
+        @Test func `under ACLs a drain takes the token of an operator`() throws {
+            let guarded = try GuardedNode(
+                rights: OperatorTests.table, more: "dashboard.actions = true")
+            for host in ["h1", "h2"] {
+                let token = ["Discovery-Token: \(GuardedNode.token)"]
+                #expect(
+                    try guarded.node.post("/discovery/register", Form.register(host), token).code
+                        == 0)
+            }
+            let browser = try Browser()
+            try browser.open(address(guarded.node, "apps/demo.app?open=sh001+h1"))
+            let form = "document.querySelector('dl form')"
+            #expect(try eventually { try browser.value("\(form) !== null") == "true" })
+            _ = try browser.value("\(form).elements.reason.value = 'new disk'")
+            for (token, words) in [
+                ("anne", "token that was sent is unknown"), ("ann", "by ann, until"),
+            ] {
+                _ = try browser.value("\(form).elements.token.value = '\(token)'")
+                _ = try browser.value("\(form).querySelector('button').click()")
+                #expect(try eventually { try browser.text.contains(words) })
+            }
+            #expect(try eventually { try browser.text.contains("drained by ann (127.0.0.1)") })
+        }
+
+        @Test func `an app's page has the consumers and the authors of other nodes`() throws {
+            let group = try NodeGroup(["sh001", "sh001"])
+            try group.waitUntilMet()
+            #expect(try group[1].register("h1").code == 0)
+            let poll =
+                "/discovery/poll?env=dev&appid=demo.app&latest_timestamp=0&hostname=%3Cb%3Eweb"
+            #expect(try group[1].get(poll).code == 0)
+            let browser = try Browser()
+            try browser.open(address(group[0], "apps/demo.app"))
+            for words in ["<b>web 127.0.0.1, bilibili", "h1 registered by 127.0.0.1"] {
+                #expect(try eventually { try browser.text.contains(words) }, "\(words)")
+            }
+            try browser.open(address(group[0], "events?kind=removals&since=10m"))
+            #expect(try eventually { try browser.text.contains("remember no such event") })
+            #expect(try browser.takeLog() == [])
+        }
+
+        @Test func `every page fits a phone`() throws {
+            let node = try NodeProcess("[dashboard]\nactions = true\n")
+            let long = String(repeating: "w", count: 90)
+            for (app, zone) in [(long, long), ("demo.app", "sh001"), ("demo.app", long)] {
+                #expect(try node.register(long, [("appid", app), ("zone", zone)]).code == 0)
+            }
+            #expect(
+                try node.post("/discovery/evacuate", "zone=\(long)&seconds=60&reason=\(long)").code
+                    == 0)
+            let browser = try Browser(width: 390)
+            for (page, words) in [
+                ("", "Traffic rules"), ("apps", "2 apps"), ("nodes", "alone"),
+                ("events", "Any time"),
+                ("apps/demo.app?open=sh001+\(long)", "Metadata"),
+            ] {
+                try browser.open(address(node, page))
+                #expect(try eventually { try browser.text.contains(words) }, "\(page)")
+                #expect(
+                    try browser.value("document.documentElement.scrollWidth") == "390", "\(page)")
+            }
         }
 
         @Test func `pages of other sites drain nothing, and nobody does without the setting`()
@@ -167,7 +235,7 @@ extension SideBySideTests {
                 })
             try browser.open(address(node, "apps/demo.app?q=h5000"))
             let rows =
-                "[...document.querySelectorAll('tbody th')].map((row) => row.innerText).join()"
+                "[...document.querySelectorAll('tbody th')].map((th) => th.innerText.trim()).join()"
             #expect(try eventually(within: 60) { try browser.value(rows) == "h5000" })
             #expect(try browser.takeLog() == [])
         }

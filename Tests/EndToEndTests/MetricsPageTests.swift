@@ -19,7 +19,8 @@ extension SideBySideTests {
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(acl)\"")
             try group.waitUntilMet()
-            let metrics = try group[0].metrics()
+            let pages = try ["/metrics", "/metrics/apps"].map { try group[0].adminPage($0).text }
+            let metrics = try Metrics(pages.joined())
 
             let listed = names(in: try ManualPage("docs/reference/metrics.md").text)
             #expect(Set(metrics.types.keys).symmetricDifference(listed.map(\.name)) == [])

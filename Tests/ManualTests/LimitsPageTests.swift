@@ -75,7 +75,7 @@ import Testing
             "A node",
             [
                 "drains": [RuleTable.drainsMax / 2, RuleTable.drainsMax],
-                "events": [Event.countMax],
+                "events": [Event.countMax], "apps that": [EmptiedApps.countMax],
                 "traffic orders": [
                     RuleTable.countMax, RuleTable.countMax / 2, RuleTable.perAppMax,
                     RuleTable.countMax, Evacuations.countMax,

@@ -6,7 +6,7 @@ enum CoreRules {
     static let folders = [
         "Support", "Model", "Balancing", "Views", "Traffic", "Messages", "Registry", "Compat",
         "Leases",
-        "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Node",
+        "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Consumers", "Node",
     ]
 
     /// `Traffic/` has all of its subject, so some of its files are of later layers.

@@ -128,6 +128,8 @@ import Testing
         case .why(let query):
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
+        case .events(let query): checkText(query.filter.env + query.filter.appid)
+        case .consumers(let query): checkKey(query.app.packed, 2)
         case .steer(let request):
             #expect(OperatorRule.Subject(request.subject.key) == request.subject)
             checkText(request.rule.reason + request.rule.shares.flatMap(\.zone))

@@ -174,7 +174,9 @@ struct RandomValues {
                 ?? .changed,
             key: key().instance,
             version: version(), time: time(), origin: chance(50) ? [] : name(),
-            author: chance(50) ? [] : name(), silence: duration(), text: chance(50) ? [] : name())
+            author: ClientIdentity(
+                address: chance(50) ? "" : String(decoding: name(), as: UTF8.self)),
+            silence: duration(), text: chance(50) ? [] : name())
     }
 
     mutating func reply() -> ExchangeReply {

@@ -68,7 +68,8 @@ import Testing
         (differences.bucketCount, differences.wanted) = (2, [Self.key])
         differences.records = [Self.record(.evicted)]
         let event = Event(
-            kind: .evicted, key: Self.key, version: 7, time: 7, origin: [0x6F], author: [0x61],
+            kind: .evicted, key: Self.key, version: 7, time: 7, origin: [0x6F],
+            author: ClientIdentity(address: "a"),
             silence: 5, text: [0x74])
         let table: [(ExchangeReply, [UInt8])] = [
             (.changes(ChangesReply()), Bytes.hex("02 0a00")),

@@ -133,6 +133,7 @@ package struct Translator {
         case .inquiries: send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         // A Go node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))
+        case .history, .consumers: finish(call, PeerReply(outcome: .answered(.later)))
         }
     }
 

@@ -5,9 +5,6 @@ package import DiscoveryShared
 /// A protocol that reads the registry without HTTP: one message in, one out, in a UDP datagram or
 /// over TCP behind two bytes of length. It is served on `listen`.
 package protocol MessageProtocol: RegistryProtocol {
-    /// The label `route` in metrics.
-    static var name: String { get }
-
     /// Called at the start and after each reload. Only one loop uses the codec.
     func codec(in context: ProtocolContext) -> any MessageCodec
 }

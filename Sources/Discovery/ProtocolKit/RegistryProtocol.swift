@@ -5,6 +5,10 @@ package import DiscoveryWire
 /// An API of the registry: routes that decode requests into operations, and encoders for their
 /// outcomes. The gateway does all that lies between. A value holds the protocol's settings.
 package protocol RegistryProtocol: Equatable, Sendable {
+    /// For events and consumers, and the label `route` of a `MessageProtocol`. By default from the
+    /// name of the type: `ConsulProtocol` is `consul`.
+    static var name: String { get }
+
     /// By default the client ports.
     static var listener: ListenerRole { get }
 
@@ -31,6 +35,7 @@ package protocol RegistryProtocol: Equatable, Sendable {
 }
 
 extension RegistryProtocol {
+    package static var name: String { "\(Self.self)".lowercased().replacing("protocol", with: "") }
     package static var listener: ListenerRole { .clients }
     package static var routingErrorHeaders: [HTTPHeader] { [] }
     package var listen: Endpoint? { nil }
@@ -95,6 +100,9 @@ package struct ProtocolContext: Sendable {
     /// The name or address at which other machines reach this one; nil if it has only loopback.
     package let host: String?
     package let versions = ListVersions()
+    package var isStoreFailing: @Sendable () -> Bool = { false }
+    /// Whether an operator's action on the admin listener needs a token.
+    package var needsOperatorToken: @Sendable () -> Bool = { false }
 
     package init(id: NodeID, node: NodeSettings, wire: WireSettings, host: String? = nil) {
         self.host = host

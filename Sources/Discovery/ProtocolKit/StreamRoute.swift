@@ -8,6 +8,8 @@ package struct StreamRoute {
     package let path: String
     /// Called for each new stream.
     package let open: () -> any StreamExchange
+    /// The server sets this to `RegistryProtocol.name`.
+    package var protocolName = ""
 
     package init(_ name: String, _ path: String, open: @escaping () -> any StreamExchange) {
         (self.name, self.path, self.open) = (name, path, open)

@@ -65,7 +65,7 @@ package struct Protocols: Equatable, Sendable {
     func routers(for listeners: [Audience], in context: ProtocolContext, counts: RequestCounts)
         -> [Router]
     {
-        let routes = all.map { $0.routes(in: context) }
+        let routes = all.map { Self.named($0.routes(in: context), \.protocolName, after: $0) }
         return listeners.map { audience in
             let served = served(to: audience)
             return Router(
@@ -77,8 +77,16 @@ package struct Protocols: Equatable, Sendable {
 
     /// For one loop: the gRPC methods of each listener.
     func streamRoutes(for listeners: [Audience], in context: ProtocolContext) -> [[StreamRoute]] {
-        let routes = all.map { $0.streamRoutes(in: context) }
+        let routes = all.map { Self.named($0.streamRoutes(in: context), \.protocolName, after: $0) }
         return listeners.map { served(to: $0).flatMap { routes[$0] } }
+    }
+
+    private static func named<Route>(
+        _ routes: [Route], _ name: WritableKeyPath<Route, String>, after owner: any RegistryProtocol
+    ) -> [Route] {
+        var routes = routes
+        for index in routes.indices { routes[index][keyPath: name] = type(of: owner).name }
+        return routes
     }
 
     private func served(to audience: Audience) -> [Int] {

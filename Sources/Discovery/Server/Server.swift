@@ -63,7 +63,8 @@ package enum Server {
     /// Makes a token for a principal, and the lines for the file that `auth.file` names. Throws if
     /// the name, an app or the day is not valid there.
     package static func makeToken(
-        for name: String, write: [String], read: [String] = [], expires: String? = nil
+        for name: String, write: [String], read: [String] = [], isOperator: Bool = false,
+        expires: String? = nil
     ) throws(ConfigurationProblems) -> (token: String, lines: String) {
         let token = Token.make()
         let table = Principals.isName(name) ? name : SettingValue.quoted(name)
@@ -77,7 +78,8 @@ package enum Server {
             [\(table)]
             tokens = ["\(TokenDigest(of: Array(token.utf8)))"]
             write = [\(apps(write))]
-            \(read.isEmpty ? "" : "read = [\(apps(read))]\n")\(
+            \(isOperator ? "operator = true\n" : "")\(
+                read.isEmpty ? "" : "read = [\(apps(read))]\n")\(
                 expires.map { "expires = \(day($0))\n" } ?? "")
             """
         _ = try Principals(try ConfigurationFile(path: "discovery token new", text: lines))

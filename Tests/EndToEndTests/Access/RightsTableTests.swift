@@ -24,12 +24,12 @@ extension SideBySideTests {
         private static func permitted(_ route: Route) -> [Caller] {
             switch route {
             case .renew, .nodes: Caller.allCases
-            case .register, .cancel, .set: [.token, .address, .node]
+            case .register, .cancel, .set, .consumers: [.token, .address, .node]
             // Every caller on loopback is an operator.
             case .drain, .undrain, .schedule:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
             case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
-            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders:
+            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events:
                 [.token, .address, .certificate, .node]
             case .fetchAll, .drains: [.token, .node]
             case .exchange: [.node]
@@ -79,7 +79,10 @@ extension SideBySideTests {
                 }
                 return client
             }
-            let changing = try Regex("[0-9]{19}|milliseconds\":[0-9]+|1:\(port)|1:\(securePort)")
+            // Principals have names only if the file is read, and a cursor is of one node.
+            let changing = try Regex(
+                #"[0-9]{19}|milliseconds":[0-9]+|1:\#(port)|1:\#(securePort)|"cursor":"[^"]*""#
+                    + #"|,"principal":"[^"]*"|"consumers":\[.*\]"#)
             return try Route.allCases.flatMap { route in
                 try zip(Caller.allCases, clients).map { caller, client in
                     let reply = try client.exchange(Self.request(route, by: caller))

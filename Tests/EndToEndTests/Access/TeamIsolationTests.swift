@@ -39,6 +39,10 @@ extension SideBySideTests {
             case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
                 "nodes", "openapi", "orders":
                 return [Attempt(query: app)]
+            case "events":
+                return ["", "&env=dev&appid=pay.api"].map { Attempt(query: "?since=1h" + $0) }
+            case "consumers":
+                return ["appid", "of"].map { Attempt(query: "?env=dev&\($0)=pay.api") }
             case "imported": return [Attempt(query: "?env=dev&source=s")]
             case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
             case "register":

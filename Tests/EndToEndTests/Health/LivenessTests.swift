@@ -82,7 +82,7 @@ extension SideBySideTests {
             let before = try node.get(fetchs).text
             #expect(try eventually(within: 30) { try node.instances("unknown") == 1 })
             #expect(try node.get(fetchs).text == before)
-            let unhealthy = try node.get(fetchs + "&format=liveness").json["unhealthy"]
+            let unhealthy = try node.get(fetchs + "&format=liveness").json["not_serving"]
             #expect(try unhealthy.list.count == 1 && unhealthy[0]["liveness"].string == "unknown")
             #expect(try run(["fetch", "demo.app"], node).output.contains("  unknown"))
             let told = try run(["why", "demo.app", "h1"], node).output

@@ -33,6 +33,8 @@ extension SideBySideTests {
         private func expectRecovery(of node: NodeProcess, mend: () throws -> Void) throws {
             #expect(try node.register("h3").code == 0)
             #expect(try eventually { try node.metric("discovery_store_working") == 0 })
+            let check = try ClientCommandTests.run(["upgrade-check"], node)
+            #expect(check.code == 1 && check.errors.contains("cannot write its store"))
             try mend()
             try node.waitUntilSaved(within: 25)
             #expect(try node.upHosts == ["h1", "h3"] && node.drainedHosts == ["h2"])

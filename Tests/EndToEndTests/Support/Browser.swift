@@ -12,7 +12,8 @@ final class Browser {
     private static let program = "/usr/bin/chromedriver"
     static var isInstalled: Bool { FileManager.default.isExecutableFile(atPath: program) }
 
-    init() throws {
+    /// `width`: that of a phone, in pixels; nil for a desktop.
+    init(width: Int? = nil) throws {
         folder = try TemporaryFolder()
         // chromedriver needs one port for both IPv6 and IPv4, where other tests use many.
         let reserved = try ReservedPort()
@@ -28,10 +29,13 @@ final class Browser {
         }
         guard let port else { throw Failure("chromedriver does not start: \(driver.output.text)") }
         client = try HTTPClient(port: port)
-        let options: [String: Any] = [
+        var options: [String: Any] = [
             "binary": "/usr/bin/chromium",
             "args": ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
         ]
+        if let width {
+            options["mobileEmulation"] = ["deviceMetrics": ["width": width, "height": 800]]
+        }
         let wanted: [String: Any] = [
             "browserName": "chrome", "goog:chromeOptions": options,
             "goog:loggingPrefs": ["browser": "ALL"],

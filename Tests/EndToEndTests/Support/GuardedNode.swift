@@ -15,10 +15,12 @@ struct GuardedNode {
     /// An address of this machine that is not loopback, so a caller from there is no operator.
     static let outside = Machine.current().addresses.first { !$0.contains(":") }
 
+    static func digest(_ token: String) -> String { "\(TokenDigest(of: Array(token.utf8)))" }
+
     static func table(_ name: String, token: String) -> String {
         """
         [\(name)]
-        tokens = ["\(TokenDigest(of: Array(token.utf8)))"]
+        tokens = ["\(digest(token))"]
         write = ["dev/demo.*"]
 
         """

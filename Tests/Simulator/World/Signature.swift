@@ -24,6 +24,8 @@ enum Signature {
         case .entries(let entries):
             entries.instances.reduce(6) { Names.fold($1.key.packed, from: $0) ^ $1.digest }
         case .events(let query): Names.fold(query.app.packed, from: 7)
+        case .history: 9
+        case .consumers: 10
         case .inquiries(let inquiries): inquiries.reduce(8) { Names.fold($1.key.packed, from: $0) }
         }
     }
@@ -43,6 +45,8 @@ enum Signature {
         case .exchange(.compare): "compare"
         case .exchange(.entries): "entries"
         case .exchange(.events): "events"
+        case .exchange(.history): "history"
+        case .exchange(.consumers): "consumers"
         case .exchange(.inquiries): "inquiries"
         }
     }
@@ -50,7 +54,8 @@ enum Signature {
     static func text(_ request: NodeRequest) -> String {
         let name = name(request)
         switch request {
-        case .nodes, .fetchAll, .exchange(.events): return name
+        case .nodes, .fetchAll, .exchange(.events), .exchange(.history), .exchange(.consumers):
+            return name
         case .write(let write):
             return "\(name) \(Names.text(write.key)) \(Trace.version(write.version))"
                 + (write.isSameZone ? "" : " across zones")
@@ -115,6 +120,8 @@ enum Signature {
         case .exchanged(.same): return "same"
         case .exchanged(.digests): return "sums"
         case .exchanged(.events(let events)): return "\(events.count) events"
+        case .exchanged(.history(let page)): return "\(page.events.count) events"
+        case .exchanged(.consumers(let page)): return "\(page.rows.count) consumers"
         case .exchanged(.entries(let found)):
             return "wants \(found.wanted.map(Names.text)),\(text(found.records))"
         }

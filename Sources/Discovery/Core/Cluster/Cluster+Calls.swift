@@ -25,7 +25,7 @@ extension Cluster {
         peers[peer].statistics.calls += 1
         let timeout =
             switch exchange {
-            case .changes, .compare, .events, .inquiries: settings.callTimeout
+            case .changes, .compare, .events, .history, .consumers, .inquiries: settings.callTimeout
             case .entries: settings.entriesTimeout
             }
         step.effects.append(
@@ -37,21 +37,6 @@ extension Cluster {
 
     mutating func send(_ inquiries: [Inquiry], to peer: PeerIndex, in step: inout Step) {
         peers[peer.index].inquiryCall = call(peer.index, .inquiries(inquiries), in: &step)
-    }
-
-    /// Passes the query on. Returns the addresses by call, and those of the unreachable nodes.
-    mutating func fanOut(_ query: EventQuery, in step: inout Step)
-        -> (calls: [UInt64: String], unreachable: [String])
-    {
-        var (calls, unreachable): ([UInt64: String], [String]) = ([:], [])
-        for peer in others {
-            if !peers[peer].isReachable {
-                unreachable.append(peers[peer].address)
-            } else if !peers[peer].gaps.contains(.exchange) {
-                calls[call(peer, .events(query), in: &step)] = peers[peer].address
-            }
-        }
-        return (calls, unreachable)
     }
 
     /// The peer has closed an idle connection. It may be gone, so it is called at once.

@@ -11,6 +11,10 @@ package enum Exchange: Equatable, Sendable {
     case entries(Entries)
     /// An operator's query: what does the receiver remember?
     case events(EventQuery)
+    /// Asks for the receiver's next events. The sender names how far it has those of each node,
+    /// because several nodes may be behind one address.
+    case history([EventPosition])
+    case consumers(ConsumerFilter)
     /// Only for a node with `Capabilities.witness`.
     case inquiries([Inquiry])
 }
@@ -24,6 +28,8 @@ package enum ExchangeReply: Equatable, Sendable {
     case entries(Differences)
     /// The latest first.
     case events([Event])
+    case history(HistoryPage)
+    case consumers(ConsumerPage)
     case testimonies([Testimony])
     /// The node is reachable, but cannot respond to this query at present.
     case later

@@ -58,6 +58,8 @@ package enum Input: Sendable {
     case requested(RequestID, Operation)
     /// A heartbeat that needs no response.
     case heard(Renewal)
+    /// A consumer has read these apps. Each consumer is reported about once a minute.
+    indirect case read(ReadReport)
     /// The client hung up before its response. The request needs none now.
     case clientLeft(RequestID)
     /// The time `nextDeadline` has come.

@@ -18,6 +18,9 @@ package enum Operation: Sendable {
     case drains
     /// What all nodes remember of an app or an instance.
     indirect case why(EventQuery)
+    /// What has happened in the cluster, in pages.
+    indirect case events(FeedQuery)
+    indirect case consumers(ConsumerQuery)
     /// All instances and the state of the node, for an operator. `app`: one app in detail.
     case inspect(env: [UInt8], app: AppKey? = nil)
     /// A message from another node of this project. Go nodes never send one.
@@ -25,7 +28,7 @@ package enum Operation: Sendable {
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
-        case steer, orders
+        case steer, orders, events, consumers
     }
 
     package var kind: Kind {
@@ -41,6 +44,8 @@ package enum Operation: Sendable {
         case .nodes: .nodes
         case .drains: .drains
         case .why: .why
+        case .events: .events
+        case .consumers: .consumers
         case .inspect: .inspect
         case .exchange: .exchange
         }
@@ -67,6 +72,8 @@ package enum Operation: Sendable {
             return apps
         case .steer(let request): return request.subject.app.map { [$0] } ?? []
         case .why(let query): return [query.app]
+        case .events(let query): return query.filter.app.map { [$0] } ?? []
+        case .consumers(let query): return [query.app]
         case .inspect(_, let app), .orders(let app): return app.map { [$0] } ?? []
         case .nodes, .drains, .exchange: return []
         }
@@ -86,9 +93,11 @@ package enum Operation: Sendable {
         }
     }
 
-    /// Names the address of the client in a write that no node has passed on, for `why`.
-    /// `team`: see `OperatorRule.author`.
-    package mutating func attribute(to author: [UInt8], team: @autoclosure () -> String? = nil) {
+    /// Names the client in a write that no node has passed on, for its events. `name`: what stands
+    /// for the address in `OperatorRule.author`.
+    package mutating func attribute(
+        to author: ClientIdentity, name: @autoclosure () -> String? = nil
+    ) {
         switch self {
         case .register(var registration) where registration.sender.isClient:
             registration.author = author
@@ -100,11 +109,10 @@ package enum Operation: Sendable {
             setting.author = author
             self = .set(setting)
         case .drain(var drain):
-            drain.author = author
+            (drain.author, drain.ruleAuthor) = (author, Event.text(name() ?? author.address))
             self = .drain(drain)
         case .steer(var request):
-            request.rule.author =
-                team().map { Array($0.utf8.prefix(PackedKey.fieldBytesMax)) } ?? author
+            (request.author, request.rule.author) = (author, Event.text(name() ?? author.address))
             self = .steer(request)
         default: break
         }

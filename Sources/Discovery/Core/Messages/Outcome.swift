@@ -21,6 +21,9 @@ package enum Outcome: Sendable {
     indirect case steered(TrafficReport)
     indirect case orders(TrafficListing)
     indirect case events(EventReport)
+    indirect case feed(FeedPage)
+    /// With all instances, among which the apps of the consumers are found.
+    indirect case consumers(ConsumerReport, RegistryView)
     indirect case inspection(Inspection, RegistryView)
     /// The response to another node, in the version of its request.
     indirect case exchanged(ExchangeReply, ExchangeVersion = .v1)
@@ -61,6 +64,8 @@ package struct NodeEntry: Equatable, Sendable {
     package var zone: String
     /// Whether the node responds, but refuses every message. Only told where all zones are listed.
     package var isRefusing: Bool
+    /// Whether the node cannot write its store. Its server adds this to the node's own entry.
+    package var isStoreFailing = false
 
     package init(address: String, status: Int, zone: String, isRefusing: Bool = false) {
         self.isRefusing = isRefusing

@@ -67,7 +67,7 @@ package struct Query: Sendable {
 
         /// `NodeSettings.pollHold` is the limit.
         package var hold: TimeSpan
-        /// The hostname that the client gives, in `Batch.bytes`. It only tells operators who asks.
+        /// The hostname that the client gives, in `Batch.bytes`. It is only for a `ReadReport`.
         package var consumer: ByteRange
         package var options: Options
 

@@ -2,11 +2,25 @@
 struct Journal {
     var statistics = NodeStatistics()
     var events = EventRing()
+    /// Nil until a peer has reported an event, so that writes cost nothing for it until then.
+    var index: EventIndex?
+    /// Grows whenever an event may be missing from the ring, so that readers can be told.
+    var losses = 0
     /// See `Node.retiredBytes`.
     var retiredBytes = 0
     fileprivate var throttle = LogThrottle<String>()
     /// When the next rejected register may become an event.
     fileprivate var nextRejection = Instant.min
+
+    fileprivate mutating func add(_ event: Event) {
+        if index?.add(event, from: nil, to: &events) == nil { events.append(event) }
+    }
+
+    /// See `EventIndex.add`.
+    mutating func add(_ event: Event, from peer: UInt64) -> Bool {
+        if index == nil { index = EventIndex(events) }
+        return index?.add(event, from: peer, to: &events) == true
+    }
 }
 
 /// One call of `Node.step`, as its parts see it: the time, what is known of the present input, and
@@ -14,8 +28,8 @@ struct Journal {
 struct Step {
     /// Where the input that is being applied comes from.
     struct Provenance {
-        /// The address of the client that writes; empty if it is no client.
-        var author: [UInt8] = []
+        /// Empty unless a client writes.
+        var author = ClientIdentity()
         /// How long the input may have waited for the end of a pause.
         var age: TimeSpan = .zero
         /// Whether a start or a long round of anti-entropy brings it. That is no event: there would
@@ -45,10 +59,10 @@ struct Step {
 
     /// Carries out a client's write, so that its events name the client.
     @inline(__always)
-    mutating func acting(for author: [UInt8], _ write: (inout Step) -> Void) {
+    mutating func acting(for author: ClientIdentity, _ write: (inout Step) -> Void) {
         input.author = author
         write(&self)
-        input.author = []
+        input.author = ClientIdentity()
     }
 
     @inline(__always)
@@ -63,13 +77,13 @@ struct Step {
         if journal.throttle.admits(subject, at: now) { log(note) }
     }
 
-    /// Keeps an event for `why`. `time`: nil for now.
+    /// Keeps an event. `time`: nil for now.
     mutating func record(
         _ kind: Event.Kind, _ key: InstanceKey, version: RecordVersion, origin: [UInt8] = [],
         silence: TimeSpan = .zero, text: [UInt8] = [], at time: WallTime? = nil
     ) {
-        if input.isCatchUp { return }
-        journal.events.append(
+        if input.isCatchUp { return journal.losses += 1 }
+        journal.add(
             Event(
                 kind: kind, key: key, version: version, time: (time ?? wall),
                 origin: origin,

@@ -17,8 +17,8 @@ package struct Registration: Sendable {
     package var sender: Sender
     /// The version that a relaying node gives; 0 if it gives none. Ignored if a client writes.
     package var version: RecordVersion
-    /// The address of the client; empty if a peer relays the write.
-    package var author: [UInt8] = []
+    /// Empty if a peer relays the write.
+    package var author = ClientIdentity()
     /// Nil unless a client sends this on a connection that can be watched.
     package var channel: Channel?
     /// For the checks that `content` declares.
@@ -76,8 +76,8 @@ package struct Cancellation: Sendable {
     /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
     /// whatever version is stored.
     package var version: RecordVersion
-    /// The address of the client; empty if a peer relays the write.
-    package var author: [UInt8] = []
+    /// Empty if a peer relays the write.
+    package var author = ClientIdentity()
 
     package init(key: ByteRange, sender: Sender = .client, version: RecordVersion = .zero) {
         self.key = key
@@ -116,8 +116,8 @@ package struct SetRequest: Sendable {
     package var sender: Sender
     /// The version a relaying node gives the change (`set_timestamp`); 0 if none.
     package var version: RecordVersion
-    /// The address of the client; empty if a peer relays the write.
-    package var author: [UInt8] = []
+    /// Empty if a peer relays the write.
+    package var author = ClientIdentity()
     /// The position of the check for which the provider itself sends this as a heartbeat.
     package var check: UInt8?
 

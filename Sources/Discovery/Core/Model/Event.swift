@@ -1,4 +1,4 @@
-/// Something that has happened to an instance, for operators who ask why it is there, or why not.
+/// Something that has happened to an instance or to a traffic rule.
 package struct Event: Equatable, Sendable {
     package enum Kind: UInt8, CaseIterable, Sendable {
         /// The instance is new.
@@ -25,6 +25,26 @@ package struct Event: Equatable, Sendable {
         /// States of checks, with `text` and `origin` as for `critical`.
         case warning
         case passing
+        /// A traffic rule was given, was ended by an operator, or has ended by itself.
+        case ruleSet
+        case ruleCleared
+        case ruleExpired
+
+        package var isOfRule: Bool {
+            self == .ruleSet || self == .ruleCleared || self == .ruleExpired
+        }
+
+        /// Whether several nodes may each make the same change of this kind.
+        var isMadeByMany: Bool {
+            switch self {
+            case .cancelled, .evicted, .drainEnded, .critical, .recovered, .warning, .passing,
+                .ruleExpired:
+                true
+            case .registered, .moved, .changed, .drained, .undrained, .refused, .ruleSet,
+                .ruleCleared:
+                false
+            }
+        }
 
         /// Whether exchange version 1 and store format 1 have this kind.
         package var isInVersion1: Bool { rawValue <= Kind.refused.rawValue }
@@ -35,17 +55,17 @@ package struct Event: Equatable, Sendable {
     package static let countMax = 50_000
 
     package var kind: Kind
-    /// The instance.
+    /// The instance, or the four fields of a traffic rule's key.
     package var key: InstanceKey
-    /// The version of the instance or of the drain.
+    /// The version of the instance or of the rule.
     package var version: RecordVersion
     /// By the clock of the node that remembers the event.
     package var time: WallTime
     /// The node that the client has asked, as host:port; empty if that is not known. For an
     /// eviction: the node that heard the last renewal. Only that node itself knows it.
     package var origin: [UInt8]
-    /// The address of the client that asked. Known only at the node that it has asked.
-    package var author: [UInt8]
+    /// At first known only at the node that the client has asked.
+    package var author: ClientIdentity
     /// How long before the event the client was last heard of. Only for evictions.
     package var silence: TimeSpan
     /// The reason of a drain or of a refusal, or what has changed.
@@ -53,7 +73,7 @@ package struct Event: Equatable, Sendable {
 
     package init(
         kind: Kind, key: InstanceKey, version: RecordVersion, time: WallTime, origin: [UInt8] = [],
-        author: [UInt8] = [], silence: TimeSpan = .zero, text: [UInt8] = []
+        author: ClientIdentity = ClientIdentity(), silence: TimeSpan = .zero, text: [UInt8] = []
     ) {
         self.kind = kind
         self.key = key
@@ -72,7 +92,40 @@ package struct Event: Equatable, Sendable {
         let version: RecordVersion
     }
 
-    var identity: Identity { Identity(kind: kind, key: key, version: version) }
+    /// A node that has missed a registration takes the next update for one.
+    var identity: Identity {
+        let isUpdate = kind == .moved || kind == .changed
+        return Identity(kind: isUpdate ? .registered : kind, key: key, version: version)
+    }
+
+    /// Nil unless the event is about a traffic rule.
+    package var subject: OperatorRule.Subject? {
+        kind.isOfRule ? OperatorRule.Subject(key.trafficRule) : nil
+    }
+
+    /// Nil for a traffic rule about many apps.
+    package var app: AppKey? { kind.isOfRule ? subject?.app : key.app }
+
+    /// Only the node that a client has asked knows the client. Some of the other nodes do not even
+    /// know which node the client has asked.
+    func saysMore(than other: Event) -> Bool { knownParts > other.knownParts }
+
+    private var knownParts: Int {
+        (author.protocolName.isEmpty ? 0 : 4) + (author.address.isEmpty ? 0 : 2)
+            + (origin.isEmpty ? 0 : 1)
+    }
+
+    /// The text as peers and the store take it: without control characters, and cut to a field.
+    package static func text(_ text: String) -> [UInt8] {
+        let ellipsis = text.utf8.count > PackedKey.fieldBytesMax ? Array("…".utf8) : []
+        var bytes: [UInt8] = []
+        for scalar in text.unicodeScalars {
+            let shown = scalar.value < 0x20 || scalar.value == 0x7F ? "?" : scalar
+            if bytes.count + shown.utf8.count + ellipsis.count > PackedKey.fieldBytesMax { break }
+            bytes += shown.utf8
+        }
+        return bytes + ellipsis
+    }
 }
 
 /// Asks for the latest events of one application.
@@ -114,6 +167,9 @@ package struct EventReport: Equatable, Sendable {
         /// Nil if the instance passes.
         package var health: Health?
         package var liveness = Liveness.healthy
+        package var state = InstanceState.serving
+        /// Whether the callers of some known zone send requests to the instance's zone.
+        package var hasShare = true
         package var isPermanent = false
         package var isHidden = false
         /// host:port of the node that makes the checks of the instance.

@@ -32,8 +32,8 @@ package struct OperatorRule: Equatable, Sendable {
     /// keeps this version, and so its rank among the other evacuations.
     package var since: RecordVersion = .zero
     package var reason: [UInt8]
-    /// The operator's address. For a traffic rule under ACLs it is the team's name, because more
-    /// addresses must not give a team more room for rules.
+    /// The operator's name in the ACL file, or else the address. For a team's traffic rule it is
+    /// the team's name, because more addresses must not give a team more room for rules.
     package var author: [UInt8] = []
     /// The record of a drain states its `lifetime`; the record of a traffic rule does not.
     private var statedLifetime: TimeSpan?
@@ -82,6 +82,19 @@ package struct OperatorRule: Equatable, Sendable {
     package var lifetime: TimeSpan {
         get { statedLifetime ?? length.addingSaturated(Self.grace) }
         set { statedLifetime = max(length, newValue) }
+    }
+
+    /// What a traffic rule says, for its event.
+    func summary(about subject: Subject) -> String {
+        var parts = shares.map { "\(String(decoding: $0.zone, as: UTF8.self))=\($0.weight)" }
+        if !isEnd, [.spillOver, .envSpillOver].contains(subject.kind) {
+            parts.append(percent == 0 ? "off" : "below \(percent) %")
+        }
+        if !isEnd, length != Self.endless {
+            parts.append("for \(DurationText.text(milliseconds: Int(length / .millisecond)))")
+        }
+        if !reason.isEmpty { parts.append("reason: \(String(decoding: reason, as: UTF8.self))") }
+        return parts.joined(separator: ", ")
     }
 
     var sizeEstimate: Int { shares.reduce(reason.count + author.count) { $0 + $1.zone.count + 8 } }

@@ -33,15 +33,24 @@ struct Backlogs {
 
     var sets = Backlog<SetRequest>()
     var entries = Backlog<(entries: Entries, version: ExchangeVersion)>()
-    /// `version`: that in which a peer asks; nil for a client.
-    var events = Backlog<(query: EventQuery, version: ExchangeVersion?)>()
+    var questions = Backlog<Question>()
+
+    /// A search through all events or consumers.
+    enum Question {
+        case why(EventQuery)
+        case consumers(ConsumerQuery)
+        /// With the version in which the peer asks.
+        case peerEvents(EventQuery, ExchangeVersion)
+        case peerHistory([EventPosition], ExchangeVersion)
+        case peerConsumers(ConsumerFilter, ExchangeVersion)
+    }
 
     @inline(__always)
-    var isEmpty: Bool { sets.isEmpty && entries.isEmpty && events.isEmpty }
+    var isEmpty: Bool { sets.isEmpty && entries.isEmpty && questions.isEmpty }
 
     mutating func clientLeft(_ id: RequestID) {
         sets.clientLeft(id)
         entries.clientLeft(id)
-        events.clientLeft(id)
+        questions.clientLeft(id)
     }
 }

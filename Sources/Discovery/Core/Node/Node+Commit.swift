@@ -129,6 +129,7 @@ extension Node {
         legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
+        if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
@@ -147,6 +148,9 @@ extension Node {
         if leases[slot].exemption == nil { successors.noteDeparture(of: old.key, at: step.moment) }
         registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
+        if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
+            emptiedApps.insert(old.key.app, at: step.now)
+        }
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
         forgetPorts(of: slot)

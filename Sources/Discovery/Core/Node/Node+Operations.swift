@@ -1,4 +1,6 @@
 extension Node {
+    static let stopping = Outcome.refused(.stopping, "this node is about to stop: ask another node")
+
     /// Responds in this step, or leaves the operation with the part that responds later.
     mutating func perform(
         _ operation: Operation, _ id: RequestID, _ batch: borrowing Batch, in step: inout Step
@@ -26,10 +28,15 @@ extension Node {
         case .drains:
             let drains = listDrains(in: &step)
             step.respond(to: id, .drains(drains))
-        case .why(let query): backlogs.events.add((query, nil), for: id, of: batch)
+        case .why(let query): backlogs.questions.add(.why(query), for: id, of: batch)
+        case .consumers(let query): backlogs.questions.add(.consumers(query), for: id, of: batch)
+        case .events(let query):
+            if watches.isStopping { return step.respond(to: id, Self.stopping) }
+            feed.add(query, for: id, of: batch, at: step.now)
         case .inspect(let env, let app):
             let inspection = inspect(env, app, in: &step)
-            watches.respond(to: id, with: inspection, permit: batch.places[id])
+            watches.respond(to: id, permit: batch.places[id]) { .inspection(inspection, $0) }
+            feed.requestRound()
         case .exchange(let exchange, let version):
             guard let reply = respond(to: exchange, id, version, batch, in: &step) else { return }
             step.respond(to: id, .exchanged(reply, version))
@@ -52,7 +59,12 @@ extension Node {
                 with: digest, orders: orders, in: version, isComplete: isComplete)
         case .inquiries(let inquiries): return .testimonies(testify(inquiries, in: &step))
         case .entries(let entries): backlogs.entries.add((entries, version), for: id, of: batch)
-        case .events(let query): backlogs.events.add((query, version), for: id, of: batch)
+        case .events(let query):
+            backlogs.questions.add(.peerEvents(query, version), for: id, of: batch)
+        case .history(let positions):
+            backlogs.questions.add(.peerHistory(positions, version), for: id, of: batch)
+        case .consumers(let filter):
+            backlogs.questions.add(.peerConsumers(filter, version), for: id, of: batch)
         }
         return nil
     }
@@ -71,17 +83,32 @@ extension Node {
             cost += request.entries.instances.count * Backlogs.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }
         }
-        // A search of all events takes half a millisecond.
+        // A search of all events or consumers takes up to a millisecond.
         for _ in 0..<2 {
-            guard let (id, request, permit) = backlogs.events.next() else { break }
-            if let version = request.version {
-                let events = EventQueries.events(request.query, in: step.journal.events)
-                step.respond(to: id, .exchanged(.events(events), version))
-            } else if let survey = eventQueries.begin(
-                request.query, for: id, permit: permit, &cluster, in: &step)
-            {
-                respond(to: survey, in: &step)
-            }
+            guard let (id, question, permit) = backlogs.questions.next() else { break }
+            answer(question, for: id, permit: permit, in: &step)
+        }
+    }
+
+    private mutating func answer(
+        _ question: Backlogs.Question, for id: RequestID, permit: (any Sendable)?,
+        in step: inout Step
+    ) {
+        switch question {
+        case .why(let query):
+            let survey = eventQueries.begin(
+                query, for: id, permit: permit, &cluster, registry, in: &step)
+            if let survey { respond(to: survey, in: &step) }
+        case .consumers(let query): survey(query, for: id, permit: permit, in: &step)
+        case .peerEvents(let query, let version):
+            let events = EventQueries.events(query, in: step.journal.events, registry)
+            step.respond(to: id, .exchanged(.events(events), version))
+        case .peerHistory(let positions, let version):
+            let page = feed.page(after: positions, of: step.journal.events)
+            step.respond(to: id, .exchanged(.history(page), version))
+        case .peerConsumers(let filter, let version):
+            let page = consumerPage(filter, at: step.moment)
+            step.respond(to: id, .exchanged(.consumers(page), version))
         }
     }
 }

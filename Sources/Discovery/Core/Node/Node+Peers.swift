@@ -62,6 +62,11 @@ extension Node {
             if let survey = eventQueries.take(reply, to: call) { respond(to: survey, in: &step) }
             return
         }
+        if feed.awaits(call) { return feed.take(reply, to: call, &cluster, registry, in: &step) }
+        if consumerQueries.awaits(call) {
+            if let survey = consumerQueries.take(reply, to: call) { respond(to: survey) }
+            return
+        }
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
         let peer = contact.peer
         if contact.isGivenUp { checks.dropInquiries(to: cluster.address(of: peer)) }

@@ -36,6 +36,8 @@ extension Node {
         let app = known ?? registry.ensureApp(appKey)
         let slot = insert(record, state, spec, into: app, in: &step)
         let instance = registry[slot]
+        // In the history, the return of an old registration comes after its eviction.
+        let isReturning = removals.evictionVersion(of: key, at: step.now) ?? .min >= record.version
         removals.forget(key)
         // An instance that starts in the future has the time of a clock that is ahead.
         let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
@@ -53,7 +55,8 @@ extension Node {
         step.log(.added(instance))
         step.logInvalidWeight(of: instance)
         step.record(
-            .registered, key, version: record.version, origin: record.origin, at: state.registered)
+            .registered, key, version: record.version, origin: record.origin,
+            at: isReturning ? nil : state.registered)
         return nil
     }
 

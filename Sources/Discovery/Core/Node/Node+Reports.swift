@@ -120,10 +120,11 @@ extension Node {
         }
         let (drains, now) = (listDrains(in: &step), step.now)
         return Inspection(
-            at: step.moment, report: report(step.journal.statistics, at: step.moment),
+            moment: step.moment, report: report(step.journal.statistics, at: step.moment),
             catalogLatest: watches.catalogLatest(of: env), drains: drains,
-            orders: trafficRules(of: key, at: step.moment), events: step.journal.events,
-            app: app.map { watches.inspect($0, &registry, at: now) }, health: health)
+            orders: trafficRules(of: key, at: step.moment), census: appCensus(at: now),
+            app: app.map { watches.view($0, nil, InstanceStatus.up.mask, nil, &registry, at: now) },
+            health: health, unheard: feed.unheard, ring: step.journal.events)
     }
 
     mutating func respond(to survey: EventSurvey, in step: inout Step) {
@@ -151,7 +152,9 @@ extension Node {
             return EventReport.Row(
                 key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
                 isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
-                liveness: instance.liveness, isPermanent: leases.isPermanent(slot),
+                liveness: instance.liveness, state: instance.state,
+                hasShare: registry.apps[Int(app)].hasShare(zone, callers: cluster.zones),
+                isPermanent: leases.isPermanent(slot),
                 isHidden: instance.isHidden,
                 checker: checks.owner(of: slot), orders: instance.orders,
                 machineRecord: instance.conditions.machine?.obstacle?.key,

@@ -26,6 +26,10 @@ package struct Node {
     var own: SelfRegistration
     var store: StoreQueue
     var eventQueries = EventQueries()
+    var feed: EventFeed
+    var consumers: ConsumerTable
+    var consumerQueries = ConsumerQueries()
+    var emptiedApps = EmptiedApps()
     var backlogs = Backlogs()
     var reviews = TrafficReviews()
     /// The traffic rules that wait to be carried out.
@@ -63,6 +67,8 @@ package struct Node {
         watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
         cluster = Cluster(id: id, settings: settings, now: now)
         store = StoreQueue(settings: settings, now: now)
+        feed = EventFeed(id: id, at: moment.wall)
+        consumers = ConsumerTable(hashSeed: seed, at: now)
         random = SplitMix64(seed: seed)
     }
 
@@ -122,6 +128,7 @@ package struct Node {
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: 0, in: &step) }
+        if !feed.isIdle { feed.advance(&cluster, registry, in: &step) }
         watches.flush(&registry, leases.heartbeats, in: &step)
         if store.isOn { save(in: &step) }
     }
@@ -131,12 +138,14 @@ package struct Node {
         case .requested(let id, let operation): perform(operation, id, batch, in: &step)
         case .heard(let renewal):
             _ = renew(batch.bytes.span.extracting(renewal.key.range), renewal, in: &step)
+        case .read(let report): note(report, at: step.now)
         case .scheduled(let schedules):
             for scheduled in schedules { watches.schedule(scheduled, &registry, at: step.now) }
         case .reconfigured(let new): reconfigure(new, in: &step)
         case .clientLeft(let id):
             watches.clientLeft(id, in: &step)
             backlogs.clientLeft(id)
+            if !feed.isIdle { feed.clientLeft(id) }
             if !previews.isEmpty { previews.removeAll { $0.id == id } }
         case .ticked: break
         case .peerReplied(let call, let reply): receive(reply, to: call, in: &step)
@@ -160,6 +169,7 @@ package struct Node {
         case .stopping:
             leave(in: &step)
             watches.stop(&registry, in: &step)
+            feed.refuseAll(Self.stopping, in: &step)
         }
     }
 
@@ -187,6 +197,7 @@ package struct Node {
         // Compared one by one: an array of them would be allocated twice per turn.
         var due = earlier(watches.nextDue, leases.nextDue)
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))
+        if !feed.isIdle { due = earlier(due, feed.nextDue(eventCount: eventCount)) }
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
         due = earlier(due, earlier(legacy.nextDue, own.nextDue))

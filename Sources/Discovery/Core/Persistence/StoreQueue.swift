@@ -78,6 +78,9 @@ struct StoreQueue {
         let (own, unsaved) = (events.events(from: 0), events.total - eventCount)
         events = EventRing()
         for event in stored + own { events.append(event) }
+        if stored.count >= Event.countMax {
+            events.forgottenUntil = max(events.forgottenUntil, stored[0].time)
+        }
         eventCount = max(0, events.total - unsaved)
     }
 

@@ -1,7 +1,7 @@
 /// One application across its zones. It exists while it has instances, or polls that wait for it.
 struct App {
     /// Roughly the memory that an app takes without its instances.
-    static let byteCount = 350
+    static let byteCount = 382
 
     /// What a vacant slot holds.
     static var vacant: App {
@@ -15,6 +15,8 @@ struct App {
     private(set) var instanceCount = 0
     /// Hidden instances are in no zone, and count only here.
     var hiddenCount = 0
+    /// Of all instances, hidden ones too.
+    var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance.
     private(set) var content: UInt64 = 0
     /// What consumers see beside the instances. `Traffic` sets this, and the next two.
@@ -77,6 +79,24 @@ struct App {
             let counted = hasHealthy ? zone.healthy : zone.up
             let weight = weighsZones ? counted.weight : Int64(counted.count.signum())
             return ZoneWeight(name: zone.name, weight: weight)
+        }
+    }
+
+    /// Whether a zone gets requests from callers in one of the app's zones, in a zone that its
+    /// schedule names, or in one of `callers`.
+    func hasShare(_ zone: [UInt8], callers: [String]) -> Bool {
+        guard let schedule, let index = zones.firstIndex(where: { $0.name == zone }) else {
+            return true
+        }
+        let weights: [[Int64]] = zones.map { $0.up.count > 0 ? [1] : [] }
+        let all = [zone] + zones.map(\.name) + schedule.rules.map(\.caller)
+        return (all + callers.map { Array($0.utf8) }).contains { caller in
+            let shares = schedule.rule(for: caller).map { rule in
+                zones.map { group in rule.shares.first { $0.zone == group.name }?.weight ?? 0 }
+            }
+            let own = zones.firstIndex { $0.name == caller }
+            return Balancing.weights(of: weights, shares: shares, own: own).finals[index].first ?? 0
+                > 0
         }
     }
 

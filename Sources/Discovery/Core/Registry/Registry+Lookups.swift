@@ -19,4 +19,13 @@ extension Registry {
         guard slots.count > 1 else { return slots }
         return [slots.reduce(slots[0]) { self[$1].registered > self[$0].registered ? $1 : $0 }]
     }
+
+    /// The instances of an app, by zone.
+    func groups(of app: AppKey?) -> [ZoneGroup] {
+        app.flatMap { findApp($0.packed.span) }.map { apps[Int($0)].zones } ?? []
+    }
+
+    func states(of app: AppKey) -> StateCounts {
+        findApp(app.packed.span).map { apps[Int($0)].states } ?? StateCounts()
+    }
 }

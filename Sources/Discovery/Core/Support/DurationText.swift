@@ -21,6 +21,11 @@ package enum DurationText {
         return total
     }
 
+    /// The same as a `TimeSpan`. A length beyond a century counts as one, so that it fits.
+    package static func length(_ text: String) -> TimeSpan? {
+        milliseconds(text).map { min($0, 36_500 * 86_400_000) * TimeSpan.millisecond }
+    }
+
     /// The shortest text with one unit: `40s` for 40,000.
     package static func text(milliseconds: Int) -> String {
         if milliseconds == 0 { return "0s" }

@@ -8,7 +8,9 @@ package struct DrainRequest: Sendable {
     /// How long the drain is to last; nil: the drain ends now.
     package var length: TimeSpan?
     package var reason: [UInt8]
-    package var author: [UInt8] = []
+    package var author = ClientIdentity()
+    /// See `OperatorRule.author`.
+    package var ruleAuthor: [UInt8] = []
     /// Whether the last instance of the application may be drained too.
     package var isForced: Bool
 

@@ -18,7 +18,7 @@ extension Node {
         let drain = OperatorRule.drain(
             length: length, lifetime: max(usual, left ?? .zero),
             reason: request.length == nil ? known?.rule.reason ?? [] : request.reason,
-            author: request.author)
+            author: request.ruleAuthor)
         let record = Record(
             key: key.drain, version: step.nextVersion(after: known?.record.version),
             kind: .rule(drain), origin: own.origin)

@@ -54,10 +54,15 @@ extension Node {
         if !step.input.isCatchUp || (subject.kind == .drain && !rule.isEnd) {
             step.log(.ruleChanged(subject, rule))
         }
-        guard case .drain(let key) = subject else { return }
+        let (key, time) = (record.key.instance, step.wall - record.silence)
+        guard subject.kind != .drain else {
+            return step.record(
+                rule.isEnd ? .undrained : .drained, key, version: record.version,
+                origin: record.origin, text: rule.reason, at: time)
+        }
         step.record(
-            rule.isEnd ? .undrained : .drained, key, version: record.version, origin: record.origin,
-            text: rule.reason, at: step.wall - record.silence)
+            rule.isEnd ? .ruleCleared : .ruleSet, key, version: record.version,
+            origin: record.origin, text: Event.text(rule.summary(about: subject)), at: time)
     }
 
     /// Puts a change of the table into effect.
@@ -73,6 +78,7 @@ extension Node {
                 noteExpired(drain: entry.record(at: step.now), in: &step)
             } else if entry.isOn {
                 step.log(.ruleExpired(entry.subject))
+                step.record(.ruleExpired, entry.record.key.instance, version: entry.record.version)
                 applyRule(about: entry.subject, in: &step)
             }
         }

@@ -46,7 +46,9 @@ extension Node {
             step.respond(to: preview.id, .steered(report))
             return true
         }
-        give(record, record.rule ?? request.rule, report, for: preview.id, in: &step)
+        step.acting(for: request.author) { [id = preview.id] in
+            give(record, record.rule ?? request.rule, report, for: id, in: &$0)
+        }
         return true
     }
 

@@ -50,7 +50,7 @@ extension Registry {
         if key.isOfNode { return .refused(.invalid, "the nodes of the registry cannot be drained") }
         let (rules, countMax) = (traffic.rules, RuleTable.drainsMax)
         let isFull = rules.countsInForce[.drain] ?? 0 >= countMax / 2 && !rules.isDrained(key)
-        if isFull || !rules.hasRoom(for: .drain(key), by: request.author) {
+        if isFull || !rules.hasRoom(for: .drain(key), by: request.ruleAuthor) {
             return .refused(
                 .overloaded,
                 "there may be \(countMax / 2) drains in force, and \(countMax) with those that "

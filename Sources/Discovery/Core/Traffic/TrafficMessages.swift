@@ -3,6 +3,7 @@ package struct TrafficRequest: Sendable {
     /// The zone of a machine may be empty: the one zone that has the machine is meant then.
     package var subject: OperatorRule.Subject
     package var rule: OperatorRule
+    package var author = ClientIdentity()
     /// Only the effect is wanted.
     package var isDryRun: Bool
     /// Whether zones and machines may be named that the node does not know.

@@ -6,8 +6,8 @@
 struct FullCopy {
     struct Request {
         let id: RequestID
-        /// Nil for a query.
-        var inspection: Inspection?
+        /// Makes the outcome for an operator; nil for a query.
+        var outcome: (@Sendable (RegistryView) -> Outcome)?
         /// See `Batch.places`.
         var permit: (any Sendable)?
     }
@@ -26,7 +26,7 @@ struct FullCopy {
     private var next = 0
     /// How many copies have been made.
     private var number = 0
-    /// Until when inspections alone begin no copy. Browsers ask all the time.
+    /// Until when operators alone begin no copy. Browsers ask all the time.
     private var pausedUntil = Instant.min
 
     @inline(__always)
@@ -35,7 +35,7 @@ struct FullCopy {
     @inline(__always)
     var nextDue: Instant? {
         if isIdle { return nil }
-        return served.isEmpty && waiting.allSatisfy { $0.inspection != nil } ? pausedUntil : .min
+        return served.isEmpty && waiting.allSatisfy { $0.outcome != nil } ? pausedUntil : .min
     }
 
     mutating func request(_ request: Request) { waiting.append(request) }
@@ -62,9 +62,7 @@ struct FullCopy {
             rows: rows, silences: ages, number: number,
             attachment: registry.makeAttachment?(rows.count))
         for request in served {
-            step.respond(
-                to: request.id,
-                request.inspection.map { .inspection($0, view) } ?? .everything(view))
+            step.respond(to: request.id, request.outcome?(view) ?? .everything(view))
         }
         (served, rows, ages, next, number) = ([], [], [], 0, number + 1)
         pausedUntil = step.now + view.rows.count * Self.pausePerRow

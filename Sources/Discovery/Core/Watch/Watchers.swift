@@ -77,11 +77,6 @@ struct Watchers<Topic: SlabIndex> {
 
     private let wakeInterval: TimeSpan
     private var waiters: [Waiter] = []
-    /// The hostname that each waiter's client gives; empty if none. A name stays until its index is
-    /// used again: freeing thousands of them would delay a wake-up.
-    private var hostnames: [[UInt8]] = []
-    /// The waits of one stream come in a row, and share the memory of this name.
-    private var lastHostname: [UInt8] = []
     private var vacantWaiters: [UInt32] = []
     private var subscriptions = PagedArray<Subscription>()
     private var vacantSubscriptions: [UInt32] = []
@@ -133,18 +128,14 @@ struct Watchers<Topic: SlabIndex> {
     // MARK: Waiting
 
     /// Adds a waiter. `asked` is in the order of the request, with each topic at most once.
-    mutating func park(
-        _ waiter: Waiter, hostname: [UInt8], _ asked: [Subscription], at now: Instant
-    ) {
-        if !lastHostname.holdsSame(as: hostname.span) { lastHostname = hostname }
+    mutating func park(_ waiter: Waiter, _ asked: [Subscription], at now: Instant) {
         let index: UInt32
         if let vacant = vacantWaiters.popLast() {
             index = vacant
-            (waiters[Int(index)], hostnames[Int(index)]) = (waiter, lastHostname)
+            waiters[Int(index)] = waiter
         } else {
             index = UInt32(waiters.count)
             waiters.append(waiter)
-            hostnames.append(lastHostname)
         }
         hiddenCount += waiter.hidden.count
         var last = noLink
@@ -190,18 +181,6 @@ struct Watchers<Topic: SlabIndex> {
             next = subscriptions[Int(next)].nextOfWaiter
         }
         return result
-    }
-
-    /// The hostnames of all clients that wait for the topic, in the order of their arrival.
-    func consumers(of topic: Topic) -> [[UInt8]] {
-        guard Int(topic) < lists.count else { return [] }
-        var consumers: [[UInt8]] = []
-        var next = lists[Int(topic)].first
-        while next != noLink {
-            consumers.append(hostnames[Int(subscriptions[Int(next)].waiter)])
-            next = subscriptions[Int(next)].next
-        }
-        return consumers
     }
 
     mutating func remove(_ waiter: WaiterIndex) {

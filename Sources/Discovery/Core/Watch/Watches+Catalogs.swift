@@ -35,7 +35,7 @@ extension Watches {
             topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)
         let waiter = Waiter(request: id, endsWithList: endsWithList, deadline: deadline)
-        catalogs.watchers.park(waiter, hostname: [], [subscription], at: now)
+        catalogs.watchers.park(waiter, [subscription], at: now)
         return nil
     }
 

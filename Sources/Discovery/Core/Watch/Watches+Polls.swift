@@ -63,7 +63,7 @@ extension Watches {
         if isStopping { return .stopping }
         let newApps = polledApps.count { $0.app == nil && !$0.isHidden }
         if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
-        park(waiter, polledApps, consumer: wait.consumer, batch, &registry, at: now)
+        park(waiter, polledApps, batch, &registry, at: now)
         return nil
     }
 
@@ -178,7 +178,7 @@ extension Watches {
     }
 
     private mutating func park(
-        _ waiter: Waiter, _ polledApps: [PolledApp], consumer: ByteRange, _ batch: borrowing Batch,
+        _ waiter: Waiter, _ polledApps: [PolledApp], _ batch: borrowing Batch,
         _ registry: inout Registry, at now: Instant
     ) {
         var waiter = waiter
@@ -206,6 +206,6 @@ extension Watches {
                     base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp))
             if polled.takesDeltas { keepHistory(of: app, &registry, at: now) }
         }
-        polls.park(waiter, hostname: batch.bytes.copy(consumer), subscriptions, at: now)
+        polls.park(waiter, subscriptions, at: now)
     }
 }

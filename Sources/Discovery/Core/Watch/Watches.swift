@@ -193,16 +193,12 @@ struct Watches {
     }
 
     /// The response comes with the next copy of everything.
-    mutating func respond(to id: RequestID, with inspection: Inspection, permit: (any Sendable)?) {
-        fullCopy.request(.init(id: id, inspection: inspection, permit: permit))
+    mutating func respond(
+        to id: RequestID, permit: (any Sendable)?,
+        with outcome: @escaping @Sendable (RegistryView) -> Outcome
+    ) {
+        fullCopy.request(.init(id: id, outcome: outcome, permit: permit))
     }
 
     func catalogLatest(of env: [UInt8]) -> Int64 { catalogs.latest(of: env) }
-
-    /// The instances of the app that take traffic, and the hostnames of the clients that wait.
-    mutating func inspect(_ app: AppIndex, _ registry: inout Registry, at now: Instant)
-        -> (view: AppView, consumers: [[UInt8]])
-    {
-        (view(app, nil, InstanceStatus.up.mask, nil, &registry, at: now), polls.consumers(of: app))
-    }
 }

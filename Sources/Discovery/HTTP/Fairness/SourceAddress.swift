@@ -2,7 +2,8 @@
 /// of an IPv6 address, because one host may use any number of second halves.
 @usableFromInline
 package struct SourceAddress: Hashable, Sendable, CustomStringConvertible {
-    private let bits: UInt64
+    /// An IPv6 network hardly ever has the bits of an IPv4 address.
+    package let bits: UInt64
     private let isIPv4: Bool
 
     package enum Scope: Sendable { case loopback, privateNetwork, internet }

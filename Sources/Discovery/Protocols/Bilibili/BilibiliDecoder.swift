@@ -6,17 +6,17 @@ package import DiscoveryWire
 /// Decodes the requests of one loop, and keeps its buffers between them.
 package final class BilibiliDecoder {
     private var reader: RequestReader
-    private let id: NodeID
+    private let peers: AnyEncoder
 
     package init(_ context: ProtocolContext, shape: InstancesShape = .byZone) {
         reader = RequestReader(settings: context.wire, shape: shape)
-        id = context.id
+        peers = AnyEncoder(PeerEncoder(context.id, isStoreFailing: context.isStoreFailing))
     }
 
     package func route(_ route: Route, at path: String) -> HTTPRoute {
         let encoder =
             switch route {
-            case .nodes, .exchange: AnyEncoder(PeerEncoder(id))
+            case .nodes, .exchange: peers
             default: BilibiliEncoder.shared(for: .plain)
             }
         var served = HTTPRoute(
@@ -107,6 +107,8 @@ extension Route {
         case .why: .why
         case .schedule, .evacuate: .steer
         case .orders: .orders
+        case .events: .events
+        case .consumers: .consumers
         }
     }
 }

@@ -100,9 +100,10 @@ struct PeerEncoder: ResponseEncoder {
     private let id: NodeID
     private let nodes: ResponseHead
     private let exchanged: ResponseHead
+    private let isStoreFailing: @Sendable () -> Bool
 
-    init(_ id: NodeID) {
-        self.id = id
+    init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
+        (self.id, self.isStoreFailing) = (id, isStoreFailing)
         let status = BilibiliHeads.status(0)
         let identity = [
             (NodeHeader.name, NodeHeader.value(id)), (VersionsHeader.name, VersionsHeader.value),
@@ -116,6 +117,11 @@ struct PeerEncoder: ResponseEncoder {
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+        if case .nodes(var entries) = outcome, !entries.isEmpty, isStoreFailing() {
+            entries[0].isStoreFailing = true
+            ResponseWriter.append(.nodes(entries), to: &body.bytes)
+            return nodes
+        }
         ResponseWriter.append(outcome, to: &body.bytes)
         return switch outcome {
         case .nodes: nodes

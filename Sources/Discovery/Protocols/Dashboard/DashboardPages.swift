@@ -21,7 +21,8 @@ struct DashboardPages {
             case .overview: overview()
             case .apps: query.app.map { app($0) } ?? apps()
             case .nodes: nodes()
-            case .events: ["events": .list(events(of: query.app))]
+            case .events:
+                ["events": events(of: query.app), "unheard": Self.list(inspection.unheard)]
             }
         members["now"] = .integer(inspection.moment.wall.milliseconds)
         members["env"] = .text(String(decoding: query.env, as: UTF8.self))
@@ -35,6 +36,7 @@ struct DashboardPages {
         members["overdueAfter"] = .milliseconds(query.node.overdueAfter)
         members["lease"] = .milliseconds(query.node.lease)
         members["hasActions"] = .boolean(query.node.hasActions)
+        members["needsToken"] = .boolean(query.needsToken)
         return .record(members)
     }
 
@@ -67,22 +69,28 @@ struct DashboardPages {
     private static let ages = 46
 
     private func overview() -> [String: JSONTree] {
-        var counts = StateCounts()
+        var counts = MarkCounts()
         var zones: [String: [Int]] = [:]
         var apps: Set<String> = []
         var failingOpen: Set<String> = []
         let width = max(.nanosecond, query.node.lease / (Self.ages - 1))
         for row in programs {
-            counts.add(row.state)
+            counts.add(row)
             apps.insert(row.appid)
             if row.instance.isFailingOpen { failingOpen.insert(row.appid) }
             let age = min(Int(max(.zero, row.silence) / width), Self.ages - 1)
             zones[row.zone, default: Array(repeating: 0, count: Self.ages)][age] += 1
         }
         let lost = report.peers.filter { !$0.isReachable && $0.silence != nil }
-        let named: [JSONTree] = failingOpen.sorted().prefix(12).map { .text($0) }
+        let conditions = AppConditions(inspection.census, env: query.env, failingOpen: failingOpen)
+        let named = [AppConditions.Condition.down, .failingOpen, .empty].map { condition in
+            let all = conditions.apps(condition)
+            return JSONTree.Member(
+                name: condition.rawValue,
+                value: .record(["names": Self.list(all.prefix(12)), "total": .count(all.count)]))
+        }
         return [
-            "failingOpen": .list(named), "failingOpenTotal": .count(failingOpen.count),
+            "conditions": .object(named),
             "counts": counts.json, "apps": .count(apps.count),
             "polls": .count(report.waiters),
             "isKeeping": .boolean(report.isSelfPreserving),
@@ -92,15 +100,14 @@ struct DashboardPages {
                 zones.sorted { $0.key < $1.key }.map { name, ages in
                     .record(["name": .text(name), "ages": .list(ages.map { .count($0) })])
                 }),
-            "events": .list(events(of: nil, countMax: 12)), "steering": steering,
+            "events": events(of: nil, countMax: 12), "steering": steering,
         ]
     }
 
     // MARK: Apps
 
     private struct App {
-        var counts = StateCounts()
-        var liveness = LivenessCounts()
+        var counts = MarkCounts()
         var zones: [String: Int] = [:]
         var versions: [String: Int] = [:]
         /// The hostnames that the search has found.
@@ -109,13 +116,12 @@ struct DashboardPages {
     }
 
     private func apps() -> [String: JSONTree] {
-        let (search, only) = (query.search, query.state)
+        let (search, only) = (query.search, query.only)
         var apps: [String: App] = [:]
         for row in programs {
             let appid = row.appid
             var app = apps.removeValue(forKey: appid) ?? App()
-            app.counts.add(row.state)
-            app.liveness.add(row.instance)
+            app.counts.add(row)
             app.zones[row.zone, default: 0] += 1
             let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
             app.versions[version, default: 0] += 1
@@ -125,21 +131,33 @@ struct DashboardPages {
             }
             apps[appid] = app
         }
+        let conditions = AppConditions(
+            inspection.census, env: query.env,
+            failingOpen: Set(apps.filter(\.value.counts.isFailingOpen).keys)
+        ).all
+        for id in conditions.keys where apps[id] == nil {
+            apps[id] = App(isNamed: search.matches(id))
+        }
         let fitting = apps.filter { _, app in
             (app.isNamed || !app.found.isEmpty) && (only.map { app.counts[$0] > 0 } ?? true)
-        }.sorted { $0.key < $1.key }
+        }.map { (id: $0, app: $1, condition: conditions[$0] ?? .well) }
+            .sorted { ($0.condition, $0.id) < ($1.condition, $1.id) }
         return [
             "total": .count(fitting.count),
             "apps": .list(
-                fitting.prefix(Self.rowsMax).map { id, app in
+                fitting.prefix(Self.rowsMax).map { id, app, condition in
                     .record([
                         "id": .text(id), "counts": app.counts.json, "zones": Self.tally(app.zones),
-                        "versions": Self.tally(app.versions), "liveness": app.liveness.json,
-                        "isFailingOpen": .boolean(app.liveness.isFailingOpen),
+                        "versions": Self.tally(app.versions),
+                        "condition": .text(condition.rawValue),
                         "found": .list(app.isNamed ? [] : app.found.map { .text($0) }),
                     ])
                 }),
         ]
+    }
+
+    private static func list(_ texts: some Sequence<String>) -> JSONTree {
+        .list(texts.map { .text($0) })
     }
 
     /// Pairs of a name and a number, the largest first.
@@ -153,42 +171,46 @@ struct DashboardPages {
     private func app(_ key: AppKey) -> [String: JSONTree] {
         let id = String(decoding: key.packed[key.appid.range], as: UTF8.self)
         let all = rows.filter { $0.appid == id }
-        var (counts, zones, versions) = (StateCounts(), [String: Int](), [String: Int]())
-        var liveness = LivenessCounts()
+        var (counts, zones, versions) = (MarkCounts(), [String: Int](), [String: Int]())
         for row in all {
-            counts.add(row.state)
-            liveness.add(row.instance)
+            counts.add(row)
             zones[row.zone, default: 0] += 1
             let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
             versions[version, default: 0] += 1
         }
-        let (search, only) = (query.search, query.state)
+        let (search, only) = (query.search, query.only)
         let fitting = all.filter { row in
-            (only.map { $0 == row.state } ?? true)
+            (only.map(row.marks.contains) ?? true)
                 && (query.zone.map { $0 == row.zone } ?? true)
                 && (search.isEmpty || search.matches(row.searched))
         }.sorted { ($0.state, $0.zone, $0.hostname) < ($1.state, $1.zone, $1.hostname) }
         var drains: [InstanceKey: DrainEntry] = [:]
         for entry in inspection.drains { drains[entry.key] = entry }
+        let shares = RequestShares(inspection.app, zones: zones.keys)
         return [
             "id": .text(id), "counts": counts.json, "zones": Self.tally(zones),
             "versions": Self.tally(versions), "total": .count(fitting.count),
-            "liveness": liveness.json, "isFailingOpen": .boolean(liveness.isFailingOpen),
+            "isFailingOpen": .boolean(counts.isFailingOpen),
             "instances": .list(
                 fitting.prefix(Self.rowsMax).map { row in
-                    instance(row, drains[row.instance.key])
+                    instance(row, drains[row.instance.key], shares)
                 }),
-            "callers": callers(), "traffic": traffic(from: zones.keys.sorted()),
-            "events": .list(events(of: key, countMax: 20)), "steering": steering,
+            "traffic": shares.byZone,
+            "events": events(of: key, countMax: 20), "steering": steering,
         ]
     }
 
-    private func instance(_ row: InstanceRow, _ drain: DrainEntry?) -> JSONTree {
+    private func instance(_ row: InstanceRow, _ drain: DrainEntry?, _ shares: RequestShares)
+        -> JSONTree
+    {
         let content = row.instance.content.unpacked
         func text(_ bytes: [UInt8]) -> JSONTree { .text(String(decoding: bytes, as: UTF8.self)) }
         return .record([
             "host": .text(row.hostname), "zone": .text(row.zone),
-            "state": .text(row.state.rawValue), "liveness": .text(row.instance.liveness.name),
+            "state": .text(row.state.name), "liveness": .text(row.instance.liveness.name),
+            "marks": Self.list(row.marks.map(\.name)), "shares": shares.of(row.instance.key),
+            "reasons": Self.list(
+                row.reasons(health: inspection.health[row.instance.key], drain: drain)),
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
@@ -202,9 +224,6 @@ struct DashboardPages {
                     "since": .integer(health.since.time.milliseconds),
                 ])
             } ?? .null,
-            "evacuation": row.instance.evacuation.flatMap(OperatorRule.Subject.init).map {
-                .text($0.name)
-            } ?? .null,
             "drain": drain.map { entry in
                 .record([
                     "reason": text(entry.drain.reason), "author": text(entry.drain.author),
@@ -212,45 +231,6 @@ struct DashboardPages {
                 ])
             } ?? .null,
         ])
-    }
-
-    /// The apps that poll for this one, with the number of their polls. A poll names only the host
-    /// of its client. So it counts for an app if no other app runs on that host, and else for "".
-    private func callers() -> JSONTree {
-        let hosts = inspection.consumers
-        if hosts.isEmpty { return .list([]) }
-        var apps: [String: String] = [:]
-        for row in programs {
-            apps[row.hostname] = [nil, row.appid].contains(apps[row.hostname]) ? row.appid : ""
-        }
-        var callers: [String: Int] = [:]
-        for host in hosts {
-            callers[apps[String(decoding: host, as: UTF8.self)] ?? "", default: 0] += 1
-        }
-        return Self.tally(callers)
-    }
-
-    /// For callers in each zone: to which zones their requests go.
-    private func traffic(from zones: [String]) -> JSONTree {
-        guard let view = inspection.app else { return .list([]) }
-        return .list(
-            zones.prefix(8).map { zone in
-                let balanced = view.balanced(for: Array(zone.utf8))
-                var weights: [String: Int64] = [:]
-                for row in balanced.rows {
-                    let key = row.instance.key
-                    let name = String(decoding: key.packed[key.zone.range], as: UTF8.self)
-                    weights[name, default: 0] += row.weight
-                }
-                let total = max(1, weights.values.reduce(0, +))
-                return .record([
-                    "from": .text(zone), "bySchedule": .boolean(balanced.basis == .schedule),
-                    "to": .list(
-                        weights.sorted { $0.key < $1.key }.map { name, weight in
-                            .list([.text(name), .integer(weight * 1000 / total)])
-                        }),
-                ])
-            })
     }
 
     // MARK: Nodes
@@ -277,35 +257,37 @@ struct DashboardPages {
 
     // MARK: Events
 
-    private func events(of app: AppKey?, countMax: Int = eventsMax) -> [JSONTree] {
-        let (search, env, id) = (query.search, query.env, app.map { $0.packed[$0.appid.range] })
-        let searchesEvents = id == nil || countMax == Self.eventsMax
-        func fits(_ event: Event) -> Bool {
-            let key = event.key
-            return key.packed[key.env.range].elementsEqual(env)
-                && (id.map { key.packed[key.appid.range].elementsEqual($0) } ?? true)
-                && (!searchesEvents || search.isEmpty || search.matches(Self.searched(event)))
+    /// Only the page of events applies the query's search, kinds and age.
+    private func events(of app: AppKey?, countMax: Int = eventsMax) -> JSONTree {
+        var filter = EventFilter(
+            env: query.env, appid: app.map { Array($0.packed[$0.appid.range]) } ?? [])
+        let search = query.page == .events ? query.search : SearchText("")
+        if query.page == .events {
+            filter.kinds = query.kinds
+            filter.since = query.age.map { inspection.moment.wall - $0 } ?? .min
         }
-        return inspection.events(countMax, where: fits).map { event in
-            func text(_ bytes: ArraySlice<UInt8>) -> JSONTree {
-                .text(String(decoding: bytes, as: UTF8.self))
-            }
-            let key = event.key
-            return .record([
-                "time": .integer(event.time.milliseconds),
-                "kind": .text(EventWriter.name(of: event.kind)),
-                "app": text(key.packed[key.appid.range]), "zone": text(key.packed[key.zone.range]),
-                "host": text(key.packed[key.hostname.range]), "author": text(event.author[...]),
-                "node": text(event.origin[...]), "text": text(event.text[...]),
-                "silence": .milliseconds(event.silence),
-            ])
+        let events = inspection.events(countMax, filter) {
+            search.isEmpty || search.matches(Self.texts(of: $0).values.joined(separator: " "))
         }
+        return .list(
+            events.map { event in
+                var members = Self.texts(of: event).mapValues(JSONTree.text)
+                members["time"] = .integer(event.time.milliseconds)
+                members["node"] = .text(String(decoding: event.origin, as: UTF8.self))
+                members["silence"] = .milliseconds(event.silence)
+                return .record(members)
+            })
     }
 
-    private static func searched(_ event: Event) -> String {
-        let key = event.key
-        let names = [key.appid, key.zone, key.hostname].map { key.packed[$0.range] }
-        return (names + [event.author[...], event.text[...]])
-            .map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
+    /// The members of an event that a search looks at.
+    private static func texts(of event: Event) -> [String: String] {
+        let place = EventPlace(event)
+        let names = [
+            "app": place.appid, "zone": place.zone, "host": place.hostname, "text": event.text,
+        ]
+        return names.mapValues { String(decoding: $0, as: UTF8.self) }.merging([
+            "kind": event.kind.name, "rule": event.subject?.name ?? "",
+            "author": event.author.address, "principal": event.author.principal,
+        ]) { $1 }
     }
 }

@@ -10,7 +10,7 @@ package struct DashboardProtocol: RegistryProtocol {
     package static let listener = ListenerRole.admin
 
     /// Whether operators may drain instances here. Off by default, because nobody has to say who
-    /// they are.
+    /// they are unless the ACL file names operators.
     private let hasActions: Bool
 
     /// Browsers show how long ago each program renewed, and renewals are no changes. So they ask
@@ -32,7 +32,9 @@ package struct DashboardProtocol: RegistryProtocol {
         routes += PageQuery.Page.allCases.map { page in
             HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", .inspect, encoder: status) {
                 request, _, _ throws(Rejection) in
-                let query = try PageQuery(page, Parameters(queryOf: request), of: node)
+                let query = try PageQuery(
+                    page, Parameters(queryOf: request), of: node,
+                    needsToken: context.needsOperatorToken())
                 return .operation(.inspect(env: query.env, app: query.app), AnyEncoder(query))
             }
         }
@@ -48,9 +50,9 @@ package struct DashboardProtocol: RegistryProtocol {
                 let scope = Query.Scope.catalog(env: try node.env(in: parameters), latest: latest)
                 return .operation(.query(Query(scope, wait: Query.Wait(hold: Self.hold))))
             })
-        guard hasActions else { return routes }
         let decoder = BilibiliDecoder(context)
-        return routes + [Route.drain, .undrain].map { decoder.route($0, at: "/ui/\($0.name)") }
+        let native: [Route] = hasActions ? [.consumers, .drain, .undrain] : [.consumers]
+        return routes + native.map { decoder.route($0, at: "/ui/\($0.name)") }
     }
 
     /// Says that the wait is over. The page then asks for its data, so the catalog is not read.

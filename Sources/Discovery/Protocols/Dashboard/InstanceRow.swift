@@ -3,12 +3,28 @@ internal import DiscoveryWire
 
 /// An instance as the dashboard shows it.
 struct InstanceRow {
-    /// How an instance is doing. What needs a person comes first.
-    enum State: String, CaseIterable, Comparable {
-        case critical, overdue, warning, drained, waiting, up
+    /// What a page can count and filter by. An instance has one state, and may have other marks.
+    enum Mark: Hashable {
+        case state(InstanceState)
+        case overdue, warning
+        /// Failing or unreachable. Links to pages of release 1.2 have this.
+        case critical
 
-        static func < (one: State, other: State) -> Bool {
-            allCases.firstIndex(of: one) ?? 0 < allCases.firstIndex(of: other) ?? 0
+        static let all = InstanceState.allCases.map(Mark.state) + [.overdue, .warning, .critical]
+
+        init?(_ name: String) {
+            let name = name == "up" ? InstanceState.serving.name : name
+            guard let mark = Self.all.first(where: { $0.name == name }) else { return nil }
+            self = mark
+        }
+
+        var name: String {
+            switch self {
+            case .state(let state): state.name
+            case .overdue: "overdue"
+            case .warning: "warning"
+            case .critical: "critical"
+            }
         }
     }
 
@@ -16,24 +32,37 @@ struct InstanceRow {
     let silence: TimeSpan
     let declared: Declarations
     let overdueAfter: TimeSpan
-    let state: State
+    let state: InstanceState
 
     init(_ instance: Instance, silence: TimeSpan, overdueAfter: TimeSpan) {
-        self.instance = instance
-        self.silence = silence
-        declared = instance.declared
+        (self.instance, self.silence) = (instance, silence)
+        (declared, state) = (instance.declared, instance.state)
         self.overdueAfter = declared.overdueAfter(usual: overdueAfter)
-        let availability = instance.availability
-        var states = availability.causes.map { cause -> State in
+    }
+
+    var marks: [Mark] {
+        var marks = [Mark.state(state)]
+        if state <= .unreachable { return marks + [.critical] }
+        if silence >= overdueAfter { marks.append(.overdue) }
+        if instance.health == .warning { marks.append(.warning) }
+        return marks
+    }
+
+    /// Why the instance is not serving, or why it has a warning.
+    func reasons(health: Health?, drain: DrainEntry?) -> [String] {
+        func text(_ bytes: [UInt8]?) -> String { String(decoding: bytes ?? [], as: UTF8.self) }
+        let causes = instance.availability.causes.compactMap { cause -> String? in
             switch cause {
-            case .client, .maintenance, .override, .machine: .waiting
-            case .crash, .check: .critical
-            case .drain, .evacuation: .drained
+            case .client: "its status is set to waiting"
+            case .maintenance: "maintenance: \(text(instance.orders.maintenance))"
+            case .override: "an operator has overridden its status"
+            case .crash, .check: nil
+            case .drain: "drain: \(text(drain?.drain.reason))"
+            case .machine: "its machine is in maintenance or fails a check"
+            case .evacuation: instance.evacuation.flatMap(OperatorRule.Subject.init)?.name
             }
         }
-        if availability.warning != nil { states.append(.warning) }
-        if silence >= self.overdueAfter { states.append(.overdue) }
-        state = states.min() ?? .up
+        return (health.map { [text($0.reason.text)] } ?? []) + causes
     }
 
     func text(_ field: KeyPath<InstanceKey, ByteRange>) -> String {
@@ -46,40 +75,21 @@ struct InstanceRow {
     var isNode: Bool { appid == "infra.discovery" }
 }
 
-/// How many instances are in each state.
-struct StateCounts {
-    private var counts: [InstanceRow.State: Int] = [:]
+/// How many instances have each mark.
+struct MarkCounts {
+    private var counts: [InstanceRow.Mark: Int] = [:]
+    private(set) var isFailingOpen = false
 
-    subscript(state: InstanceRow.State) -> Int { counts[state] ?? 0 }
+    subscript(mark: InstanceRow.Mark) -> Int { counts[mark] ?? 0 }
 
-    mutating func add(_ state: InstanceRow.State) { counts[state, default: 0] += 1 }
+    mutating func add(_ row: InstanceRow) {
+        for mark in row.marks { counts[mark, default: 0] += 1 }
+        if row.instance.isFailingOpen { isFailingOpen = true }
+    }
 
     var json: JSONTree {
         .object(
-            InstanceRow.State.allCases.map {
-                JSONTree.Member(name: $0.rawValue, value: .integer(Int64(self[$0])))
-            })
-    }
-}
-
-/// How many instances of an app have each liveness.
-struct LivenessCounts {
-    private var counts: [Liveness: Int] = [:]
-    private(set) var isFailingOpen = false
-
-    mutating func add(_ instance: Instance) {
-        counts[instance.liveness, default: 0] += 1
-        if instance.isFailingOpen { isFailingOpen = true }
-    }
-
-    /// Pairs of a name and a number above 0.
-    var json: JSONTree {
-        var pairs: [JSONTree] = []
-        for liveness in Liveness.allCases {
-            guard let count = counts[liveness] else { continue }
-            pairs.append(.list([.text(liveness.name), .count(count)]))
-        }
-        return .list(pairs)
+            InstanceRow.Mark.all.map { JSONTree.Member(name: $0.name, value: .count(self[$0])) })
     }
 }
 

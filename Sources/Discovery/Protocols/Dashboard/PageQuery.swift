@@ -33,20 +33,28 @@ struct PageQuery: ResponseEncoder {
     let env: [UInt8]
     let app: AppKey?
     let zone: String?
-    let state: InstanceRow.State?
+    let only: InstanceRow.Mark?
+    let kinds: [Event.Kind]
+    /// How far back events are shown; nil: all.
+    let age: TimeSpan?
+    let needsToken: Bool
     let search: SearchText
 
     /// The field on the page takes no longer text. Each word is looked for in each instance.
     private static let searchLengthMax = 200
 
-    init(_ page: Page, _ parameters: Parameters, of node: DashboardNode) throws(Rejection) {
+    init(_ page: Page, _ parameters: Parameters, of node: DashboardNode, needsToken: Bool)
+        throws(Rejection)
+    {
         self.page = page
-        self.node = node
+        (self.node, self.needsToken) = (node, needsToken)
         env = try node.env(in: parameters)
         let appid = try parameters.name("app")
         app = appid.isEmpty ? nil : AppKey(env: env, appid: appid)
         zone = parameters.text("zone")
-        state = parameters.text("only").flatMap { InstanceRow.State(rawValue: $0) }
+        only = parameters.text("only").flatMap(InstanceRow.Mark.init)
+        kinds = try parameters.text("kind").map(Event.Kind.named) ?? []
+        age = parameters.text("since").flatMap(DurationText.length)
         search = SearchText((parameters.text("q") ?? "").prefix(Self.searchLengthMax))
     }
 

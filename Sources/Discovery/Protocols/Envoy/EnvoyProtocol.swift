@@ -7,6 +7,8 @@ internal import DiscoveryWire
 /// xDS, the protocol of Envoy and gRPC: all resources on one gRPC stream (ADS), or endpoints alone
 /// over REST, as a long poll (EDS).
 package struct EnvoyProtocol: RegistryProtocol {
+    package static let name = "xds"
+
     private let settings: ProtocolSwitch
     private var quota = ClusterQuota()
 

@@ -29,33 +29,51 @@ struct Authenticator {
         if let token {
             caller.hasUnknownToken = principals.owner(of: token)?.isInForce(at: now) != true
         }
-        caller.principal =
-            if let token {
-                principals.principal(Credentials(request, token: token, among: principals), at: now)
-            } else {
-                principal(of: request, among: principals, at: now)
-            }
+        if let token {
+            let credentials = Credentials(request, token: token, among: principals)
+            caller.principal = principals.principal(credentials, at: now)
+        } else {
+            (caller.principal, caller.isTokenIgnored) = principal(
+                of: request, among: principals, at: now)
+        }
         return caller
     }
 
     private mutating func principal(
         of request: borrowing Request, among principals: Principals, at now: Int
-    ) -> Principals.Principal {
+    ) -> (Principals.Principal, isTokenIgnored: Bool) {
         if self.principals !== principals { (self.principals, known) = (principals, []) }
         let slot = request.ticket.slot
         if known.indices.contains(slot), let last = known[slot],
             last.principal.isInForce(at: now), Token.isShown(last.credential, by: request)
         {
-            return last.principal
+            return (last.principal, false)
         }
         let caller = Credentials(request, among: principals)
         let found = principals.principal(caller, at: now)
-        if let token = caller.token, found === principals.owner(of: token),
-            let credential = Token.credential(of: request)
-        {
+        let owner = caller.token.flatMap(principals.owner)
+        if found === owner, let credential = Token.credential(of: request) {
             while known.count <= slot { known.append(nil) }
             known[slot] = Known(credential: credential, principal: found)
         }
-        return found
+        return (found, caller.token != nil && owner == nil)
     }
+}
+
+extension Caller {
+    /// For an operator's action: names an operator that calls from the address of a node, and notes
+    /// what a refusal says of the token. `now` is in seconds since 1970.
+    mutating func nameToken(
+        of request: borrowing Request, among principals: Principals?, at now: Int
+    ) {
+        guard let token = Token.sent(with: request) else { return }
+        let owner = principals?.owner(of: token)
+        (hasToken, isTokenIgnored) = (true, owner == nil && (isAdmin || !isNode))
+        if let owner, isNode, owner.isOperator, owner.isInForce(at: now) { principal = owner }
+    }
+}
+
+extension EventLoop {
+    /// Since 1970, for the expiry of principals.
+    var wallSeconds: Int { Int(wallNanoseconds / 1_000_000_000) }
 }

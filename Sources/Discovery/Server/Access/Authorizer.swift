@@ -18,7 +18,7 @@ struct Authorizer {
         case .node: !peers.isOpen
         case .writeApps: !peers.isOpen || rights.isOn
         case .drain: true
-        case .readOwnCatalog: rights.isOn
+        case .readOwnCatalog, .readEvents, .readConsumers: rights.isOn
         case .readApps, .readCatalog, .readAll: rights.hidesApps
         }
     }
@@ -46,6 +46,20 @@ struct Authorizer {
             if caller.restricted != nil { try authorizeAliases(of: operation, caller) }
         case .drain: try authorizeDrain(operation.kind, of: operation.apps(in: batch).first, caller)
         case .readApps: try authorizeRead(operation, caller, &batch)
+        case .readEvents:
+            try authorizeRead(operation, caller, &batch)
+            guard rights.isEnforced, let principal = caller.restricted else { return }
+            encoder = AnyEncoder(ReportFilter(encoder: encoder, for: principal))
+        case .readConsumers:
+            guard let principal = caller.restricted, let app = operation.apps(in: batch).first
+            else { return }
+            if !principal.isOperator, !principal.mayWrite(app.packed),
+                let rejection = rights.refuse(principal, .listConsumers, app, to: caller)
+            {
+                throw rejection
+            }
+            guard rights.isEnforced else { return }
+            encoder = AnyEncoder(ReportFilter(encoder: encoder, for: principal))
         case .readCatalog, .readOwnCatalog:
             let readable =
                 right == .readCatalog ? caller.restricted?.readable : caller.restricted?.write
@@ -148,7 +162,9 @@ struct Authorizer {
     private func authorizeDrain(_ kind: Operation.Kind, of named: AppKey?, _ caller: Caller)
         throws(Rejection)
     {
-        if caller.isOperator { return }
+        // A file without operators keeps the dashboard as it was before they had names.
+        let needsName = caller.isAdmin && rights.namesOperators
+        if needsName ? caller.operatorName != nil : caller.isOperator { return }
         let app = named.flatMap {
             $0.packed[$0.appid.range].elementsEqual(Node.nodesAppID) ? nil : $0
         }
@@ -159,7 +175,20 @@ struct Authorizer {
             : "an order refused: \(caller.name) may not steer \(app?.fullName ?? "many apps")"
         audit.noteRefusal("\(text) (from \(caller.address))", .refusedWrites, from: caller.source)
         let order = app.map { "steer the traffic of \($0.fullName)" } ?? "steer many apps at once"
-        throw PeerGuard.operatorRejection(to: kind == .drain ? "drain instances" : order)
+        let action = kind == .drain ? "drain instances" : order
+        let cause =
+            if !rights.isEnforced {
+                caller.hasToken ? ", and the token that was sent is not that of an operator" : ""
+            } else if caller.isTokenIgnored {
+                ", and the token that was sent is unknown"
+            } else if let principal = caller.principal {
+                ", and \(principal.name) lacks that right"
+            } else { "" }
+        guard needsName else { throw PeerGuard.operatorRejection(to: action, cause) }
+        throw Rejection(
+            "only operators may \(action)\(cause): give the token of a principal with "
+                + "operator = true",
+            refusal: .forbidden)
     }
 
     /// A wait goes on as long as the caller may read one of its apps. Otherwise one name would cost

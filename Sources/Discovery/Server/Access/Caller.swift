@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 
@@ -11,21 +12,37 @@ struct Caller {
     var isNode = false
     /// The caller came through the admin listener.
     var isAdmin = false
-    /// Nil if there are no ACLs, or the caller is a node.
+    /// Nil if there are no ACLs. A node has one only if it shows the token of an operator.
     var principal: Principals.Principal?
 
     /// The protocol has found a token that is nobody's, or has expired.
     var hasUnknownToken = false
+    /// The same in the usual headers. The caller then counts as one without a token.
+    var isTokenIgnored = false
+    /// Known only for an operator's action.
+    var hasToken = false
 
     /// The principal whose ACLs apply; nil if none do.
-    var restricted: Principals.Principal? { isAdmin ? nil : principal }
+    var restricted: Principals.Principal? { isAdmin || isNode ? nil : principal }
 
-    /// Whether it may drain any instance.
-    var isOperator: Bool { isAdmin || isNode || IPAddress(address)?.isLoopback == true }
+    /// Whether the caller may drain any instance, and give any traffic rule.
+    var isOperator: Bool {
+        isAdmin || isNode || operatorName != nil || IPAddress(address)?.isLoopback == true
+    }
+
+    var operatorName: String? { principal?.isOperator == true ? principal?.name : nil }
 
     /// The name of the principal, unless the caller is an operator.
     var team: String? { isOperator ? nil : principal?.name }
 
     /// As the audit log names it.
-    var name: String { isNode ? "a node or its operator" : principal?.name ?? "others" }
+    var name: String { principal?.name ?? (isNode ? "a node or its operator" : "others") }
+
+    func identity(using protocolName: String) -> ClientIdentity {
+        ClientIdentity(
+            address: address, principal: principal?.name ?? "", protocolName: protocolName)
+    }
+
+    /// The end of a refusal, which tells a mistyped token from one that lacks a right.
+    var tokenAdvice: String { isTokenIgnored ? "; the token that was sent is unknown" : "" }
 }

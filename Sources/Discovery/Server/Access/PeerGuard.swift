@@ -55,11 +55,13 @@ struct PeerGuard: Sendable {
 
     private static let bearer = Array("Bearer ".utf8)
 
-    static func operatorRejection(to action: String) -> Rejection {
+    /// `cause`: what the caller has shown instead.
+    static func operatorRejection(to action: String, _ cause: String) -> Rejection {
         Rejection(
-            "only operators may \(action): ask a node at 127.0.0.1 on its own machine, ask from "
-                + "an address in its cluster.allow, or send its cluster.token in the header "
-                + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN",
+            "only operators may \(action)\(cause): send the token of a principal with operator = "
+                + "true or the cluster.token in the header Discovery-Token, which the commands "
+                + "take from the variable DISCOVERY_TOKEN. Or ask a node at 127.0.0.1 on its own "
+                + "machine, or from an address in its cluster.allow",
             refusal: .forbidden)
     }
 }

@@ -16,6 +16,8 @@ final class Principals: Sendable {
         let write: [AppPattern]
         /// nil: every app.
         let read: [AppPattern]?
+        /// Whether it may drain any instance, and give any traffic rule.
+        let isOperator: Bool
         /// The first day on which its table counts as deleted; nil: it never ends.
         let expires: CalendarDay?
         /// The apps that it may read; nil: every app. Who may write an app may read it too.
@@ -24,7 +26,7 @@ final class Principals: Sendable {
         init(
             name: String, tokens: [TokenDigest] = [], certificates: [String] = [],
             addresses: [AddressRange] = [], write: [AppPattern] = [], read: [AppPattern]? = nil,
-            expires: CalendarDay? = nil
+            isOperator: Bool = false, expires: CalendarDay? = nil
         ) {
             self.name = name
             self.tokens = tokens
@@ -32,6 +34,7 @@ final class Principals: Sendable {
             self.addresses = addresses
             self.write = write
             self.read = read
+            self.isOperator = isOperator
             self.expires = expires
             readable = read.map { $0 + write }
         }
@@ -52,6 +55,7 @@ final class Principals: Sendable {
     let certificates: [String]
     /// Whether anybody may read only some apps.
     let hidesApps: Bool
+    let hasOperators: Bool
     var hasTokens: Bool { !byToken.isEmpty }
     private let byToken: [TokenDigest: Principal]
     private let withAddresses: [Principal]
@@ -67,6 +71,7 @@ final class Principals: Sendable {
         let pairs = all.flatMap { principal in principal.tokens.map { ($0, principal) } }
         byToken = Dictionary(pairs) { first, _ in first }
         hidesApps = all.contains { $0.read != nil }
+        hasOperators = all.contains(where: \.isOperator)
         withAddresses = all.filter { !$0.addresses.isEmpty }
         let others = all.first { $0.name.lowercased() == "others" } ?? Principal(name: "others")
         self.others =
@@ -85,7 +90,7 @@ final class Principals: Sendable {
             let rest = principal(Credentials(remote: caller.remote, names: caller.names), at: now)
             return Principal(
                 name: "\(rest.name) (the rights of \(owner.name) have ended)", write: rest.write,
-                read: rest.read)
+                read: rest.read, isOperator: rest.isOperator)
         }
         if !caller.names.isEmpty,
             let known = all.first(where: {
@@ -103,7 +108,8 @@ final class Principals: Sendable {
         if known.count < 2 { return known.first ?? others }
         return Principal(
             name: known.map(\.name).joined(separator: " and "), write: known.flatMap(\.write),
-            read: known.contains { $0.read == nil } ? nil : known.flatMap { $0.read ?? [] })
+            read: known.contains { $0.read == nil } ? nil : known.flatMap { $0.read ?? [] },
+            isOperator: known.contains(where: \.isOperator))
     }
 
     /// The principal that has the token.

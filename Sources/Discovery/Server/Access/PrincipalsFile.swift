@@ -33,7 +33,15 @@ extension Principals {
                     write: reader.apps("\(name).write", countMax: Self.itemsMax),
                     read: file.entries.contains { $0.table == name && $0.key == "read" }
                         ? reader.apps("\(name).read", countMax: Self.itemsMax) : nil,
+                    isOperator: reader.boolean("\(name).operator", default: false),
                     expires: reader.day("\(name).expires")))
+        }
+        for principal in all where principal.isOperator {
+            guard principal.isAnonymous || principal.name.lowercased() == "others" else { continue }
+            reader.reject(
+                "\(principal.name).operator", found: "true",
+                allowed:
+                    "false in [others], and in a table without tokens, certificates or addresses")
         }
         Self.rejectSharedTokens(of: all, &reader)
         reader.rejectUnknown()

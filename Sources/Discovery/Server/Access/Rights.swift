@@ -5,7 +5,10 @@ internal import Synchronization
 
 /// Decides which clients may write and read which apps. Callable from any thread.
 final class Rights: Sendable {
-    enum Act: String { case read, write }
+    enum Act: String {
+        case read, write
+        case listConsumers = "list the consumers of"
+    }
 
     struct Figures: Sendable {
         /// Requests that were refused, or would have been.
@@ -69,24 +72,28 @@ final class Rights: Sendable {
 
     var isEnforced: Bool { file.status.value.mode == .enforce }
 
+    /// Whether the dashboard's actions need a token.
+    var namesOperators: Bool { isEnforced && principals?.hasOperators == true }
+
     /// Notes that the principal may not write or read the app, or all apps if it is nil. Returns
     /// the answer to the caller; nil: the rights are not enforced, and the request goes on.
     func refuse(
         _ principal: Principals.Principal, _ act: Act, _ app: AppKey?, to caller: Caller
     ) -> Rejection? {
         let (name, remote) = (app?.fullName ?? "the list of all apps", caller.address)
-        let patterns = act == .write ? principal.write : principal.readable ?? []
+        let patterns = act == .read ? principal.readable ?? [] : principal.write
         var seen = Set<String>()
         let allowed = patterns.map(\.description).filter { seen.insert($0).inserted }.joined(
             separator: ", ")
         let sentence =
-            "\(principal.name) may not \(act) \(name) (from \(remote)); allowed: "
-            + (allowed.isEmpty ? "nothing" : allowed)
+            "\(principal.name) may not \(act.rawValue) \(name) (from \(remote)); allowed: "
+            + (allowed.isEmpty ? "nothing" : allowed) + caller.tokenAdvice
         let isEnforced = isEnforced
         refusals.add(1, ordering: .relaxed)
+        let kind = act == .write ? "write" : "read"
         audit.noteRefusal(
-            "a \(act) \(isEnforced ? "refused" : "would be refused"): \(sentence)",
-            act == .read ? .refusedReads : .refusedWrites, from: caller.source)
+            "a \(kind) \(isEnforced ? "refused" : "would be refused"): \(sentence)",
+            act == .write ? .refusedWrites : .refusedReads, from: caller.source)
         return isEnforced ? Rejection(sentence, refusal: .forbidden) : nil
     }
 }

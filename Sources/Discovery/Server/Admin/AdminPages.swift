@@ -8,6 +8,8 @@ internal import Dispatch
 /// gateway, so no budget keeps an operator from them. Used on the loop's thread.
 struct AdminPages: Sendable {
     let metrics: MetricsPage
+    /// How many apps `/metrics/apps` shows.
+    let appsMax: Int
     let backup: BackupPage
     /// Whether only this machine reaches the listener. Then no browser needs a name for it.
     let isOnLoopback: Bool
@@ -30,6 +32,7 @@ struct AdminPages: Sendable {
 
     private enum Page: String, CaseIterable {
         case metrics = "/metrics"
+        case apps = "/metrics/apps"
         case live = "/livez"
         case ready = "/readyz"
         case clients = "/clients"
@@ -40,7 +43,8 @@ struct AdminPages: Sendable {
     /// checked by their `Origin` instead.
     func refuseForeignHost(_ request: borrowing Request, on loop: EventLoop) -> Bool {
         guard isOnLoopback, request.method == .get || request.method == .head,
-            ![.metrics, .live, .ready].contains(page(of: request)), WebPages.hasForeignHost(request)
+            ![.metrics, .apps, .live, .ready].contains(page(of: request)),
+            WebPages.hasForeignHost(request)
         else { return false }
         metrics.services.audit.noteWebPage(request, isWrite: false)
         WebPages.refuseHost(of: request, on: loop)
@@ -71,6 +75,7 @@ struct AdminPages: Sendable {
                 let body = SharedBody(Array(metrics.text.utf8))
                 handle.reply(ticket, AdminPages.prometheus, body)
             }
+        case .apps: answerApps(request.ticket, loop.handle)
         case .live: reply(request, "ok\n", AdminPages.text, loop)
         case .ready: answerReady(request, loop)
         case .clients: reply(request, busiest, AdminPages.text, loop)
@@ -105,20 +110,31 @@ struct AdminPages: Sendable {
         }
     }
 
+    /// A node that is not ready may lack instances, so its figures would raise false alerts.
+    private func answerApps(_ ticket: Ticket, _ loop: LoopHandle) {
+        worker.async {
+            if let cause = whyNotReady {
+                return loop.reply(ticket, Self.notReady, SharedBody(Array(cause.utf8)))
+            }
+            let census = metrics.queue.look { $0.appCensus(at: Clocks.now.monotonic) }
+            let page = AppMetrics.page(of: census, appsMax: appsMax)
+            loop.reply(ticket, Self.prometheus, SharedBody(page))
+        }
+    }
+
     private func answerReady(_ request: borrowing Request, _ loop: EventLoop) {
-        let report = metrics.queue.report(at: Clocks.now)
-        if report.isStopping {
-            reply(request, "not ready: this node is about to stop\n", AdminPages.notReady, loop)
-        } else if report.isJoining {
-            reply(
-                request, "not ready: this node is copying the registry from the other nodes\n",
-                AdminPages.notReady, loop)
-        } else if report.isProtectedAtStart {
-            reply(
-                request, "not ready: this node has just started and refuses reads for a while\n",
-                AdminPages.notReady, loop)
-        } else {
-            reply(request, "ok\n", AdminPages.text, loop)
+        let cause = whyNotReady
+        reply(request, cause ?? "ok\n", cause == nil ? Self.text : Self.notReady, loop)
+    }
+
+    private var whyNotReady: String? {
+        metrics.queue.look { node in
+            if node.isStopping { return "not ready: this node is about to stop\n" }
+            if node.isJoining {
+                return "not ready: this node is copying the registry from the other nodes\n"
+            }
+            return node.isProtectedAtStart
+                ? "not ready: this node has just started and refuses reads for a while\n" : nil
         }
     }
 

@@ -47,6 +47,8 @@ struct Configuration: Sendable, Equatable {
     /// Where `AuditLog` writes. Empty: nowhere.
     var auditFile = ""
     var log = LogSettings()
+    /// How many apps `/metrics/apps` shows.
+    var metricsAppsMax = 10_000
 
     /// More loops would only wait for the one serial queue.
     static let loopsRange = 1...64
@@ -182,6 +184,8 @@ extension Configuration {
         readLimits(&reader, machine: machine, nodeCount: seedCount)
         advertise = Self.advertise(reading: &reader, listen: listen, machine: machine)
         admin = reader.optionalEndpoint("admin.listen", default: admin)
+        metricsAppsMax = reader.integer(
+            "metrics.apps_max", default: metricsAppsMax, in: 0...1_000_000)
         readRegistry(&reader, protectsStart: protectsStart)
         checks = CheckSettings(reading: &reader)
         readPolls(&reader, requestSeconds: requestMilliseconds / 1000)

@@ -12,12 +12,13 @@ final class Gateway {
     private unowned let loop: EventLoop
     private let context: GatewayContext
     private let counts: RequestCounts
-    private let rates: ClientRates
+    private let screening: Screening
     private let audit: PendingAudit
     /// By the position of the listener.
     private var routers: [Router]
     private var authenticator = Authenticator()
     private var authorizer: Authorizer
+    private var reads = RecentReads()
     private var pending = PendingRequests()
     private var responder: Responder
     /// The requests whose `Sequel` goes on in the next turn.
@@ -29,7 +30,7 @@ final class Gateway {
         self.loop = loop
         self.context = context
         counts = context.counts[loop.index]
-        rates = context.rates[loop.index]
+        screening = Screening(loop: loop, context: context)
         audit = PendingAudit(context.audit)
         routers = context.protocols.routers(
             for: context.audiences, in: context.protocolContext, counts: counts)
@@ -89,7 +90,9 @@ final class Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
-        if try isHeldBack(request, Policy(of: entry.route.kind)) { return .postponed }
+        if try screening.holdsBack(request, Policy(of: entry.route.kind), authorizer.peers) {
+            return .postponed
+        }
         let decoded = try entry.route.decode(request, parameters, &batch)
         return try admit(decoded, of: request, entry, &entered, &batch)
     }
@@ -119,7 +122,7 @@ final class Gateway {
             let admission = try admit(next, of: request, entry, &entered, &batch)
             entered.sequel = Sequel(
                 writes: rest[...], ending: ending?.outcome,
-                author: Array(request.remoteAddress.utf8),
+                author: identity(of: request, entry),
                 channel: Channel(id: request.watchConnection(), source: request.clientBits))
             return admission
         case .blocking(let watched, let query, let encoder):
@@ -149,7 +152,11 @@ final class Gateway {
             if let encoder { entered.encoder = encoder }
             let policy = Policy(of: operation)
             // A route that declares another kind gets around nothing.
-            if operation.kind != declared, try isHeldBack(request, policy) { return .postponed }
+            if operation.kind != declared,
+                try screening.holdsBack(request, policy, authorizer.peers)
+            {
+                return .postponed
+            }
             if policy.right != .nothing {
                 try check(&operation, policy, of: request, entry, &entered, &batch)
             } else if policy.access == .write, context.rights.hidesApps {
@@ -157,10 +164,13 @@ final class Gateway {
                     operation, for: authenticate(request, entry), in: batch,
                     encoder: &entered.encoder)
             }
-            if case .query(var query) = operation, request.acceptsGzip {
-                entered.acceptsGzip = true
-                query.wait?.options.insert(.isCompressed)
-                operation = .query(query)
+            if case .query(var query) = operation {
+                noteRead(query, of: request, entry, &batch)
+                if request.acceptsGzip {
+                    entered.acceptsGzip = true
+                    query.wait?.options.insert(.isCompressed)
+                    operation = .query(query)
+                }
             }
             if policy.access == .write {
                 operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
@@ -178,15 +188,6 @@ final class Gateway {
             Policy(of: entry.route.kind), in: context.queue)
     }
 
-    /// Returns true if the request was postponed, and throws if it is refused unread.
-    private func isHeldBack(_ request: borrowing Request, _ policy: Policy) throws(Rejection)
-        -> Bool
-    {
-        if policy.rate == .limited, try postponeIfOverRate(request) { return true }
-        if policy.access != .read { try refuseWebPage(request) }
-        return false
-    }
-
     /// Authorizes the operation, and takes what it needs of the node's budgets.
     private func check(
         _ operation: inout Operation, _ policy: Policy, of request: borrowing Request,
@@ -201,7 +202,10 @@ final class Gateway {
                 .refusedWrites, from: request.source)
             throw rejection
         }
-        let caller = isChecked || policy.isAudited ? authenticate(request, entry) : nil
+        var caller = isChecked || policy.isAudited ? authenticate(request, entry) : nil
+        if policy.isAudited {
+            caller?.nameToken(of: request, among: context.rights.principals, at: loop.wallSeconds)
+        }
         if isChecked, let caller {
             try authorizer.authorize(
                 operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
@@ -220,7 +224,10 @@ final class Gateway {
                 from: request.source, percentMax: loop.sourcePercentMax)
         }
         if policy.access == .write {
-            operation.attribute(to: Array(request.remoteAddress.utf8), team: caller?.team)
+            let author = caller?.identity(using: entry.route.protocolName)
+            operation.attribute(
+                to: author ?? identity(of: request, entry),
+                name: caller?.operatorName ?? (policy.backlog == .orders ? caller?.team : nil))
         }
         guard case .query(let query) = operation, query.wait != nil else { return }
         entered.waitStart = loop.monotonicNanoseconds
@@ -236,27 +243,26 @@ final class Gateway {
             of: request, token: token,
             isAdmin: request.listener == context.adminListener,
             peers: authorizer.peers, principals: context.rights.principals,
-            at: Int(loop.wallNanoseconds / 1_000_000_000))
+            at: loop.wallSeconds)
     }
 
-    /// Lets the request wait for a second if its client asks too much. Refusing it would cost more:
-    /// clients then change the node, and fetch everything anew. Throws only if many requests of the
-    /// client wait already.
-    private func postponeIfOverRate(_ request: borrowing Request) throws(Rejection) -> Bool {
-        if request.wasPostponed || request.listener == context.adminListener { return false }
-        let verdict = rates.judge(request.source, at: Int64(clamping: loop.monotonicNanoseconds))
-        if verdict == .serve || authorizer.peers.knows(request) { return false }
-        if verdict == .refuse { throw ClientRates.rejection }
-        loop.postpone(request.ticket)
-        return true
+    private func identity(of request: borrowing Request, _ entry: Router.Entry) -> ClientIdentity {
+        let name = entry.route.protocolName
+        if context.rights.isOn { return authenticate(request, entry).identity(using: name) }
+        return ClientIdentity(address: request.remoteAddress, protocolName: name)
     }
 
-    /// Throws if a browser sends this write for a web page that is not the dashboard.
-    private func refuseWebPage(_ request: borrowing Request) throws(Rejection) {
-        let isAdmin = request.listener == context.adminListener
-        guard let rejection = WebPages.rejection(ofWrite: request, isAdmin: isAdmin) else { return }
-        context.audit.noteWebPage(request, isWrite: true)
-        throw rejection
+    /// Under ACLs the connection stands for the principal, which would take longer to find.
+    private func noteRead(
+        _ query: Query, of request: borrowing Request, _ entry: Router.Entry, _ batch: inout Batch
+    ) {
+        let way = entry.row | (context.rights.isOn ? request.ticket.slot << 16 : 0)
+        guard request.listener != context.adminListener,
+            let miss = reads.miss(
+                query, of: request, way: way, in: batch, at: loop.monotonicNanoseconds)
+        else { return }
+        reads.report(
+            miss, query, by: identity(of: request, entry), source: request.source.bits, in: &batch)
     }
 
     /// Removes the writes whose clients have hung up since; see `StallWatch`.

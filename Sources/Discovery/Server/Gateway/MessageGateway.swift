@@ -27,6 +27,8 @@ final class MessageGateway {
     private let context: GatewayContext
     private let authorizer: Authorizer
     private let row: Int
+    private let protocolName: String
+    private var reads = RecentReads()
     private var codec: any MessageCodec
     /// The messages of this turn that wait for the node, by the number of their ticket.
     private var pending: [Message] = []
@@ -51,7 +53,8 @@ final class MessageGateway {
         }
         (self.loop, self.context) = (loop, context)
         authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
-        row = context.counts[loop.index].row(type(of: served).name)
+        protocolName = type(of: served).name
+        row = context.counts[loop.index].row(protocolName)
         codec = served.codec(in: context.protocolContext)
         hosts = HostAddresses(loop: loop)
         hosts.onChange = { [weak self] in self?.resumeSoon() }
@@ -110,17 +113,23 @@ final class MessageGateway {
             // The port is open during the bootstrap, when an app may be there in part.
             guard found.isComplete else { return .refused }
             guard let app = found.app else {
+                // An app that has lost its last instance still has consumers.
+                let names = batch.store(apps: apps.map { (key: $0, latest: 0) })
+                noteRead(Query(.apps(names)), by: message.sender, &batch)
+                batch.rewind(to: mark)
                 return now < found.withholdsEmptyUntil ? .refused : .noApp(isSuffix: found.isSuffix)
             }
             let asked = (found.spellings.isEmpty ? [app] : found.spellings).map {
                 (key: $0, latest: Int64(0))
             }
-            let query = Operation.query(Query(.apps(batch.store(apps: asked))))
+            let read = Query(.apps(batch.store(apps: asked)))
+            let query = Operation.query(read)
             if let caller {
                 var encoder = AnyEncoder(StatusEncoder())
                 try authorizer.authorize(
                     query, Self.policy.right, for: caller, in: &batch, encoder: &encoder)
             }
+            noteRead(read, by: message.sender, &batch)
             let ticket = Ticket(loop: loop.index, message: pending.count)
             batch.inputs.append(.requested(RequestID(ticket.rawValue), query))
             var message = message
@@ -131,6 +140,16 @@ final class MessageGateway {
             batch.rewind(to: mark)
             return .refused
         }
+    }
+
+    private func noteRead(_ query: Query, by sender: MessageSender, _ batch: inout Batch) {
+        guard
+            let miss = reads.miss(
+                query, of: sender.source.bits, in: batch, at: loop.monotonicNanoseconds)
+        else { return }
+        reads.report(
+            miss, query, by: caller(sender).identity(using: protocolName),
+            source: sender.source.bits, isUnverified: true, in: &batch)
     }
 
     /// Nil if the message waits for the system's resolver.
@@ -156,7 +175,7 @@ final class MessageGateway {
     private func caller(_ sender: MessageSender) -> Caller {
         var caller = Caller(source: sender.source, address: sender.address)
         caller.principal = context.rights.principals?.principal(
-            Credentials(remote: caller.address), at: Int(loop.wallNanoseconds / 1_000_000_000))
+            Credentials(remote: caller.address), at: loop.wallSeconds)
         return caller
     }
 

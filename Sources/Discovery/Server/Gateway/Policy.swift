@@ -17,13 +17,18 @@ struct Policy: Equatable {
         /// The same with the apps that it may write.
         case readOwnCatalog
         case readAll
+        /// To read the app, if one is named. The caller sees only the events of the apps that it
+        /// may read, and the authors of those that it may write.
+        case readEvents
+        /// To be an operator, or to have the right to write the app.
+        case readConsumers
     }
 
     /// Operations that keep clients registered, and those between nodes, are free.
     enum RateClass { case free, limited }
 
     /// The queue in which the node lets the operation wait; see `BacklogRooms`.
-    enum Backlog { case sets, comparisons, questions, inspections, orders }
+    enum Backlog { case sets, comparisons, questions, inspections, orders, eventReaders }
 
     enum Access {
         case read
@@ -57,7 +62,9 @@ struct Policy: Equatable {
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
-            case .why: Policy(.readApps, .limited, .read, backlog: .questions)
+            case .why: Policy(.readEvents, .limited, .read, backlog: .questions)
+            case .events: Policy(.readEvents, .limited, .read, backlog: .eventReaders)
+            case .consumers: Policy(.readConsumers, .limited, .read, backlog: .inspections)
             case .inspect: Policy(.readAll, .limited, .read, backlog: .inspections)
             case .exchange: Policy(.node, .free, .replication)
             }
@@ -73,7 +80,7 @@ struct Policy: Equatable {
         case .query(let query): right = Right(query)
         case .exchange(let exchange, _): backlog = Backlog(exchange)
         case .orders(let app): if app != nil { right = .readApps }
-        case .drain, .steer, .nodes, .drains, .why, .inspect: break
+        case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect: break
         }
     }
 
@@ -102,7 +109,7 @@ extension Policy.Backlog {
         switch exchange {
         case .changes, .compare, .inquiries: return nil
         case .entries: self = .comparisons
-        case .events: self = .questions
+        case .events, .history, .consumers: self = .questions
         }
     }
 }

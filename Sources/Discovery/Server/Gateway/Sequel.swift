@@ -5,7 +5,7 @@ internal import DiscoveryProtocolKit
 final class Sequel {
     private enum Kind {
         /// Indirect, so that the many held queries stay small.
-        indirect case writes(ArraySlice<Write>, author: [UInt8], Channel)
+        indirect case writes(ArraySlice<Write>, author: ClientIdentity, Channel)
         case blocking(Watched, any BlockingQuery, isCompressed: Bool)
     }
 
@@ -13,7 +13,7 @@ final class Sequel {
     private var wait: (latest: Int64, hold: TimeSpan) = (0, .zero)
     private var ending: Outcome?
 
-    init(writes: ArraySlice<Write>, ending: Outcome?, author: [UInt8], channel: Channel) {
+    init(writes: ArraySlice<Write>, ending: Outcome?, author: ClientIdentity, channel: Channel) {
         self.ending = ending
         kind = .writes(writes, author: author, channel)
     }

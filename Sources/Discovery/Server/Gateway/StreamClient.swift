@@ -6,12 +6,16 @@ internal import DiscoveryWire
 /// One stream in the gateway: who calls, and what for. Owned by the stream and by its waits.
 final class StreamClient: GRPCStreamHandler {
     /// With the exchange, but without its subscriptions.
-    private static let ownBytes = 640
+    private static let ownBytes = 672
 
     let stream: GRPCStream
     let exchange: any StreamExchange
     /// The row of its route in `RequestCounts`.
     let row: Int
+    let protocolName: String
+    /// Of the address and the token; see `RecentReads`.
+    private(set) var hash: UInt64 = 0
+    var followsCatalog = false
     private(set) var consumer: [UInt8] = []
     private(set) var waits = CompactMap<Subscription.Name, StreamWait>()
     private unowned let gateway: StreamGateway
@@ -24,10 +28,11 @@ final class StreamClient: GRPCStreamHandler {
     private(set) var isOver = false
 
     init(
-        _ stream: GRPCStream, _ head: GRPCHead, _ exchange: any StreamExchange, row: Int,
+        _ stream: GRPCStream, _ head: GRPCHead, _ route: StreamRoute, row: Int,
         in gateway: StreamGateway
     ) {
-        (self.stream, self.exchange, self.row, self.gateway) = (stream, exchange, row, gateway)
+        (self.stream, self.row, self.gateway) = (stream, row, gateway)
+        (exchange, protocolName) = (route.open(), route.protocolName)
         token =
             head.header("discovery-token").map { Array($0.utf8) }
             ?? head.header("authorization").flatMap { Token.read(authorization: Array($0.utf8)) }
@@ -56,6 +61,8 @@ final class StreamClient: GRPCStreamHandler {
         let known = (stream.siblingHandler as? StreamClient)?.consumer ?? []
         consumer = known == request.consumer ? known : request.consumer
         token = token ?? request.token
+        let names = Array(stream.remoteAddress.utf8) + (token ?? [])
+        hash = ByteHash.common.wide(names.span)
         stream.handlerByteCount += (request.token?.count ?? 0) + consumer.count
     }
 

@@ -26,6 +26,7 @@ final class StreamGateway {
     private var authorizer: Authorizer
     private var responder: Responder
     private var hold: TimeSpan
+    private var reads = RecentReads()
     /// By the position of the listener.
     private var routes: [[Entry]] = []
     /// The waits whose next query is due, and those for which it is after a pause.
@@ -72,7 +73,7 @@ final class StreamGateway {
             return stream.finish(
                 GRPCStatus(.unimplemented, "there is no method \(Message.shown(head.path))"))
         }
-        stream.handler = StreamClient(stream, head, route.open(), row: row, in: self)
+        stream.handler = StreamClient(stream, head, route, row: row, in: self)
     }
 
     func receive(_ message: Span<UInt8>, from client: StreamClient) {
@@ -184,20 +185,36 @@ final class StreamGateway {
         throws(Rejection)
     {
         var (watched, encoder) = try wait.target.get()
-        let operation = Operation.query(
-            wait.query(of: watched, hold: hold, consumer: client.consumer, in: &batch))
+        let query = wait.query(of: watched, hold: hold, consumer: client.consumer, in: &batch)
+        let operation = Operation.query(query)
         let right = Policy(of: operation).right
         if authorizer.isChecked(right) {
-            let caller = client.caller(
-                authorizer.peers, context.rights.principals,
-                at: Int(loop.wallNanoseconds / 1_000_000_000))
-            try authorizer.authorize(operation, right, for: caller, in: &batch, encoder: &encoder)
+            try authorizer.authorize(
+                operation, right, for: caller(of: client), in: &batch, encoder: &encoder)
         }
+        // A client that follows the catalog subscribes to every app, whichever it calls.
+        if wait.isOfCatalog { client.followsCatalog = true }
+        if wait.isOfCatalog || !client.followsCatalog { noteRead(query, of: client, &batch) }
         repeat { lastNumber &+= 1 } while active[lastNumber] != nil
         (wait.number, wait.encoder, active[lastNumber]) = (lastNumber, encoder, wait)
         client.note(nil, of: wait)
         let ticket = Ticket(loop: loop.index, wait: lastNumber)
         batch.inputs.append(.requested(RequestID(ticket.rawValue), operation))
+    }
+
+    private func caller(of client: StreamClient) -> Caller {
+        client.caller(
+            authorizer.peers, context.rights.principals,
+            at: loop.wallSeconds)
+    }
+
+    private func noteRead(_ query: Query, of client: StreamClient, _ batch: inout Batch) {
+        guard
+            let miss = reads.miss(query, of: client.hash, in: batch, at: loop.monotonicNanoseconds)
+        else { return }
+        reads.report(
+            miss, query, by: caller(of: client).identity(using: client.protocolName),
+            source: client.stream.source.bits, in: &batch)
     }
 
     // MARK: Exit

@@ -57,7 +57,7 @@ final class StreamWait {
         set { admission = newValue.map(Admission.refused) ?? .granted }
     }
 
-    private var isOfCatalog: Bool {
+    var isOfCatalog: Bool {
         if case .success((.catalog, _)) = target { true } else { false }
     }
 

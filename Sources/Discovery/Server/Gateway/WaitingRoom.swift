@@ -73,6 +73,7 @@ struct BacklogRooms: Sendable {
     /// Each keeps the node's drains and events, and takes a pass over all instances.
     private let inspections = WaitingRoom(for: "inspections", size: 64)
     private let orders = WaitingRoom(for: "traffic orders")
+    private let eventReaders = WaitingRoom(for: "readers of events")
 
     subscript(backlog: Policy.Backlog) -> WaitingRoom {
         switch backlog {
@@ -81,6 +82,7 @@ struct BacklogRooms: Sendable {
         case .questions: questions
         case .inspections: inspections
         case .orders: orders
+        case .eventReaders: eventReaders
         }
     }
 }

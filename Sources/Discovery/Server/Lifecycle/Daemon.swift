@@ -117,14 +117,16 @@ struct Daemon {
         let large = LargeResponses(memory: memory) { response, ticket in
             loops[ticket.loop].tell { $0.deliver(large: response, to: ticket) }
         }
+        var protocolContext = ProtocolContext(
+            id: id, node: settings, wire: configuration.wire,
+            host: configuration.advertise.isLoopback ? nil : configuration.advertise.host)
+        protocolContext.isStoreFailing = { [store = services.store] in !store.isWorking }
+        protocolContext.needsOperatorToken = { [rights = services.rights] in rights.namesOperators }
         let gateway = GatewayContext(
-            protocols: configuration.protocols,
-            protocolContext: ProtocolContext(
-                id: id, node: settings, wire: configuration.wire,
-                host: configuration.advertise.isLoopback ? nil : configuration.advertise.host),
+            protocols: configuration.protocols, protocolContext: protocolContext,
             audiences: configuration.audiences, queue: queue,
             admin: AdminPages(
-                metrics: metrics,
+                metrics: metrics, appsMax: configuration.metricsAppsMax,
                 backup: BackupPage(queue: queue, store: services.store, memory: memory),
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
             adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),

@@ -40,7 +40,7 @@ final class EncodingLine: Sendable {
             (self.encoder, self.gzip) = (encoder, gzip)
             content =
                 switch outcome {
-                case .inspection: .unshared(ticket)
+                case .inspection, .consumers: .unshared(ticket)
                 case .apps(let views, let missing):
                     .apps(
                         views.filter { $0.byteCount > 0 }.map { ObjectIdentifier($0) },

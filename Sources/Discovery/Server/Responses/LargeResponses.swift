@@ -57,7 +57,7 @@ final class LargeResponses: Sendable {
         let line =
             switch outcome {
             case .everything: everything
-            case .inspection: inspections
+            case .inspection, .consumers: inspections
             case .catalog: catalogs
             default: apps
             }
@@ -73,7 +73,7 @@ final class LargeResponses: Sendable {
         case .renewed, .senderIsOlder, .senderIsNewer: (renewalJobs, byteCount)
         case .everything: (registryJobs, 1)
         case .catalog where byteCount > ResponseBody.smallBytesMax: (catalogJobs, 1)
-        case .inspection: (inspectionJobs, 1)
+        case .inspection, .consumers: (inspectionJobs, 1)
         default: byteCount > ResponseBody.smallBytesMax ? (heavyJobs, byteCount) : (lightJobs, 1)
         }
     }

@@ -23,6 +23,7 @@ extension Outcome {
         case .apps(let views, _): views.reduce(0) { $0 + $1.byteCount }
         case .catalog(let view): view.byteCount
         case .drains(let drains): drains.count * Self.drainBytes
+        case .feed(let page): page.events.count * Self.drainBytes
         case .orders(let listing): listing.count * Self.drainBytes
         case .steered(let report):
             (report.effect.exempt.count + report.effect.apps.reduce(0) { $0 + $1.callers.count })
@@ -31,7 +32,7 @@ extension Outcome {
             .senderIsNewer(let instance, _):
             instance.shown.packed.count
         case .done, .notFound, .everything, .unchanged, .nodes, .drained, .events, .inspection,
-            .exchanged, .refused:
+            .consumers, .exchanged, .refused:
             0
         }
     }
@@ -45,7 +46,7 @@ extension Outcome {
                 let cached = encoder.base.fragment(of: view).flatMap { cache?.fragment($0) }
                 return cached == nil ? sum + view.byteCount : sum
             }
-        case .everything, .inspection: .max
+        case .everything, .inspection, .consumers: .max
         default: byteCount
         }
     }

@@ -19,6 +19,8 @@ enum SharedView {
         case .catalog(let view): (self, outcome) = (.catalog(view), .done)
         case .inspection(let inspection, let view):
             (self, outcome) = (.registry(view), .inspection(inspection, Self.noRegistry))
+        case .consumers(let report, let view):
+            (self, outcome) = (.registry(view), .consumers(report, Self.noRegistry))
         default: return nil
         }
     }
@@ -26,6 +28,7 @@ enum SharedView {
     func outcome(from rest: Outcome) -> Outcome {
         switch (self, rest) {
         case (.registry(let view), .inspection(let inspection, _)): .inspection(inspection, view)
+        case (.registry(let view), .consumers(let report, _)): .consumers(report, view)
         case (.registry(let view), _): .everything(view)
         case (.catalog(let view), _): .catalog(view)
         }

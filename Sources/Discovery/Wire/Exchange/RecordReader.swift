@@ -61,7 +61,7 @@ enum RecordReader {
     ) throws(Rejection) -> Event? {
         var message = message
         var kind: Event.Kind?
-        var (packed, origin, author, detail) = (0..<0, 0..<0, 0..<0, 0..<0)
+        var (packed, origin, author, detail) = (0..<0, 0..<0, ClientIdentity(), 0..<0)
         var (version, time, silence) = (RecordVersion.zero, WallTime.epoch, TimeSpan.zero)
         while let (field, value) = try message.next(Schema.Event.self, bytes) {
             switch field {
@@ -72,14 +72,16 @@ enum RecordReader {
             case .time: time = try value.wallTime()
             case .silence: silence = try value.duration()
             case .origin: origin = try value.range()
-            case .author: author = try value.range()
+            case .author: author.address = try string(value.range(), bytes)
+            case .principal: author.principal = try string(value.range(), bytes)
+            case .protocolName: author.protocolName = try string(value.range(), bytes)
             case .text: detail = try value.range()
             }
         }
         guard let kind else { return nil }
         return Event(
             kind: kind, key: try key(packed, bytes), version: version, time: time,
-            origin: try text(origin, bytes), author: try text(author, bytes), silence: silence,
+            origin: try text(origin, bytes), author: author, silence: silence,
             text: try text(detail, bytes))
     }
 
@@ -342,6 +344,10 @@ enum RecordReader {
         guard range.count <= PackedKey.fieldBytesMax, KeyField.isSound(bytes.extracting(range))
         else { throw Rejection("a text in a record is too long, not UTF-8 or not printable") }
         return bytes.copy(range)
+    }
+
+    static func string(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> String {
+        String(decoding: try text(range, bytes), as: UTF8.self)
     }
 }
 

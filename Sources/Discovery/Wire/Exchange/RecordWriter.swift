@@ -40,8 +40,10 @@ enum RecordWriter {
         out.append(Field.time, fixed64: event.time)
         out.append(Field.silence, duration: event.silence)
         out.append(Field.origin, text: event.origin)
-        out.append(Field.author, text: event.author)
+        out.append(Field.author, text: Array(event.author.address.utf8))
         out.append(Field.text, text: event.text)
+        out.append(Field.principal, string: event.author.principal)
+        out.append(Field.protocolName, string: event.author.protocolName)
     }
 
     private static func append(_ state: Record.State, to out: inout [UInt8]) {
@@ -134,6 +136,11 @@ extension [UInt8] {
 
     mutating func append(_ field: some ProtobufField, text: [UInt8]) {
         append(field, bytes: text.shortText)
+    }
+
+    /// Leaves an empty text out.
+    mutating func append(_ field: some ProtobufField, string: String) {
+        if !string.isEmpty { append(field, bytes: Event.text(string)) }
     }
 
     /// The text as far as it fits into 255 bytes, without a part of a character at its end.

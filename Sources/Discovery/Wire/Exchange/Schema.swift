@@ -9,6 +9,8 @@ enum Schema {
         case entries = 3
         case events = 4
         case inquiries = 5
+        case history = 6
+        case consumers = 7
     }
 
     enum Response: UInt8, ProtobufField {
@@ -19,6 +21,8 @@ enum Schema {
         case later = 5
         case events = 6
         case testimonies = 7
+        case history = 8
+        case consumers = 9
     }
 
     enum Changes: UInt8, ProtobufField {
@@ -86,7 +90,7 @@ enum Schema {
         case events = 1
     }
 
-    /// `Request.inquiries` and `Response.testimonies`.
+    /// `Request.inquiries`, `Request.history` and `Response.testimonies`.
     enum List: UInt8, ProtobufField {
         case items = 1
     }
@@ -216,5 +220,40 @@ enum Schema {
         case origin = 6
         case author = 7
         case text = 8
+        case principal = 9
+        case protocolName = 10
+    }
+
+    enum Position: UInt8, ProtobufField {
+        case run = 1
+        case number = 2
+    }
+
+    enum History: UInt8, ProtobufField {
+        case events = 1
+        case end = 2
+        case hasGap = 3
+        case hasMore = 4
+    }
+
+    enum ConsumerFilter: UInt8, ProtobufField {
+        case app = 1
+        case machines = 2
+    }
+
+    enum Consumers: UInt8, ProtobufField {
+        case rows = 1
+        case isTruncated = 2
+        case watchedSince = 3
+    }
+
+    enum Consumer: UInt8, ProtobufField {
+        case env = 1
+        case appid = 2
+        case address = 3
+        case principal = 4
+        case protocolName = 5
+        case host = 6
+        case lastRead = 7
     }
 }

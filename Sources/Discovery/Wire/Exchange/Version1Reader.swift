@@ -109,7 +109,7 @@ struct Version1Reader {
             kind: kind, key: key, version: RecordVersion(version), time: WallTime(time))
         event.silence = try place.duration(bytes)
         event.origin = try text(bytes)
-        event.author = try text(bytes)
+        event.author.address = String(decoding: try text(bytes), as: UTF8.self)
         event.text = try text(bytes)
         return event
     }

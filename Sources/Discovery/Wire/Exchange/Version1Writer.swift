@@ -43,8 +43,8 @@ enum Version1Writer {
             out.append(bigEndian: query.since)
             out.append(contentsOf: query.app.packed)
             append(text: query.hostname, &out)
-        // Only after a downgrade. The response to a ping tells that the node is no witness.
-        case .inquiries: append(.changes(Changes(isSameZone: true)), to: &out)
+        // Version 1 has no such queries. The response to a ping tells the sender so.
+        case .inquiries, .history, .consumers: append(.changes(Changes(isSameZone: true)), to: &out)
         }
     }
 
@@ -65,7 +65,7 @@ enum Version1Writer {
             out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later, .testimonies: begin(.laterReply, &out)
+        case .later, .testimonies, .history, .consumers: begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)
             begin(.eventsReply, &out)
@@ -164,7 +164,9 @@ enum Version1Writer {
         for number in [event.version.rawValue, event.time.nanoseconds, event.silence.nanoseconds] {
             out.append(bigEndian: number)
         }
-        for text in [event.origin, event.author, event.text] { append(text: text, &out) }
+        for text in [event.origin, Array(event.author.address.utf8), event.text] {
+            append(text: text, &out)
+        }
     }
 
     private static func append(text: [UInt8], _ out: inout [UInt8]) {

@@ -23,6 +23,8 @@ struct Version2Reader {
                 case .compare: try compare(value.reader(), bytes)
                 case .entries: .entries(try entries(value.reader(), bytes))
                 case .events: .events(try eventQuery(value.reader(), bytes))
+                case .history: .history(try HistoryCoding.positions(value.reader(), bytes))
+                case .consumers: .consumers(try ConsumerCoding.filter(value.reader(), bytes))
                 case .inquiries: .inquiries(try InquiryCoding.inquiries(value.reader(), bytes))
                 }
         }
@@ -46,6 +48,8 @@ struct Version2Reader {
             case .later: reply = .later
             case .testimonies:
                 reply = .testimonies(try InquiryCoding.testimonies(value.reader(), bytes))
+            case .history: reply = .history(try HistoryCoding.page(value.reader(), bytes))
+            case .consumers: reply = .consumers(try ConsumerCoding.page(value.reader(), bytes))
             case .events: reply = .events(try events(value.reader(), bytes))
             }
         }

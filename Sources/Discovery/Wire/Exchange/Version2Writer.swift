@@ -14,6 +14,10 @@ enum Version2Writer {
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
         case .inquiries(let inquiries):
             out.append(Field.inquiries) { InquiryCoding.append(inquiries, to: &$0) }
+        case .history(let positions):
+            out.append(Field.history) { HistoryCoding.append(positions, to: &$0) }
+        case .consumers(let filter):
+            out.append(Field.consumers) { ConsumerCoding.append(filter, to: &$0) }
         case .events(let query):
             out.append(Field.events) { out in
                 out.append(Schema.EventQuery.app, bytes: query.app.packed)
@@ -45,6 +49,9 @@ enum Version2Writer {
         case .later: out.append(Field.later) { _ in }
         case .testimonies(let testimonies):
             out.append(Field.testimonies) { InquiryCoding.append(testimonies, to: &$0) }
+        case .history(let page): out.append(Field.history) { HistoryCoding.append(page, to: &$0) }
+        case .consumers(let page):
+            out.append(Field.consumers) { ConsumerCoding.append(page, to: &$0) }
         case .events(let events):
             out.append(Field.events) { out in
                 for event in events {

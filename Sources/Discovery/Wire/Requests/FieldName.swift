@@ -3,7 +3,7 @@ enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
     case latest, dirty, setTimestamp, replication, fromZone, format
     case seconds, reason, force, since, allZones, cursor
-    case callers, shares, spillOver, allApps, machine, revoke, dryRun
+    case callers, shares, spillOver, allApps, machine, revoke, dryRun, kind, of
 
     static let count = FieldName.allCases.count
 
@@ -40,6 +40,8 @@ enum FieldName: UInt8, CaseIterable {
         case .machine: "machine"
         case .revoke: "revoke"
         case .dryRun: "dry_run"
+        case .kind: "kind"
+        case .of: "of"
         }
     }
 
@@ -51,7 +53,7 @@ enum FieldName: UInt8, CaseIterable {
         case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
             .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
             .since, .allZones, .cursor, .callers, .shares, .spillOver, .allApps, .machine, .revoke,
-            .dryRun:
+            .dryRun, .kind, .of:
             "\(text) is required"
         }
     }

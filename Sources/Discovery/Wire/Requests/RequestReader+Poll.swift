@@ -84,7 +84,7 @@ extension RequestReader {
     /// How long the poll is held. A client may ask for less in `x1-bmspy-timeout`, in milliseconds.
     /// The poll then ends 20 ms before that time, as on Go nodes. A value that is not a number
     /// above 0 is ignored.
-    private func hold(_ header: Span<UInt8>?) -> TimeSpan {
+    func hold(_ header: Span<UInt8>?) -> TimeSpan {
         guard let header, case .value(let given) = WholeNumber.read(header), given > 0 else {
             return settings.pollHold
         }

@@ -91,6 +91,8 @@ package struct RequestReader: ~Copyable {
         case .undrain: return (.drain(try undrainRequest()), .plain)
         case .drains: return (.drains, .plain)
         case .why: return (.why(try eventQuery()), .plain)
+        case .events: return (.events(try feedQuery(hold: hold(holdHeader))), .plain)
+        case .consumers: return (.consumers(try consumerQuery()), .plain)
         case .schedule: return (.steer(try scheduleRequest()), .plain)
         case .evacuate: return (.steer(try evacuateRequest()), .plain)
         case .orders: return (.orders(try orderedApp()), .plain)

@@ -1,14 +1,15 @@
 /// The routes of the bilibili API.
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
-        exchange, drain, undrain, drains, why, schedule, evacuate, orders
+        exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
     package var isPost: Bool {
         switch self {
         case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate:
             true
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders:
+        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders,
+            .events, .consumers:
             false
         }
     }
@@ -35,6 +36,8 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .schedule: "schedule"
         case .evacuate: "evacuate"
         case .orders: "orders"
+        case .events: "events"
+        case .consumers: "consumers"
         }
     }
 

@@ -1,15 +1,10 @@
 package import DiscoveryCore
 
-/// Writes the answer to why, which Go nodes do not have.
-package enum EventWriter {
+/// Writes the responses to why and events, which bilibili nodes do not have.
+enum EventWriter {
     static func append(_ report: EventReport, to out: inout [UInt8]) {
-        out.append(ResponseWriter.dataHead)
-        out.append(#"{"events":["#)
-        for (index, event) in report.events.enumerated() {
-            if index > 0 { out.append(",") }
-            append(event, to: &out)
-        }
-        out.append(#"],"instances":["#)
+        begin(with: report.events, namesEnv: false, to: &out)
+        out.append(#","instances":["#)
         for (index, row) in report.rows.enumerated() {
             if index > 0 { out.append(",") }
             out.append(#"{"zone":"#)
@@ -17,6 +12,7 @@ package enum EventWriter {
             out.append(#","status":"#)
             out.append(number: Int64(row.status.rawValue))
             out.append(#","liveness":"\#(row.liveness.name)""#)
+            out.append(#","state":"\#(row.state.name)","has_share":\#(row.hasShare)"#)
             out.append(#","drained":\#(row.isDrained),"overdue":\#(row.isOverdue)"#)
             out.append(#","silent_milliseconds":"#)
             out.append(number: row.silence / TimeSpan.millisecond)
@@ -58,44 +54,73 @@ package enum EventWriter {
         out.append("}")
     }
 
-    static func append(_ event: Event, to out: inout [UInt8]) {
-        let key = event.key
+    static func append(_ page: FeedPage, to out: inout [UInt8]) {
+        begin(with: page.events, namesEnv: true, to: &out)
+        out.append(#","cursor":"\#(page.cursor.text)","gap":\#(page.hasGap)"#)
+        out.append(#","more":\#(page.hasMore),"remembered_since":"#)
+        out.append(number: page.rememberedSince)
+        out.append(#","unheard":"#)
+        out.append(list: page.unheard.map { Array($0.utf8) })
+        out.append("}}")
+    }
+
+    private static func begin(with events: [Event], namesEnv: Bool, to out: inout [UInt8]) {
+        out.append(ResponseWriter.dataHead + #"{"events":["#)
+        for (index, event) in events.enumerated() {
+            if index > 0 { out.append(",") }
+            append(event, namesEnv: namesEnv, to: &out)
+        }
+        out.append("]")
+    }
+
+    private static func append(_ event: Event, namesEnv: Bool, to out: inout [UInt8]) {
         out.append(#"{"time":"#)
         out.append(number: event.time)
-        out.append(#","kind":"\#(name(of: event.kind))","appid":"#)
-        out.append(quoted: key.appid, of: key.packed)
-        out.append(#","zone":"#)
-        out.append(quoted: key.zone, of: key.packed)
-        out.append(#","hostname":"#)
-        out.append(quoted: key.hostname, of: key.packed)
+        out.append(#","kind":"\#(event.kind.name)""#)
+        let (names, author) = (EventPlace(event), event.author)
+        if namesEnv { out.append(member: "env", names.env) }
+        out.append(member: "appid", names.appid)
+        out.append(member: "zone", names.zone)
+        out.append(member: "hostname", names.hostname)
         out.append(#","version":"#)
         out.append(number: event.version)
+        out.append(member: "node", event.origin)
+        out.append(member: "author", Array(author.address.utf8))
+        out.append(member: "text", event.text)
         for (name, text) in [
-            ("node", event.origin), ("author", event.author), ("text", event.text),
-        ] {
-            out.append(#","\#(name)":"#)
-            out.append(quoted: text.span)
+            ("principal", author.principal), ("protocol", author.protocolName),
+            ("rule", event.subject?.name ?? ""),
+        ] where !text.isEmpty {
+            out.append(member: name, Array(text.utf8))
         }
         out.append(#","silent_milliseconds":"#)
         out.append(number: event.silence / TimeSpan.millisecond)
         out.append("}")
     }
+}
 
-    package static func name(of kind: Event.Kind) -> String {
-        switch kind {
-        case .registered: "registered"
-        case .moved: "moved"
-        case .changed: "changed"
-        case .cancelled: "cancelled"
-        case .evicted: "evicted"
-        case .drained: "drained"
-        case .undrained: "undrained"
-        case .drainEnded: "drain_ended"
-        case .refused: "refused"
-        case .critical: "critical"
-        case .recovered: "recovered"
-        case .warning: "warning"
-        case .passing: "passing"
-        }
+/// The names that an event is about. A traffic rule has only some of them.
+package struct EventPlace {
+    package private(set) var env: [UInt8] = []
+    package private(set) var appid: [UInt8] = []
+    package private(set) var zone: [UInt8] = []
+    package private(set) var hostname: [UInt8] = []
+
+    package init(_ event: Event) {
+        let key = event.key
+        func field(_ range: ByteRange) -> [UInt8] { Array(key.packed[range.range]) }
+        if event.app != nil { (env, appid) = (field(key.env), field(key.appid)) }
+        if !event.kind.isOfRule { (zone, hostname) = (field(key.zone), field(key.hostname)) }
+        guard let subject = event.subject else { return }
+        zone = subject.evacuatedZone ?? []
+        if case .envSpillOver(let name) = subject { env = name }
+    }
+}
+
+extension [UInt8] {
+    /// A further member of an object.
+    mutating func append(member name: String, _ text: [UInt8]) {
+        append(#","\#(name)":"#)
+        append(quoted: text.span)
     }
 }

@@ -46,6 +46,8 @@ package enum ResponseWriter {
         case .steered(let report): TrafficWriter.append(TrafficWriter.tree(of: report), to: &out)
         case .orders(let listing): TrafficWriter.append(TrafficWriter.tree(of: listing), to: &out)
         case .events(let report): EventWriter.append(report, to: &out)
+        case .feed(let page): EventWriter.append(page, to: &out)
+        case .consumers(let report, let view): ConsumerWriter.append(report, among: view, to: &out)
         case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
         case .catalog, .inspection: preconditionFailure("no route of this API asks for that")
@@ -126,6 +128,7 @@ package enum ResponseWriter {
             out.append(number: Int64(node.status))
             out.append(#","zone":"#)
             out.append(quoted: node.zone.utf8.span)
+            if node.isStoreFailing { out.append(#","store_failing":true"#) }
             out.append(node.isRefusing ? #","refusing":true}"# : "}")
         }
         out.append("]}")

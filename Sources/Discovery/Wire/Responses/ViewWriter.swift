@@ -92,11 +92,11 @@ package enum ViewWriter {
     static func partsWithLiveness(_ views: [AppView]) -> [ResponsePart] {
         var parts = PartList(ResponseWriter.dataHead)
         appendMap(views, to: &parts)
-        parts.bytes.append(#","unhealthy":["#)
+        parts.bytes.append(#","not_serving":["#)
         var isFirst = true
         for view in sorted(views) {
             for zone in view.zones {
-                for row in zone.rows where row.instance.liveness != .healthy {
+                for row in zone.rows where row.instance.state != .serving {
                     if !isFirst { parts.bytes.append(",") }
                     isFirst = false
                     appendLiveness(of: row.instance, to: &parts.bytes)
@@ -115,6 +115,7 @@ package enum ViewWriter {
         out.append(#","hostname":"#)
         out.append(quoted: key.hostname, of: key.packed)
         out.append(#","liveness":"\#(instance.liveness.name)""#)
+        out.append(#","state":"\#(instance.state.name)""#)
         out.append(#","failing_open":\#(instance.isFailingOpen)}"#)
     }
 

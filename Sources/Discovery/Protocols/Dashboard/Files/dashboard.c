@@ -15,6 +15,9 @@ static const unsigned char parts_js[] = {
 static const unsigned char orders_js[] = {
 #embed "site/orders.js"
 };
+static const unsigned char consumers_js[] = {
+#embed "site/consumers.js"
+};
 static const unsigned char style_css[] = {
 #embed "site/style.css"
 };
@@ -27,6 +30,7 @@ static const dashboard_file files[] = {
     {"/app.js", "text/javascript; charset=utf-8", app_js, sizeof app_js},
     {"/parts.js", "text/javascript; charset=utf-8", parts_js, sizeof parts_js},
     {"/orders.js", "text/javascript; charset=utf-8", orders_js, sizeof orders_js},
+    {"/consumers.js", "text/javascript; charset=utf-8", consumers_js, sizeof consumers_js},
     {"/style.css", "text/css; charset=utf-8", style_css, sizeof style_css},
     {"/icon.svg", "image/svg+xml", icon_svg, sizeof icon_svg},
 };

@@ -1,9 +1,11 @@
+import { consumers } from "./consumers.js";
 import { orders, traffic } from "./orders.js";
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
-/// The states that a person may want to look at, the worst first.
-const troubles = ["critical", "overdue", "warning", "drained", "waiting"];
-const states = [...troubles, "up"];
+/// The states of an instance, the most urgent first.
+const states = ["failing", "unreachable", "drained", "evacuated", "waiting", "unknown", "serving"];
+/// What a person may want to look at. An instance may be overdue or have a warning in any state.
+const troubles = [...states.slice(0, -1), "overdue", "warning"];
 const find = (id) => document.getElementById(id);
 
 // ---- The address says what the page shows, so it can be sent to a colleague.
@@ -30,8 +32,10 @@ function link(changes, from = place) {
 const to = (path, changes) =>
     link({ env: place.query.get("env"), ...changes }, { path, query: "" });
 
+/// A narrow page breaks a name after its dots.
+const breakable = (name) => name.split(/(?<=[.@])/).map((part) => [part, h("wbr")]);
 const appLink = (id) =>
-    h("a", { class: "name", href: to(`/apps/${encodeURIComponent(id)}`) }, id);
+    h("a", { class: "name", href: to(`/apps/${encodeURIComponent(id)}`) }, breakable(id));
 
 // ---- Parts of several pages.
 
@@ -40,8 +44,6 @@ const exceptions = (counts) =>
     troubles.filter((state) => counts[state])
         .map((state) => badge(state, `${number(counts[state])} ${state}`));
 
-const liveness = (app) =>
-    app.liveness.map(([name, count]) => `${number(count)} ${name}`).join(", ");
 const failingOpen = "Too few instances are known to be healthy, so unreachable ones stay listed. ";
 const livenessMeanings = {
     unknown: "no node can tell whether the instance is alive",
@@ -67,9 +69,10 @@ const feed = (events, withApp) =>
     events.length
         ? h("ul", { class: "feed" }, events.map((event) =>
             h("li", null, clock(event.time), mark(event.kind), h("p", null,
-                withApp && [appLink(event.app), " "], `${event.host} `,
+                withApp && event.app && !event.rule && [appLink(event.app), " "],
+                `${event.rule || event.host} `,
                     h("span", { class: "quiet" }, story(event))))))
-        : h("p", { class: "quiet" }, "Nothing has happened since this node started.");
+        : h("p", { class: "quiet" }, "The nodes remember no such event.");
 
 const rest = (answer, shown) =>
     answer.total > shown
@@ -81,10 +84,13 @@ function overview(answer) {
     const { counts } = answer, all = sum(counts);
     return [
         headline(answer, all),
+        answer.conditions.empty.total > 0 && h("p", { class: "lead" },
+            "Without an instance since today or yesterday, and not read at this node: ",
+            names(answer.conditions.empty)),
         h("div", { class: "facts" },
             fact(to("/apps"), number(answer.apps), answer.apps === 1 ? "app" : "apps"),
-            fact(to("/apps"), number(counts.up), "instances up"),
-            troubles.map((state) =>
+            fact(to("/apps"), number(counts.serving), "serving"),
+            troubles.filter((state) => counts[state] || state === "failing").map((state) =>
                 fact(to("/apps", { only: state }), number(counts[state]), [mark(state), state])),
             fact(to("/nodes"), number(answer.polls), "polls held at this node")),
         orders(answer.steering),
@@ -93,23 +99,30 @@ function overview(answer) {
                 "A program that has stopped moves to the right, ",
                 `and is evicted after ${duration(answer.lease)}.`),
             answer.zones.map((zone) => pulse(answer, zone))),
-        h("section", null, h("h2", null, h("a", { href: to("/events") }, "What happened")),
+        h("section", null, h("h2", null, h("a", { href: to("/events") }, "History")),
             feed(answer.events, true)),
     ];
 }
 
+const names = ({ names: first, total }) => [
+    first.map((id, index) => [index > 0 && ", ", appLink(id)]),
+    total > first.length
+        && [" and ", h("a", { href: to("/apps") }, `${number(total - first.length)} more`)]];
+
 function headline(answer, all) {
-    const { counts, lost } = answer;
+    const { counts, lost, conditions: { down, failing_open: open } } = answer;
+    if (down.total || open.total) {
+        return [h("h1", null, mark("critical"), and([
+            down.total && `${many(down.total, "app is", "apps are")} down`,
+            open.total && `${many(open.total, "app fails", "apps fail")} open`].filter(Boolean))),
+        down.total > 0 && h("p", { class: "lead urgent" }, "No instance is serving: ", names(down)),
+        open.total > 0 && h("p", { class: "lead urgent" }, "Failing open: ", names(open), ". ",
+            failingOpen, "Is a rack or a link down?")];
+    }
     if (!all) {
         return [h("h1", null, "Nothing is registered yet"),
             h("p", { class: "lead" }, "Register the first instance: ",
                 h("code", null, "discovery register demo.hello --addr http://10.0.0.1:8080"))];
-    }
-    if (answer.failingOpenTotal) {
-        return [h("h1", null, mark("critical"),
-            `${many(answer.failingOpenTotal, "app fails", "apps fail")} open`),
-            h("p", { class: "lead" }, failingOpen, "Is a rack or a link down? ",
-                answer.failingOpen.map((id) => [appLink(id), " "]))];
     }
     if (answer.isKeeping) {
         return [h("h1", null, mark("overdue"),
@@ -127,8 +140,9 @@ function headline(answer, all) {
                 "Changes are sent as soon as the node is reachable.")];
     }
     if (counts.critical) {
-        return [h("h1", null, mark("critical"), many(counts.critical, "critical instance")),
-            h("p", { class: "lead" }, "They are failing or unreachable, and take no traffic. ",
+        return [h("h1", null, mark("critical"),
+            `${many(counts.critical, "instance is", "instances are")} failing or unreachable`),
+            h("p", { class: "lead" }, "Each of their apps still has a serving instance. ",
                 h("a", { class: "name", href: to("/apps", { only: "critical" }) },
                     "Show their apps"))];
     }
@@ -164,20 +178,22 @@ function pulse({ lease, overdueAfter }, { name, ages }) {
 
 // ---- Apps
 
+const conditions = { down: ["critical", "down"], failing_open: ["critical", "fails open"],
+    empty: ["cancelled", "no instance"] };
+
 function apps(answer) {
     return [
         h("h1", null, many(answer.total, "app")),
         stateFilter(),
         answer.apps.length > 0 && table("Apps",
-            [["App"], ["Instances", "n"], ["Problems"], ["Liveness", "wide"], ["Zones", "wide"],
-                ["Versions", "wide"]],
+            [["App"], ["Serving", "n"], ["Problems"], ["Zones", "wide"], ["Versions", "wide"]],
             answer.apps.map((app) => h("tr", { "data-key": app.id },
                 h("th", { scope: "row" }, appLink(app.id),
                     app.found.length > 0 && h("small", null, " ", app.found.join(", "))),
-                h("td", { class: "n" }, number(sum(app.counts))),
-                h("td", null, app.isFailingOpen && badge("critical", "fails open"),
+                h("td", { class: "n" },
+                    `${number(app.counts.serving)} of ${number(sum(app.counts))}`),
+                h("td", null, conditions[app.condition] && badge(...conditions[app.condition]),
                     exceptions(app.counts)),
-                h("td", { class: "wide" }, liveness(app)),
                 h("td", { class: "wide" },
                     app.zones.map(([zone, count]) => `${zone} ${number(count)}`).join(", ")),
                 h("td", { class: "wide" },
@@ -195,45 +211,54 @@ function app(answer) {
         back = h("p", null, h("a", { class: "quiet", href: to("/apps") }, "Apps"));
     if (!all) {
         return [back, h("h1", null, `No instance of ${answer.id}`),
-            h("p", { class: "lead" }, "What the nodes remember of it: ",
-                h("code", null, `discovery why ${shell(answer.id)} --env ${shell(answer.env)}`)),
-            h("section", null, feed(answer.events))];
+            consumers(callers?.report, appLink), orders(answer.steering), history(answer)];
     }
     return [
         back, h("h1", null, answer.id),
-        h("p", { class: "lead" }, `${many(answer.counts.up, "instance")} of ${number(all)} up. `,
+        h("p", { class: "lead" },
+            !answer.counts.serving && !answer.isFailingOpen && badge("critical", "down"),
+            `${many(answer.counts.serving, "instance")} of ${number(all)} serving. `,
             exceptions(answer.counts)),
-        h("p", { class: "lead" }, `Liveness: ${liveness(answer)}. `,
-            answer.isFailingOpen && [badge("critical", "This app fails open"), failingOpen]),
+        answer.isFailingOpen
+            && h("p", { class: "lead" }, badge("critical", "This app fails open"), failingOpen),
         h("div", { class: "columns" },
             h("section", null, h("h2", null, "Where requests go"),
                 answer.traffic.map((row) => traffic(row, answer.steering))),
-            h("section", null,
-                h("h2", null, "Consumers ", h("small", null, "polls at this node")),
-                answer.callers.length
-                    ? h("ul", { class: "callers" }, answer.callers.map(([id, count]) =>
-                        h("li", null,
-                            id ? appLink(id)
-                            : h("span", { class: "quiet" }, "other hosts"),
-                            number(count))))
-                    : h("p", { class: "quiet" }, "Nobody at the moment."))),
+            consumers(callers?.report, appLink)),
         orders(answer.steering),
         h("section", null, h("h2", null, "Instances"), stateFilter(),
             filter("Zone", "zone",
                 [["", "All zones"], ...answer.zones.map(([zone]) => [zone, zone])]),
             table("Instances",
-                [["Instance"], ["Zone"], ["Liveness", "wide"], ["Address", "wide"],
-                    ["Version", "wide"], ["Last renewal", "lease"]],
+                [["Instance"], ["Traffic"], ["Zone", "wide"], ["Address", "wide"],
+                    ["Version", "wide"], ["Last renewal", "lease wide"]],
                 answer.instances.flatMap((one) => instance(answer, one))),
             rest(answer, answer.instances.length)),
-        h("section", null, h("h2", null, "What happened"), feed(answer.events)),
+        history(answer),
     ];
+}
+
+const history = ({ id, events: latest }) =>
+    h("section", null, h("h2", null, h("a", { href: to("/events", { app: id }) }, "History")),
+        feed(latest));
+
+const percent = (millionths) => `${Number((millionths / 1e4).toPrecision(3))} %`;
+
+/// The instance's share of the requests from each zone, and why it has none.
+function share({ state, shares, reasons }) {
+    const parts = shares.map(([zone, part]) => `${percent(part)} from ${zone}`);
+    const isListed = ["serving", "unknown"].includes(state);
+    const why = reasons.join("; ") || livenessMeanings[state]
+        || (isListed && !parts.length && "the schedule gives its zone no share");
+    return [parts.join(", ") || "none", why && h("small", { class: "reason" }, why)];
 }
 
 const shell = (word) => (/^[\w.:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /// Why the node refused the last drain.
 let refusal;
+/// The operator's token. Only this page's memory has it, so a reload forgets it.
+let token = "";
 
 /// Drains the instance, or ends its drain.
 const drainForm = (one) =>
@@ -249,17 +274,24 @@ const drainForm = (one) =>
             h("label", null, h("input", { type: "checkbox", name: "force", value: "true" }),
                 " even if it is the last one"),
         ],
-        h("button", null, one.drain ? "Put it back" : "Take it out"),
+        answer.needsToken && h("input", { type: "password", name: "token", autocomplete: "off",
+            required: token ? null : "", "aria-label": "Operator's token",
+            placeholder: token ? "the same token" : "operator's token" }),
+        h("button", null, one.drain ? "Undrain" : "Drain"),
         refusal && h("p", { class: "warning", role: "alert" }, refusal));
 
 async function drain(form) {
     const body = new URLSearchParams(new FormData(form));
+    token = body.get("token")?.trim() || token;
+    body.delete("token");
     for (const [name, value] of Object.entries({ env: answer.env, appid: answer.id,
         hostname: form.dataset.host, zone: form.dataset.zone })) body.set(name, value);
     try {
-        const reply = await fetch(`/ui/${form.dataset.key}`, { method: "POST", body });
+        const headers = token ? { "Discovery-Token": token } : {};
+        const reply = await fetch(`/ui/${form.dataset.key}`, { method: "POST", body, headers });
         const { code, message } = await reply.json();
         refusal = code ? message : undefined;
+        if (code === -403) token = "";
     } catch {
         refusal = "The node does not answer.";
     }
@@ -272,10 +304,12 @@ function instance({ id, hasActions }, one) {
     const row = h("tr", { "data-key": key },
         h("th", { scope: "row" },
             h("a", { href: link({ open: isOpen ? "" : key }), "aria-expanded": String(isOpen) },
-            mark(one.state), one.host), one.state !== "up" && h("small", null, ` ${one.state}`)),
-        h("td", null, one.zone), h("td", { class: "wide" }, one.liveness),
+            mark(one.state), breakable(one.host)), " ",
+            h("small", null, one.marks.filter((name) => troubles.includes(name)).join(", "))),
+        h("td", null, share(one)), h("td", { class: "wide" }, one.zone),
         h("td", { class: "wide" }, one.addrs[0]), h("td", { class: "wide" }, one.version),
-        one.isPermanent ? h("td", null, "permanent") : h("td", { class: "lease" },
+        one.isPermanent ? h("td", { class: "wide" }, "permanent")
+        : h("td", { class: "lease wide" },
             h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
                 h("rect", { width: 100, height: 6 }),
                 h("rect", { class: isLate ? "late" : null, height: 6,
@@ -286,20 +320,20 @@ function instance({ id, hasActions }, one) {
     const exactly = `${name} --zone ${shell(one.zone)}`;
     const line = (title, content) => [h("dt", null, title), h("dd", null, content)];
     return [row, h("tr", { "data-key": `${key} more` }, h("td", { colspan: 6 }, h("dl", null,
+        line("Zone", one.zone),
         line("Addresses", one.addrs.join(", ")),
         line("Metadata", one.metadata.map((pair) => pair.join("=")).join(", ") || "none"),
         line("Registered", clock(one.registered)),
         line("Liveness", [one.liveness, livenessMeanings[one.liveness]].filter(Boolean).join(": ")),
-        one.health && line(one.health.state === "critical" ? "Critical" : "Warning",
+        one.health && line(one.health.state === "critical" ? "Failure" : "Warning",
             [`${one.health.reason}, seen by ${one.health.node} at `, clock(one.health.since)]),
-        one.evacuation && line("Evacuated", `by the ${one.evacuation}`),
         one.drain && line("Drained", [`${one.drain.reason}, by ${one.drain.author}, until `,
             clock(one.drain.end)]),
-        one.drain ? line("Put it back", hasActions ? drainForm(one)
+        one.drain ? line("Undrain", hasActions ? drainForm(one)
             : h("code", null, `discovery undrain ${exactly}`))
-        : line("Take it out", hasActions ? drainForm(one)
+        : line("Drain", hasActions ? drainForm(one)
             : h("code", null, `discovery drain ${exactly} --for 1h --reason "…"`)),
-        line("Its story", h("code", null, `discovery why ${name}`)))))];
+        line("History", h("code", null, `discovery why ${name}`)))))];
 }
 
 // ---- Nodes: does this one reach the others, and are they in sync?
@@ -341,11 +375,15 @@ function nodes(answer) {
 
 function events(answer) {
     return [
-        h("h1", null, "What happened"),
-        h("p", { class: "lead" },
-            "The latest events that this node remembers. ",
-            "For the history of an instance on all nodes: ",
-            h("code", null, "discovery why APPID HOSTNAME")),
+        h("h1", null, place.query.get("app") ? `History of ${place.query.get("app")}` : "History"),
+        h("p", { class: "lead" }, "The latest events of all nodes. For all of them: ",
+            h("code", null, "discovery events --since 1h"), ". ",
+            answer.unheard.length > 0 && h("span", { class: "warning" },
+                `Events and authors of ${and(answer.unheard)} may be missing.`)),
+        filter("Kind", "kind", [["", "All"], ...["registrations", "updates", "removals", "health",
+            "drains", "rules"].map((kind) => [kind, kind])]),
+        filter("Time", "since", [["", "Any time"], ["10m", "10 min"],
+            ["1h", "1 h"], ["24h", "24 h"]]),
         h("section", null, feed(answer.events, true)),
     ];
 }
@@ -355,6 +393,8 @@ function events(answer) {
 const pages = { overview, apps, nodes, events };
 const field = find("search").elements.q;
 let place, answer, arrived, failedSince;
+/// The consumers of the app on the page, and when the nodes were asked for them.
+let callers;
 
 /// How old the answer is, milliseconds.
 const age = () => performance.now() - arrived;
@@ -363,6 +403,15 @@ async function ask(page, query) {
     const reply = await fetch(`/ui/${page}?${query}`);
     if (!reply.ok) throw new Error(`HTTP ${reply.status}`);
     return reply.json();
+}
+
+/// All nodes search their consumers for this, so it is asked less often than the rest.
+async function lookForConsumers() {
+    if (!place.app || !answer || performance.now() - callers?.asked < 10000) return;
+    const asked = callers = { ...callers, asked: performance.now() };
+    const query = new URLSearchParams({ env: answer.env, appid: place.app });
+    asked.report = (await ask("consumers", query).catch(() => ({}))).data ?? asked.report;
+    draw();
 }
 
 async function look() {
@@ -376,6 +425,7 @@ async function look() {
         failedSince ??= performance.now();
     }
     draw();
+    lookForConsumers();
 }
 
 function content() {
@@ -416,6 +466,8 @@ async function follow() {
 function go() {
     const before = place;
     place = readAddress();
+    if (before?.path !== place.path || before.query.get("env") !== place.query.get("env"))
+        callers = undefined;
     if (before?.path !== place.path) {
         answer = refusal = undefined;
         scrollTo(0, 0);

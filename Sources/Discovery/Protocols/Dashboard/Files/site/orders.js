@@ -10,29 +10,34 @@ function effect(order) {
     if (order.shares) return Object.entries(order.shares).map((pair) => pair.join("=")).join(", ");
     if ("spill_over" in order) return order.spill_over ? `below ${order.spill_over} %` : "off";
     return `${many(order.evacuated, "instance")} out`
-        + (order.spared_apps ? `, ${many(order.spared_apps, "app")} spared` : "");
+        + (order.spared_apps ? `, ${many(order.spared_apps, "app")} exempt` : "");
 }
 
 /**
- * The traffic orders in force; nothing if there are none.
+ * The traffic rules in force; nothing if there are none.
  * @type {(steering: Steering) => Element | false}
  */
 export const orders = ({ orders: all, spilling }) =>
-    all.length > 0 && h("section", null, h("h2", null, "Traffic orders"),
+    all.length > 0 && h("section", null, h("h2", null, "Traffic rules"),
         spilling.length > 0
             && h("p", { class: "lead" }, `Requests spill over from ${and(spilling)}.`),
-        h("table", { "aria-label": "Traffic orders" },
-            h("thead", null, h("tr", null, ["Order", "Effect", "Reason", "By", "Until"].map(
+        h("table", { class: "rules", "aria-label": "Traffic rules" },
+            h("thead", null, h("tr", null, ["Rule", "Effect", "Reason", "By", "Ends"].map(
                 (text) => h("th", { scope: "col" }, text)))),
             h("tbody", null, all.map((order) => h("tr", { "data-key": order.name },
                 h("th", { scope: "row" }, order.name), h("td", null, effect(order)),
-                h("td", null, order.reason), h("td", null, order.author),
-                h("td", null,
-                    order.end_timestamp ? clock(order.end_timestamp / 1e6) : "it is cleared"))))));
+                h("td", null, order.reason), h("td", { "data-label": "by" }, order.author),
+                h("td", { "data-label": "ends" },
+                    order.end_timestamp ? clock(order.end_timestamp / 1e6)
+                        : "when somebody clears it"))))));
 
 /** @type {(from: string, to: [string, number][], isRuled: boolean, all: Steering) => string[]} */
 function causes(from, to, isRuled, { orders: all, spilling }) {
-    const evacuations = all.filter((order) => order.evacuated).map((order) => `the ${order.name}`);
+    // An evacuation moves requests only out of a zone that these callers would use otherwise.
+    const evacuations = all.filter((order) => order.evacuated
+        && !to.some(([zone]) => zone === order.zone) && (order.zone === from || all.some(
+            (rule) => rule.callers === from && rule.shares[order.zone] > 0)))
+        .map((order) => `the ${order.name}`);
     if (!isRuled) return evacuations;
     const isOrdered = all.some((order) => order.callers === from);
     const spills = to.some(([zone]) => spilling.includes(zone));

@@ -55,7 +55,7 @@ export function duration(milliseconds) {
 export function clock(time) {
     const date = new Date(time), isToday = date.toDateString() === new Date().toDateString();
     return h("time", { datetime: date.toISOString(), title: date.toLocaleString() },
-        isToday ? date.toTimeString().slice(0, 8) : date.toLocaleDateString());
+        !isToday && `${date.toLocaleDateString()} `, date.toTimeString().slice(0, 8));
 }
 
 /// Each state and each event has a shape, so that colour is never needed to tell them apart.
@@ -73,6 +73,9 @@ Object.assign(shapes, {
     evicted: shapes.overdue, refused: shapes.overdue, moved: shapes.changed,
     undrained: shapes.up, drain_ended: shapes.up, recovered: shapes.up,
     warning: "M5 1h2v6.5h-2zM5 9h2v2h-2z", passing: shapes.up,
+    serving: shapes.up, failing: shapes.critical, unreachable: shapes.critical,
+    unknown: shapes.overdue, evacuated: shapes.drained, rule_set: shapes.drained,
+    rule_cleared: shapes.up, rule_expired: shapes.up,
 });
 
 export const mark = (name) =>
@@ -82,12 +85,13 @@ export const badge = (state, text) => h("span", { class: `badge ${state}` }, mar
 
 /// What an event says after the name of its instance.
 export function story(event) {
-    const by = event.author ? ` by ${event.author}` : "";
+    const who = event.principal ? `${event.principal} (${event.author})` : event.author;
+    const by = who ? ` by ${who}` : "", detail = event.text ? `: ${event.text}` : "";
     switch (event.kind) {
     case "registered": return `registered${by}`;
-    case "moved": return `registered again with other addresses${by}`;
-    case "changed": return `changed${by}`;
-    case "cancelled": return `cancelled${by}`;
+    case "moved": return `registered again with other addresses${by}${detail}`;
+    case "changed": return `changed${by}${detail}`;
+    case "cancelled": return `cancelled${by}${detail}`;
     case "evicted": return `evicted: no renewal for ${duration(event.silence)}`;
     case "drained": return `drained${by}: ${event.text}`;
     case "undrained": return `back in traffic${by}`;
@@ -97,6 +101,9 @@ export function story(event) {
     case "recovered": return "no longer critical: its client was heard again";
     case "warning": return `warning: ${event.text}`;
     case "passing": return "its checks pass";
+    case "rule_set": return `set${by}${detail}`;
+    case "rule_cleared": return `cleared${by}${detail}`;
+    case "rule_expired": return "expired";
     default: return event.kind;
     }
 }

@@ -1,0 +1,126 @@
+/// Copies the events of all peers into this node's ring, in rounds.
+///
+/// No node records everything by itself: only the origin of a write knows its author, and an outbox
+/// replaces a write by a later one. Rounds run only while somebody reads events.
+struct HistoryExchange {
+    private struct Round {
+        var fanOut: FanOut
+        let members: Set<String>
+        /// How many events the ring had at the beginning.
+        let eventCount: Int
+        /// Ends the round even if a peer has more for ever.
+        var pagesLeft: Int
+    }
+
+    /// Leaves room in the ring, so that the first copy does not displace the node's own events.
+    private static let firstCopyMax = Event.countMax / 5 * 4
+    private static let positionsMax = 512
+
+    /// See `EventPosition.run`.
+    private(set) var run: UInt64
+    private let began: WallTime
+    /// How far this node has the events of its peers. The latest to respond is last.
+    private var positions: [EventPosition] = []
+    private var round: Round?
+    private(set) var roundCount = 0
+    /// The events before this number have their authors, because a round has begun after them.
+    private(set) var settled = 0
+    /// Of the last round.
+    private(set) var unheard: [String] = []
+    /// The addresses of the peers in the last round. Never walked.
+    private var members: Set<String> = []
+
+    init(run: UInt64, at wall: WallTime) { (self.run, began) = (run, wall) }
+
+    var isRunning: Bool { round != nil }
+
+    func awaits(_ call: UInt64) -> Bool { round?.fanOut.awaits(call) == true }
+
+    func rememberedSince(in ring: EventRing) -> WallTime {
+        max(ring.forgottenUntil, min(began, ring.earliest ?? began))
+    }
+
+    /// Called when the ring has been numbered anew.
+    mutating func restart() { (run, settled) = (run &+ 1, 0) }
+
+    /// Responds to a peer.
+    func page(after positions: [EventPosition], of ring: EventRing) -> HistoryPage {
+        let known = positions.first { $0.run == run }?.number
+        let first = min(
+            max(known ?? ring.total - Self.firstCopyMax, ring.numbers.lowerBound), ring.total)
+        let end = min(first + HistoryPage.eventsMax, ring.total)
+        var page = HistoryPage(end: EventPosition(run: run, number: end))
+        page.events = (first..<end).map { ring[$0] }
+        page.hasGap = known.map { $0 < first } ?? (first > 0 || ring.forgottenUntil > .min)
+        page.hasMore = end < ring.total
+        return page
+    }
+
+    mutating func beginRound(_ cluster: inout Cluster, in step: inout Step) {
+        let count = step.journal.events.total
+        let pagesLeft = (cluster.peerCount + 1) * Event.countMax / HistoryPage.eventsMax
+        let fanOut = cluster.fanOut(query(count), in: &step)
+        let present = fanOut.addresses
+        // A peer that has left has taken its last events along.
+        if !members.isSubset(of: present) { step.journal.losses += 1 }
+        keepUnlessDone(
+            Round(fanOut: fanOut, members: present, eventCount: count, pagesLeft: pagesLeft))
+    }
+
+    /// With this node's own position, because a load balancer may send the query back.
+    private func query(_ eventCount: Int) -> Exchange {
+        .history(positions + [EventPosition(run: run, number: eventCount)])
+    }
+
+    mutating func take(
+        _ reply: PeerReply, to call: UInt64, _ cluster: inout Cluster, _ registry: Registry,
+        in step: inout Step
+    ) {
+        guard var round, let address = round.fanOut.take(call) else { return }
+        defer { keepUnlessDone(round) }
+        guard case .answered(.history(let page)) = reply.outcome else {
+            return round.fanOut.unheard.append(address)
+        }
+        if page.end.run == run { return }
+        take(page, from: address, registry, in: &step)
+        guard page.hasMore else { return }
+        round.pagesLeft -= 1
+        guard round.pagesLeft > 0 else { return round.fanOut.unheard.append(address) }
+        cluster.ask(address, query(step.journal.events.total), for: &round.fanOut, in: &step)
+    }
+
+    private mutating func take(
+        _ page: HistoryPage, from address: String, _ registry: Registry, in step: inout Step
+    ) {
+        let run = page.end.run
+        let known = positions.firstIndex { $0.run == run }.map { positions.remove(at: $0).number }
+        // A new run of an earlier member may follow one whose last events nobody has.
+        var isLoss = known == nil ? members.contains(address) : page.hasGap
+        if known == nil, page.hasGap, let first = page.events.first {
+            let missed = min(first.time, began) - .nanosecond
+            step.journal.events.forgottenUntil = max(step.journal.events.forgottenUntil, missed)
+        }
+        // Two addresses of one node give the same events.
+        let repeated = known.map { max(0, $0 - (page.end.number - page.events.count)) } ?? 0
+        for event in page.events.dropFirst(repeated) where !event.isRefuted(by: registry) {
+            if !step.journal.add(event, from: run), known != nil { isLoss = true }
+        }
+        if isLoss { step.journal.losses += 1 }
+        let end = EventPosition(run: run, number: max(known ?? 0, page.end.number))
+        positions = positions.suffix(Self.positionsMax - 1) + [end]
+    }
+
+    private mutating func keepUnlessDone(_ round: Round) {
+        guard round.fanOut.isDone else { return self.round = round }
+        (self.round, settled, unheard) = (nil, round.eventCount, round.fanOut.unheard.sorted())
+        (members, roundCount) = (round.members, roundCount + 1)
+    }
+}
+
+extension Event {
+    /// Whether a node that was cut off has evicted an instance that has been here all the time.
+    fileprivate func isRefuted(by registry: Registry) -> Bool {
+        guard kind == .evicted, let held = registry.instance(key) else { return false }
+        return held.version >= version && held.registered < time
+    }
+}

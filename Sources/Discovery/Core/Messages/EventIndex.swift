@@ -1,0 +1,68 @@
+/// Adds events to an `EventRing` so that each change is there once, whichever nodes report it.
+///
+/// One node may report equal events, such as two crashes of one version of an instance. Those are
+/// different changes. Equal events of different nodes are the same change.
+struct EventIndex {
+    private struct Entry {
+        let number: Int
+        /// The run of the peer that has reported the event; nil once this node has recorded it.
+        var peer: UInt64?
+    }
+
+    /// The latest event of each identity, by its hash. Never walked.
+    private var entries: [UInt64: Entry] = [:]
+
+    init(_ ring: EventRing) {
+        entries.reserveCapacity(ring.numbers.count)
+        for number in ring.numbers {
+            entries[key(of: ring[number], in: ring)] = Entry(number: number)
+        }
+    }
+
+    /// `peer`: the run of the node that reports the event; nil for this node. Returns false if a
+    /// peer's event is dropped although readers may lack it.
+    mutating func add(_ event: Event, from peer: UInt64?, to ring: inout EventRing) -> Bool {
+        let hash = key(of: event, in: ring)
+        if let known = entries[hash], known.peer != peer,
+            ring[known.number].identity == event.identity
+        {
+            if peer == nil { entries[hash]?.peer = nil }
+            // A crash has the version of its instance, so a later crash looks like the known one.
+            let delay = event.time - ring[known.number].time
+            if peer != nil, event.kind == .critical, delay > 2 * TimeSpan.second { return false }
+            if event.saysMore(than: ring[known.number]) { ring[known.number] = event }
+            return true
+        }
+        // Readers may have had the event before the ring forgot it.
+        if peer != nil, event.time <= ring.forgottenUntil { return false }
+        if ring.total >= Event.countMax {
+            let oldest = ring.numbers.lowerBound
+            let first = Self.hash(of: ring[oldest])
+            for key in [first, Self.hash(first, from: ring[oldest].origin)]
+            where entries[key]?.number == oldest { entries[key] = nil }
+        }
+        entries[hash] = Entry(number: ring.total, peer: peer)
+        ring.append(event)
+        return true
+    }
+
+    /// Two nodes may give their writes the same version. The second then has a key of its own.
+    private func key(of event: Event, in ring: EventRing) -> UInt64 {
+        let hash = Self.hash(of: event)
+        guard !event.kind.isMadeByMany, !event.origin.isEmpty, let first = entries[hash],
+            case let origin = ring[first.number].origin, !origin.isEmpty, origin != event.origin
+        else { return hash }
+        return Self.hash(hash, from: event.origin)
+    }
+
+    private static func hash(_ identity: UInt64, from origin: [UInt8]) -> UInt64 {
+        ByteHash.join(identity, ByteHash.common.wide(origin.span))
+    }
+
+    private static func hash(of event: Event) -> UInt64 {
+        let identity = event.identity
+        return ByteHash.join(
+            ByteHash.common.wide(identity.key.packed.span) &+ UInt64(identity.kind.rawValue),
+            UInt64(bitPattern: identity.version.rawValue))
+    }
+}

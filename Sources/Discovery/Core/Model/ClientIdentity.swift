@@ -1,0 +1,13 @@
+/// Who has sent a request, as the node that took it knows. Each part is empty if it is not known.
+package struct ClientIdentity: Hashable, Sendable {
+    /// An IP literal.
+    package var address: String
+    /// The name of a table in the ACL file.
+    package var principal: String
+    /// Such as `consul`.
+    package var protocolName: String
+
+    package init(address: String = "", principal: String = "", protocolName: String = "") {
+        (self.address, self.principal, self.protocolName) = (address, principal, protocolName)
+    }
+}

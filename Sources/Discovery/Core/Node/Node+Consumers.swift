@@ -1,0 +1,56 @@
+/// Who reads which app, and how each app is doing.
+extension Node {
+    /// A query for what an app reads looks at so many names and addresses of its instances.
+    private static let machinesMax = 10_000
+
+    package var consumerCount: Int { consumers.count }
+
+    package func appCensus(at now: Instant) -> AppCensus {
+        var apps = emptiedApps.all(at: now).map { AppFigures(app: $0, states: StateCounts()) }
+        apps.reserveCapacity(apps.count + registry.appCount)
+        for index in registry.apps.indices where registry.apps[index].states.total > 0 {
+            let key = registry.apps[index].key
+            if MachineRecords.isRecord(key.packed.span) { continue }
+            apps.append(AppFigures(app: key, states: registry.apps[index].states))
+        }
+        return AppCensus(apps: apps, consumers: consumers.entries, now: now)
+    }
+
+    mutating func note(_ report: ReadReport, at now: Instant) {
+        consumers.note(report, at: now) { [registry, emptiedApps] app in
+            guard app.appid.isEmpty else {
+                return registry.states(of: app).total > 0 || emptiedApps.contains(app, at: now)
+            }
+            let env = app.packed.copy(app.env)
+            return env.isEmpty || registry.census.counts.keys.contains { $0.env == env }
+        }
+    }
+
+    mutating func consumerPage(_ filter: ConsumerFilter, at now: Moment) -> ConsumerPage {
+        consumers.page(filter, at: now) { [registry] in registry.states(of: $0).total > 0 }
+    }
+
+    mutating func survey(
+        _ query: ConsumerQuery, for id: RequestID, permit: (any Sendable)?, in step: inout Step
+    ) {
+        var (filter, isCut) = (ConsumerFilter.app(query.app), false)
+        if query.direction == .dependencies {
+            let machines = registry.groups(of: query.app).machines(countMax: Self.machinesMax)
+            filter = .machines(machines.sorted())
+            isCut = machines.count >= Self.machinesMax
+        }
+        var own = consumerPage(filter, at: step.moment)
+        if isCut { own.isTruncated = true }
+        let survey = ConsumerQueries.Survey(
+            id: id, permit: permit,
+            report: ConsumerReport(query: query, time: step.wall, pages: [(cluster.address, own)]),
+            fanOut: cluster.fanOut(.consumers(filter), in: &step))
+        if let done = consumerQueries.keepUnlessDone(survey) { respond(to: done) }
+    }
+
+    mutating func respond(to survey: ConsumerQueries.Survey) {
+        watches.respond(to: survey.id, permit: survey.permit) { [report = survey.report] in
+            .consumers(report, $0)
+        }
+    }
+}

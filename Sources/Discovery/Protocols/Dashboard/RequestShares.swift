@@ -1,0 +1,59 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// Where the requests for an app go, for callers in its zones and in those that its schedule names.
+struct RequestShares {
+    private struct Caller {
+        let zone: String
+        let isScheduled: Bool
+        let weights: [InstanceKey: Int64]
+        /// At least 1.
+        let total: Int64
+    }
+
+    /// Each zone of callers costs a pass over the app's instances.
+    private static let callersMax = 8
+
+    private var callers: [Caller] = []
+
+    init(_ view: AppView?, zones: some Sequence<String>) {
+        guard let view else { return }
+        let named = (view.schedule?.rules ?? []).map { String(decoding: $0.caller, as: UTF8.self) }
+        callers = Set(zones).union(named).sorted().prefix(Self.callersMax).map { zone in
+            let balanced = view.balanced(for: Array(zone.utf8))
+            let weights = Dictionary(balanced.rows.map { ($0.instance.key, $0.weight) }) { $1 }
+            return Caller(
+                zone: zone, isScheduled: balanced.basis == .schedule, weights: weights,
+                total: max(1, weights.values.reduce(0, +)))
+        }
+    }
+
+    /// Pairs of a zone of callers and the instance's share of their requests, in millionths.
+    func of(_ key: InstanceKey) -> JSONTree {
+        .list(
+            callers.compactMap { caller in
+                caller.weights[key].map {
+                    .list([.text(caller.zone), .integer($0 * 1_000_000 / caller.total)])
+                }
+            })
+    }
+
+    /// For each zone of callers, the shares of the app's zones, in thousandths.
+    var byZone: JSONTree {
+        .list(
+            callers.map { caller in
+                var weights: [String: Int64] = [:]
+                for (key, weight) in caller.weights {
+                    let name = String(decoding: key.packed[key.zone.range], as: UTF8.self)
+                    weights[name, default: 0] += weight
+                }
+                return .record([
+                    "from": .text(caller.zone), "bySchedule": .boolean(caller.isScheduled),
+                    "to": .list(
+                        weights.sorted { $0.key < $1.key }.map { name, weight in
+                            .list([.text(name), .integer(weight * 1000 / caller.total)])
+                        }),
+                ])
+            })
+    }
+}
