@@ -10,7 +10,8 @@ package enum ClientCommands {
             name: "Reading",
             subcommands: [
                 AppsCommand.self, FetchCommand.self, WatchCommand.self, BalanceCommand.self,
-                WhyCommand.self, NodesCommand.self, TopCommand.self, UpgradeCheckCommand.self,
+                WhyCommand.self, EventsCommand.self, ConsumersCommand.self, NodesCommand.self,
+                TopCommand.self, UpgradeCheckCommand.self,
                 DrainsCommand.self, DiffCommand.self, ExportCommand.self, XDSBootstrapCommand.self,
             ]),
         CommandGroup(

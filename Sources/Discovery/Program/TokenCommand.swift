@@ -47,6 +47,11 @@ struct NewTokenCommand: ClientCommand {
             valueName: "env/appid"))
     var read: [String] = []
 
+    @Flag(
+        name: .customLong("operator"),
+        help: "Let it drain any instance, evacuate zones and give any traffic rule.")
+    var isOperator = false
+
     @Option(
         help: ArgumentHelp(
             "First day (UTC) without this ACL, like 2027-06-01.", valueName: "day"))
@@ -55,7 +60,7 @@ struct NewTokenCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         do throws(ConfigurationProblems) {
             let made = try Server.makeToken(
-                for: name, write: write, read: read, expires: expires)
+                for: name, write: write, read: read, isOperator: isOperator, expires: expires)
             StandardStream.error.write(
                 line: "the token of \(name), shown only now:\n\(made.token)")
             StandardStream.output.write(line: made.lines)

@@ -103,7 +103,7 @@ extension SideBySideTests {
             #expect(
                 admin.errors
                     == "the registry answered 404: no such page; the pages are / (the dashboard) "
-                    + "/metrics /livez /readyz /clients /backup\n")
+                    + "/metrics /metrics/apps /livez /readyz /clients /backup\n")
             try register(node, "h2", ["--status", "waiting"])
             #expect(try Self.run(["fetch", "demo.app", "--env", "dev"], node).code == 1)
             let lacking = try Self.run(["fetch", "a"], node)
@@ -118,9 +118,9 @@ extension SideBySideTests {
             try register(node, "h2", ["--status", "waiting"])
             #expect(
                 try Self.run(["apps"], node).lines == [
-                    "APP              ENV  UP  WAITING  ZONES",
-                    "demo.app         dev  1   1        sh001",
-                    "infra.discovery  dev  1   0        sh001",
+                    "APP              ENV  UP  OUT  ZONES",
+                    "demo.app         dev  1   1    sh001",
+                    "infra.discovery  dev  1   0    sh001",
                 ])
             let json = try JSON(Array(try Self.run(["apps", "--json"], node).output.utf8))
             #expect(try json[0]["waiting"].int == 1)

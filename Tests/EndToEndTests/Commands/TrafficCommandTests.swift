@@ -40,7 +40,7 @@ extension SideBySideTests {
             let balance = try run("balance demo.app --env dev --zone sh001", group[1])
             #expect(balance.contains("75.0 %"))
             #expect(
-                balance.contains("from sh001: sh001=3,sh002=1; by 127.0.0.1, until cleared: canary")
+                balance.contains("from sh001: sh001=3,sh002=1; by 127.0.0.1, with no end: canary")
             )
 
             #expect(try run(Self.evacuation + " --dry-run", group[1]).contains(/lonely .*spared/))

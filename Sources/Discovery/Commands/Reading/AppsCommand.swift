@@ -8,7 +8,8 @@ struct AppsCommand: ClientCommand {
         abstract: "List the apps of the registry.",
         discussion: """
             Use this command to see what is registered. Each line shows how many instances of an \
-            app are up and how many are waiting, and in which zones they are. The app \
+            app are up, how many are out of traffic, and in which zones they are. discovery fetch \
+            APPID --status all says why an instance is out. The app \
             infra.discovery is the registry itself.
 
             EXAMPLE
@@ -47,7 +48,7 @@ struct AppsCommand: ClientCommand {
         if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
         if sorted.isEmpty { throw .nothing("no app is registered") }
         if format.json { return }
-        var table = TextTable("APP", "ENV", "UP", "WAITING", "ZONES")
+        var table = TextTable("APP", "ENV", "UP", "OUT", "ZONES")
         for (place, app) in sorted {
             table.add(
                 place[0], place[1], "\(app.up)", "\(app.waiting)",

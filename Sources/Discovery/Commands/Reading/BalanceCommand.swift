@@ -12,7 +12,7 @@ struct BalanceCommand: ClientCommand {
         discussion: """
             Use this command to check weights and schedules. If the schedule of the app has a \
             rule for the zone of the caller, that rule decides. Otherwise the caller uses the \
-            instances of its own zone, or all instances if its zone has none. The traffic orders \
+            instances of its own zone, or all instances if its zone has none. The traffic rules \
             behind the result follow the table.
 
             EXAMPLE
@@ -39,6 +39,9 @@ struct BalanceCommand: ClientCommand {
             .balance, [("env", env), ("appid", app.appID), ("zone", zone)]
         ).checked("no instances of \(app.appID) in env \(env)")
         if format.json { return try format.show(answer.data) }
+        if answer.data["instances"].items.isEmpty {
+            try StateTally.explainMissing([app.appID], env: env, at: registry).tell()
+        }
         var table = TextTable("ZONE", "HOSTNAME", "WEIGHT", "SHARE", "ADDRS")
         let total = max(1, answer.data["total_weight"].integer)
         for row in answer.data["instances"].items {

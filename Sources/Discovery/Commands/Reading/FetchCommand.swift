@@ -11,7 +11,8 @@ struct FetchCommand: ClientCommand {
         discussion: """
             Use this command to see where an app can be reached. Each line shows the status, \
             weight, version and addresses of an instance. Instances that take no traffic are shown \
-            only with --status waiting or --status all.
+            only with --status waiting or --status all. Their status is the cause: failing, \
+            unreachable, drained, evacuated, or waiting if a client has asked for that.
 
             If an instance is not healthy, the column LIVENESS says which instances are failing, \
             unreachable or unknown. If an instance is critical or has a warning, the column \
@@ -58,58 +59,62 @@ struct FetchCommand: ClientCommand {
         // Nodes before release 1.3 ignore this.
         if !format.json { fields.append(("format", "liveness")) }
         let answer = try registry.get(.fetchs, fields).checked("")
-        let table = InstanceTable(answer.data, unhealthy: answer.tree["unhealthy"].items)
-        let missing = apps.appIDs.filter { table.counts[$0] == nil }
+        let table = InstanceTable(answer.data, notServing: answer.tree["not_serving"].items)
+        let missing = apps.appIDs.filter { table.states[$0] == nil }
         if format.json {
             try format.show(answer.data)
         } else {
             try table.show()
         }
-        if !missing.isEmpty {
-            let names = missing.joined(separator: ", ")
-            throw .nothing("no instances of \(names) in env \(fields[0].1)")
+        if missing.isEmpty { return }
+        let env = fields[0].1
+        if status == .up {
+            throw try StateTally.explainMissing(missing, env: env, zone: zone, at: registry)
         }
+        let kind = status == .waiting ? " that take no traffic" : ""
+        throw .nothing("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")
     }
 }
 
 /// The instances in the `data` of fetchs or polls.
 struct InstanceTable {
     private var table: TextTable
-    /// The number of instances by app. Apps without instances are left out.
-    private(set) var counts: [String: Int] = [:]
+    /// The states of the instances by app. Apps without instances are left out.
+    private(set) var states: [String: [String]] = [:]
     private let appsFailingOpen: [String]
 
-    /// `unhealthy`: the list that `format=liveness` adds to the response.
-    init(_ data: JSONTree, unhealthy: [JSONTree]) {
-        var liveness: [[String]: String] = [:]
-        var failingOpen: Set<String> = []
-        for entry in unhealthy {
-            let appID = entry["appid"].text
-            liveness[[appID, entry["zone"].text, entry["hostname"].text]] = entry["liveness"].text
-            if entry["failing_open"] == .boolean(true) { failingOpen.insert(appID) }
-        }
-        appsFailingOpen = failingOpen.sorted()
+    /// `notServing`: the list that `format=liveness` adds to the response.
+    init(_ data: JSONTree, notServing: [JSONTree]) {
+        let entries = Dictionary(
+            notServing.map { ([$0["appid"].text, $0["zone"].text, $0["hostname"].text], $0) }
+        ) { $1 }
+        let hasLiveness = notServing.contains { $0["liveness"].text != Liveness.healthy.name }
+        let failingOpen = notServing.filter { $0["failing_open"] == .boolean(true) }
+        appsFailingOpen = Set(failingOpen.map { $0["appid"].text }).sorted()
         let instances = data.members.flatMap(\.value.instancesByZone).flatMap(\.value.items)
         let hasHealth = instances.contains { !$0["metadata"][Health.markKey].text.isEmpty }
         var head = ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
-        if !liveness.isEmpty { head.append("LIVENESS") }
+        if hasLiveness { head.append("LIVENESS") }
         if hasHealth { head.append("HEALTH") }
         table = TextTable(head)
         for app in data.members {
             for zone in app.value.instancesByZone {
                 for instance in zone.value.items {
-                    counts[app.name, default: 0] += 1
+                    let entry = entries[[app.name, zone.name, instance["hostname"].text]] ?? .null
+                    let isUp = instance["status"].integer == 1
+                    let usual: InstanceState = isUp ? .serving : .waiting
+                    let state = entry["state"].textIfAny ?? usual.name
+                    states[app.name, default: []].append(state)
                     let health = Self.orDash(instance["metadata"][Health.markKey].text)
                     var cells = [
                         app.name, zone.name, instance["hostname"].text,
-                        instance["status"].integer == 1 ? "up" : "waiting",
+                        isUp ? "up" : state,
                         Self.orDash(instance["metadata"]["weight"].text),
                         Self.orDash(instance["version"].text),
                         instance["addrs"].items.map(\.text).joined(separator: " "),
                     ]
-                    if !liveness.isEmpty {
-                        let key = [app.name, zone.name, instance["hostname"].text]
-                        cells.append(liveness[key] ?? Liveness.healthy.name)
+                    if hasLiveness {
+                        cells.append(entry["liveness"].textIfAny ?? Liveness.healthy.name)
                     }
                     if hasHealth { cells.append(health) }
                     table.add(cells)
@@ -122,7 +127,7 @@ struct InstanceTable {
 
     /// Prints nothing, not even a head, if there are no instances.
     func show() throws(CommandFailure) {
-        if !counts.isEmpty { try table.show() }
+        if !states.isEmpty { try table.show() }
         for appID in appsFailingOpen {
             StandardStream.error.write(line: Message.shown(InstanceStory.failingOpen(appID)))
         }

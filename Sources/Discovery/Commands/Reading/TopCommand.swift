@@ -102,7 +102,7 @@ struct TopView {
 
     var lines: [String] {
         var nodes = TextTable(
-            "NODE", "ZONE", "APPS", "UP", "WAITING", "LATE", "POLLERS", "CONNS", "REQ/S", "RENEW/S",
+            "NODE", "ZONE", "APPS", "UP", "OUT", "LATE", "POLLERS", "CONNS", "REQ/S", "RENEW/S",
             "WRITE/S", "WAKE/S", "CPU", "MEM", "STATE")
         var peers = TextTable(
             "NODE", "PEER", "ZONE", "KIND", "REACHED", "QUEUE", "LAG", "DIVERGENT")

@@ -9,9 +9,9 @@ struct UpgradeCheckCommand: ClientCommand {
         abstract: "Say whether the next node may be restarted.",
         discussion: """
             Use this command between two restarts, when you upgrade the nodes of a cluster one \
-            after the other. It asks every node whether it serves reads, which nodes it knows, \
-            which peers of its zone it reaches, and whether a node of any zone refuses its \
-            messages. The next node may be restarted if all of them are healthy.
+            after the other. It asks every node whether it serves reads and can write its \
+            store, which nodes it knows, which peers of its zone it reaches, and whether a node of \
+            any zone refuses its messages. The next node may be restarted if all are healthy.
 
             A node that has been stopped is not registered, so give the size of the cluster with \
             --count.
@@ -55,6 +55,9 @@ struct UpgradeCheckCommand: ClientCommand {
                 // Release 1.0 and Go nodes list only their own zone.
                 let all = try node.get(.nodes, [("all_zones", "true")], seconds: 3)
                     .checked("no nodes").data.items
+                if all.first?["store_failing"] == .boolean(true) {
+                    problems.append("\(member.address) cannot write its store; its log says why")
+                }
                 for entry in all where entry["status"].integer != 0 {
                     let other = entry["addr"].text
                     if entry["refusing"] == .boolean(true) {

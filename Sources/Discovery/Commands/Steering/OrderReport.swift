@@ -23,7 +23,11 @@ struct OrderText {
 
     var end: String {
         order["end_timestamp"].integerIfAny.map { LocalTime.text(Int($0 / 1_000_000_000)) }
-            ?? "cleared"
+            ?? "no end"
+    }
+
+    var duration: String {
+        order["end_timestamp"].integerIfAny == nil ? "with no end" : "until \(end)"
     }
 
     /// For the reader of one app.
@@ -31,7 +35,7 @@ struct OrderText {
         let isSpared = order["spared_apps"].integer > 0
         let reason = order["reason"].text
         return "\(name): " + (isSpared ? "spares this app, which has no other instance" : content)
-            + "; by \(order["author"].text), until \(end)" + (reason.isEmpty ? "" : ": \(reason)")
+            + "; by \(order["author"].text), \(duration)" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
     static func many(_ count: Int64, _ word: String) -> String {
@@ -53,7 +57,7 @@ struct OrderText {
             caller == nil || [nil, caller].contains($0["callers"].textIfAny)
         }
         return orders.map { OrderText(order: $0).sentence }
-            + data["spilling"].items.map { "\($0.text) is below the mark, and spills over" }
+            + data["spilling"].items.map { "\($0.text) is below the threshold, and spills over" }
     }
 }
 
@@ -84,7 +88,7 @@ struct OrderReport {
         } else if !isEnd {
             parts.append(text.content)
         }
-        if !isEnd { parts.append("until \(text.end)") }
+        if !isEnd { parts.append(text.duration) }
         let prefix = data["dry_run"] == .boolean(true) ? "dry run, nothing is changed: " : ""
         return "\(prefix)\(text.name): \(parts.joined(separator: ", "))"
     }

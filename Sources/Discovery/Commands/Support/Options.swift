@@ -151,6 +151,12 @@ struct EnvOptions: ParsableArguments {
     func value(
         at registry: RegistryConnection, seconds: Int = 10
     ) throws(CommandFailure) -> String {
+        try Self.value(env, at: registry, seconds: seconds)
+    }
+
+    static func value(_ env: String?, at registry: RegistryConnection, seconds: Int = 10)
+        throws(CommandFailure) -> String
+    {
         if let env = env ?? Environment["DEPLOY_ENV"] { return env }
         if try registry.nearestZone(seconds) == Trial.zone {
             return Trial.env

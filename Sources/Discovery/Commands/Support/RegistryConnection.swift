@@ -20,6 +20,7 @@ final class RegistryConnection: Sendable {
     let nodes: [Endpoint]
     /// Empty: none.
     private let token: String
+    private let isConsumer: Bool
     private let failover: Mutex<Failover<Endpoint>>
     private let avoided = Mutex<[Endpoint]>([])
     private let group: LoopGroup
@@ -30,9 +31,10 @@ final class RegistryConnection: Sendable {
     /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
     private static let tooLarge = [413, 414, 431]
 
-    /// `nodes`: the nodes that `get` and `post` ask. `page` needs none.
-    init(_ nodes: [Endpoint]) throws(CommandFailure) {
-        (self.nodes, token) = (nodes, try Environment.token())
+    /// `nodes`: the nodes that `get` and `post` ask. `page` needs none. `isConsumer`: whether the
+    /// nodes are to list this program among the consumers of the apps that it polls.
+    init(_ nodes: [Endpoint], isConsumer: Bool = false) throws(CommandFailure) {
+        (self.nodes, self.isConsumer, token) = (nodes, isConsumer, try Environment.token())
         failover = Mutex(Failover(nodes))
         authorities = try RegistryConnection.authorities(for: nodes)
         do throws(LoopError) {
@@ -89,9 +91,9 @@ final class RegistryConnection: Sendable {
 
     /// Throws if no node answers, but never because of the code in an answer.
     func get(
-        _ route: Route, _ fields: [(String, String)], seconds: Int = 10
+        _ route: Route, _ fields: [(String, String)], seconds: Int = 10, hold: Int? = nil
     ) throws(CommandFailure) -> Answer {
-        try get(path: route.path, fields, seconds: seconds)
+        try ask(.get, route.path, seconds, hold: hold) { _ in fields }
     }
 
     func get(path: String, _ fields: [(String, String)], seconds: Int) throws(CommandFailure)
@@ -135,6 +137,9 @@ final class RegistryConnection: Sendable {
             default: if !form.isEmpty { call.target += "?\(form)" }
             }
             if !token.isEmpty { call.headers.append(("Discovery-Token", token)) }
+            if !isConsumer || path != Route.polls.path {
+                call.headers.append(("User-Agent", CommandAgent.name))
+            }
             if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }
             do throws(CommandFailure) {
                 let answer = try read(carryOut(call), of: node)

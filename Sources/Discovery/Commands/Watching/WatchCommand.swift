@@ -123,12 +123,17 @@ struct WatchCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
         Termination.begin(onHangUp: file?.reload)
-        let registry = try nodes.connect()
+        let registry = try RegistryConnection(try nodes.addresses, isConsumer: true)
         var follower = AppFollower(env: try env.value(at: registry), apps: apps.appIDs)
         if file == nil {
             let names = apps.appIDs.joined(separator: ", ")
             StandardStream.error.write(
                 line: Message.shown("watching \(names) in \(follower.env); Ctrl-C ends it"))
+        }
+        for name in apps.appIDs where name.contains("*") {
+            let advice =
+                "\(name) is taken as a name, not a pattern; discovery events --follow shows "
+            StandardStream.error.write(line: Message.shown(advice + "the changes of all apps"))
         }
         var changes = ListChanges()
         var isDue = false

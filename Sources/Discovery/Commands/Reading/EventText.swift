@@ -1,0 +1,56 @@
+internal import DiscoveryWire
+
+/// An event as a node gives it, in words.
+struct EventText {
+    private let event: JSONTree
+
+    init(_ event: JSONTree) { self.event = event }
+
+    /// With the time and the names, for a list of many apps.
+    var line: String {
+        let time = LocalTime.text(Int(event["time"].integer / 1_000_000_000))
+        if event["rule"].textIfAny != nil { return "\(time)  \(sentence)" }
+        let app = "\(event["env"].text)/\(event["appid"].text)"
+        return "\(time)  \(app)  \(event["zone"].text)  \(event["hostname"].text)  \(sentence)"
+    }
+
+    /// What has happened, without the name of the instance.
+    var sentence: String {
+        let (node, text, rule) = (event["node"].text, event["text"].text, event["rule"].text)
+        let origin = author + (node.isEmpty ? "" : ", at \(node)")
+        let detail = text.isEmpty ? "" : ": \(text)"
+        switch event["kind"].text {
+        case "registered": return "registered\(origin)"
+        case "moved": return "registered again with other addresses\(origin)\(detail)"
+        case "changed": return "changed\(origin)\(detail)"
+        case "cancelled": return "cancelled\(origin)\(detail)"
+        case "evicted":
+            return "evicted: no renewal for \(event["silent_milliseconds"].integer / 1000) s"
+                + (node.isEmpty ? "" : "; the last one was sent to \(node)")
+                + (text.isEmpty ? "" : "; \(text)")
+        case "drained": return "drained\(origin)\(detail)"
+        case "undrained": return "put back into traffic\(origin)"
+        case "drain_ended": return "back in traffic, because the drain expired"
+        case "refused": return "refused\(origin)\(detail)"
+        case "critical":
+            return "out of traffic\(detail)" + (node.isEmpty ? "" : ", seen by \(node)")
+        case "recovered": return "no longer critical, because its client was heard again"
+        case "warning": return "warning\(detail), seen by \(node)"
+        case "passing": return "its checks pass, seen by \(node)"
+        case "rule_set": return "\(rule) set\(origin)\(detail)"
+        case "rule_cleared": return "\(rule) cleared\(origin)\(detail)"
+        case "rule_expired": return "\(rule) expired"
+        case let kind: return kind
+        }
+    }
+
+    /// The native protocol goes without saying.
+    private var author: String {
+        let (address, principal) = (event["author"].text, event["principal"].text)
+        if address.isEmpty { return "" }
+        let way =
+            ["", "bilibili"].contains(event["protocol"].text)
+            ? "" : " via \(event["protocol"].text)"
+        return (principal.isEmpty ? " by \(address)" : " by \(principal) (\(address))") + way
+    }
+}

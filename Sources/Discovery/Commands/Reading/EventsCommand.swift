@@ -1,0 +1,182 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+import Glibc
+
+/// `discovery events [APPID]`: what has changed in the cluster.
+struct EventsCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "events",
+        abstract: "Show what has changed in the cluster, and who changed it.",
+        discussion: """
+            Use this command to learn what happened before an incident, or to feed changes to \
+            another program. It shows registrations, updates, removals, health, drains and traffic \
+            rules of all nodes, each change once and with its author.
+
+            A node remembers the latest 50,000 events. A line on the standard error says when \
+            events may be missing. With --json each event is one line, and a line {"gap":true} \
+            stands where events may be missing.
+
+            EXAMPLE
+              $ discovery events --since 1h
+              $ discovery events demo.hello --kind removal,health --follow
+
+            \(CommandFailure.exitCodes)
+            """)
+
+    @Argument(help: ArgumentHelp("Only events of this app. Default: all apps.", valueName: "appid"))
+    var app: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Only events of this env. Default: all envs, or DEPLOY_ENV if an app is given.",
+            valueName: "name"))
+    var env: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Go back so far, like 90s, 10m or 2h. Default: 1h, or no time with --follow.",
+            valueName: "time"))
+    var since: TimeArgument?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Only these events, separated by commas: registration, update, removal, health, drain, \
+            rule, or a kind that --json shows. Default: all.
+            """, valueName: "kinds"))
+    var kind: [String] = []
+
+    @Flag(help: "Keep printing events as they happen. Press Ctrl-C to stop.")
+    var follow = false
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    /// Longer than a node holds the request, and then waits for its peers.
+    private static let callSeconds = 60
+    /// Enough for all that a node remembers. New events could otherwise keep the list going.
+    private static let pagesMax = Event.countMax / HistoryPage.eventsMax + 1
+    private static let holdMilliseconds = 20_000
+
+    func validate() throws {
+        try NameArgument.check([("the appid", app), ("--env", env)])
+        try since?.check("--since", in: 1...3_650 * 86_400_000)
+        for name in kind.flatMap({ $0.split(separator: ",") }) {
+            do throws(Rejection) {
+                _ = try Event.Kind.named(String(name))
+            } catch {
+                throw ValidationError("--\(error.message)")
+            }
+        }
+    }
+
+    func carryOut() throws(CommandFailure) {
+        let registry = try nodes.connect()
+        var filter = kind.map { ("kind", $0) }
+        if let app {
+            filter += [("appid", app), ("env", try EnvOptions.value(env, at: registry))]
+        } else if let env {
+            filter.append(("env", env))
+        }
+        let length = since?.milliseconds ?? (follow ? nil : 3_600_000)
+        var pages = [try ask(registry, filter + (length.map { [("since", "\($0)ms")] } ?? []))]
+        while let last = pages.last, last["more"] == .boolean(true), pages.count < Self.pagesMax {
+            pages.append(try ask(registry, filter + [("cursor", last["cursor"].text)], hold: 1))
+        }
+        var printer = EventPrinter(isJSON: format.json)
+        if let length { printer.warnIfForgotten(milliseconds: length, by: pages[0]) }
+        try printer.show(pages)
+        if follow { try follow(pages[pages.count - 1]["cursor"].text, filter, registry, &printer) }
+        if pages[0]["events"].items.isEmpty, !format.json {
+            let time = DurationText.text(milliseconds: length ?? 0)
+            StandardStream.error.write(line: "no such events in the last \(time)")
+        }
+    }
+
+    private func follow(
+        _ first: String, _ filter: [(String, String)], _ registry: RegistryConnection,
+        _ printer: inout EventPrinter
+    ) throws(CommandFailure) {
+        var (cursor, isLost) = (first, false)
+        while true {
+            let page: JSONTree
+            do throws(CommandFailure) {
+                page = try ask(registry, filter + [("cursor", cursor)], hold: Self.holdMilliseconds)
+            } catch {
+                if case .refused(let code, _) = error, code < 0, code != -500, code != -503 {
+                    throw error
+                }
+                if !exchange(&isLost, with: true) {
+                    error.tell()
+                    StandardStream.error.write(line: "trying again")
+                }
+                sleep(1)
+                continue
+            }
+            (cursor, isLost) = (page["cursor"].text, false)
+            try printer.show([page])
+        }
+    }
+
+    private func ask(_ registry: RegistryConnection, _ fields: [(String, String)], hold: Int? = nil)
+        throws(CommandFailure) -> JSONTree
+    {
+        try registry.get(since13: .events, fields, seconds: Self.callSeconds, hold: hold)
+    }
+}
+
+/// Prints events, and says when some may be missing.
+struct EventPrinter {
+    private let isJSON: Bool
+    private var unheard: [String] = []
+
+    init(isJSON: Bool) { self.isJSON = isJSON }
+
+    func warnIfForgotten(milliseconds: Int, by page: JSONTree) {
+        let begin = Int(page["remembered_since"].integer / 1_000_000_000)
+        guard begin > time(nil) - milliseconds / 1_000 else { return }
+        warn("the nodes remember nothing from before \(LocalTime.text(begin))")
+    }
+
+    mutating func show(_ pages: [JSONTree]) throws(CommandFailure) {
+        if pages.contains(where: { $0["gap"] == .boolean(true) }) {
+            warn("events may be missing or repeated here")
+            if isJSON { try CommandOutput.write(line: #"{"gap":true}"#) }
+        }
+        // A node gives the events that it has learned of late on a later page.
+        let events = pages.flatMap { $0["events"].items }.map {
+            (time: $0["time"].integer, event: $0)
+        }
+        .sorted { $0.time < $1.time }.map(\.event)
+        for event in events {
+            try CommandOutput.write(
+                line: isJSON ? event.json : Message.shown(EventText(event).line))
+        }
+        let nodes = Set(pages.flatMap { $0["unheard"].items.map(\.text) }).sorted()
+        guard exchange(&unheard, with: nodes) != nodes else { return }
+        warn(
+            nodes.isEmpty
+                ? "all nodes answer again"
+                : "events and authors may be missing, because these nodes do not answer or are "
+                    + "older than release 1.3: \(nodes.joined(separator: ", "))")
+    }
+
+    private func warn(_ text: String) { StandardStream.error.write(line: Message.shown(text)) }
+}
+
+extension RegistryConnection {
+    /// The data of a route that bilibili nodes and releases before 1.3 lack.
+    func get(since13 route: Route, _ fields: [(String, String)], seconds: Int, hold: Int? = nil)
+        throws(CommandFailure) -> JSONTree
+    {
+        do throws(CommandFailure) {
+            return try get(route, fields, seconds: seconds, hold: hold).checked("").data
+        } catch .refused(404, let message) {
+            throw .refused(
+                code: 404, message: "\(route.name) needs a node of release 1.3 (\(message))")
+        }
+    }
+}
