@@ -1,10 +1,12 @@
 """config/monitoring/alerts.yml, judged by Prometheus's own rule engine."""
+import json
 import subprocess
+import urllib.parse
 
 import pytest
 import yaml
 
-from support import ROOT
+from support import DISCOVERY, ROOT, eventually, free_port, get, instances, needs, post, register
 
 
 @pytest.mark.parametrize("alert, series, values, fires", [
@@ -30,6 +32,55 @@ def test_pods_that_are_spared_on_one_side_of_a_partition_raise_the_alert(tmp_pat
     judge(tmp_path, "DiscoveryImportIncomplete", {
         'discovery_import_pods_spared{source="a"}': " ".join(["3 0"] * 10),
         'discovery_import_pods_refused{source="a"}': "0+0x20"}, True)
+
+
+@pytest.mark.parametrize("serving, consumers, alert", [
+    (("3 0+0x19", "3 0+0x19"), "2+0x20", "DiscoveryAppDown"),
+    (("3 0+0x19", "3 0+0x19"), "0+0x20", "DiscoveryAppEmpty"),
+    (("3 0+0x19", "3+0x20"), "2+0x20", None),
+    (("3+0x13 0+0x6", "3+0x13 0+0x6"), "2+0x20", None)],
+    ids=["down", "retired", "one node is cut off", "for a moment"])
+def test_the_alerts_for_an_app(tmp_path, serving, consumers, alert):
+    series = {f'discovery_app_instances{{env="e",app="a",state="serving",instance="{node}"}}': each
+              for node, each in enumerate(serving)}
+    series['discovery_app_consumers{env="e",app="a",instance="0"}'] = consumers
+    for name in ["DiscoveryAppDown", "DiscoveryAppEmpty"]:
+        judge(tmp_path, name, series, name == alert)
+
+
+@needs("prometheus")
+def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp_path):
+    node, admin, server = (f"127.0.0.1:{free_port()}" for _ in range(3))
+    programs.start(
+        DISCOVERY, "serve", "--listen", node, "--admin", admin, "--zone", "a", "--env", "dev")
+    eventually(lambda: get(f"http://{node}/discovery/nodes"))
+    page = (ROOT / "docs/guides/monitoring.md").read_text()
+    settings = yaml.safe_load(page.split("```yaml")[1].split("```")[0])
+    for job in settings["scrape_configs"]:
+        job["static_configs"] = [{"targets": [admin]}]
+    settings["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
+    settings["rule_files"] = [str(ROOT / "config/monitoring/alerts.yml")]
+    (tmp_path / "prometheus.yml").write_text(json.dumps(settings))
+    programs.start(
+        "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={server}",
+        f"--storage.tsdb.path={tmp_path}/data")
+
+    def apps(expression):
+        reply = get(f"http://{server}/api/v1/query?query={urllib.parse.quote(expression)}")
+        return {each["metric"]["app"] for each in json.loads(reply)["data"]["result"]}
+
+    called = 'shop"} 1 \\é'
+    for app in [called, "retired", "well"]:
+        register(node, app, "h1", "http://10.0.0.1:80", "dev", "a")
+    for app in [urllib.parse.quote(called), "well"]:
+        assert instances(node, app, "dev")
+    eventually(lambda: called in apps('discovery_app_instances{state="serving"} == 1'), 30)
+    for app in [called, "retired"]:
+        post(node, "cancel", env="dev", zone="a", appid=app, hostname="h1")
+    eventually(lambda: apps('ALERTS{alertname="DiscoveryAppDown"}') == {called}, 30)
+    eventually(lambda: apps('ALERTS{alertname="DiscoveryAppEmpty"}') == {"retired"}, 30)
+    panel = json.loads((ROOT / "config/monitoring/grafana.json").read_text())["panels"][0]
+    assert apps(panel["targets"][0]["expr"]) == {called, "retired"}
 
 
 def judge(tmp_path, alert, series, fires):

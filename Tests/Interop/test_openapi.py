@@ -110,9 +110,10 @@ def test_the_required_parameters_are_needed_and_enough(api, media_type):
     values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy", "source": "s"}
     imported = {"hostname": "host-2", "metadata": '{"discovery.source":"s"}'}
     api.call("register", 0, {**INSTANCE, **imported})
-    # What an order needs depends on its kind.
+    # What these routes need depends on the kind of the request.
+    varying = ("schedule", "evacuate", "consumers")
     routes = [route for path in api.file["paths"]
-              if (route := path.removeprefix("/discovery/")) not in ("schedule", "evacuate")]
+              if (route := path.removeprefix("/discovery/")) not in varying]
     for route in sorted(routes, key=lambda route: (route != "register", route == "cancel")):
         required = {name: values[name] for name in api.required(route)}
         api.call(route, 0, required, media_type)
@@ -131,6 +132,7 @@ def test_lists_in_every_form(programs, tmp_path, shape):
         assert api.call("fetchs", 0, {**APP, **form})
         assert api.call("fetch", -404, {**APP, **form, "zone": "nope"})
     assert api.call("balance", 0, {**APP, "zone": "sh001"})["basis"] == "scheduler"
+    assert api.call("consumers", 0, APP)["consumers"]
 
     first = {"env": "dev", "appid": ["demo.hello", "nope"], "latest_timestamp": [0, 0]}
     app = api.call("polls", 0, {**first, "cursor": ["0", "0"]})["demo.hello"]
@@ -178,6 +180,7 @@ def test_orders_of_every_kind(api, media_type):
     assert len(api.call("orders", 0, {})["orders"]) == 5
     assert len(api.call("orders", 0, APP)["orders"]) == 4
     assert "evacuation" in api.call("why", 0, KEY)["instances"][0]
+    assert len(api.call("events", 0, {"since": "1h", "kind": "rule"})["events"]) == 5
     for route, order in orders:
         for code in [0, -404]:
             api.call(route, code, {**order, "revoke": True}, media_type)

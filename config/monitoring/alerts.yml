@@ -9,6 +9,26 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: no metrics for a minute"
+      # The next two rules need a job that scrapes /metrics/apps. With max, one node that is cut off
+      # raises no alert.
+      - alert: DiscoveryAppDown
+        expr: >-
+          max by (env, app) (discovery_app_instances{state="serving"}) == 0 and
+          sum by (env, app) (discovery_app_consumers) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.env }}/{{ $labels.app }}: it has consumers, and no serving instance"
+      # Eureka's clients and Envoy's wildcard read all apps, so they are consumers of no single app.
+      # This rule also fires for a day after an app was retired.
+      - alert: DiscoveryAppEmpty
+        expr: >-
+          max by (env, app) (discovery_app_instances{state="serving"}) == 0 unless
+          sum by (env, app) (discovery_app_consumers) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.env }}/{{ $labels.app }}: no instance is serving"
       - alert: DiscoverySelfPreservation
         expr: discovery_protected{state="self_preservation"} == 1
         for: 5m
