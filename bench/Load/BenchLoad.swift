@@ -77,7 +77,7 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, pods, soak
+        streams, evacuation, pods, visibility, soak
 }
 
 extension Bench {
@@ -107,6 +107,7 @@ extension Bench {
         case .streams: return try streams()
         case .evacuation: return try evacuation()
         case .pods: return try importing()
+        case .visibility: return try visibility()
         case .soak: return try soak()
         case .store: return try store()
         case .rights: return try rights()
