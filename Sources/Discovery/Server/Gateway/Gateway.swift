@@ -165,7 +165,7 @@ final class Gateway {
                     encoder: &entered.encoder)
             }
             if case .query(var query) = operation {
-                noteRead(query, of: request, entry, &batch)
+                noteRead(query, of: request, entry, at: entered.start, &batch)
                 if request.acceptsGzip {
                     entered.acceptsGzip = true
                     query.wait?.options.insert(.isCompressed)
@@ -253,13 +253,15 @@ final class Gateway {
     }
 
     /// Under ACLs the connection stands for the principal, which would take longer to find.
+    @inline(__always)
     private func noteRead(
-        _ query: Query, of request: borrowing Request, _ entry: Router.Entry, _ batch: inout Batch
+        _ query: Query, of request: borrowing Request, _ entry: Router.Entry, at now: UInt64,
+        _ batch: inout Batch
     ) {
         let way = entry.row | (context.rights.isOn ? request.ticket.slot << 16 : 0)
         guard request.listener != context.adminListener,
             let miss = reads.miss(
-                query, of: request, way: way, in: batch, at: loop.monotonicNanoseconds)
+                query, of: request, way: way, in: batch, at: now)
         else { return }
         reads.report(
             miss, query, by: identity(of: request, entry), source: request.source.bits, in: &batch)

@@ -21,27 +21,41 @@ struct RecentReads {
 
     /// `client`: a hash of all that tells clients apart, besides the name that the query has.
     /// `now`: monotonic nanoseconds.
+    @inline(__always)
     func miss(
         _ query: borrowing Query, of client: UInt64, in batch: borrowing Batch, at now: UInt64
     )
         -> Miss?
     {
+        let bytes = batch.bytes.span
         var hash = client
-        func add(_ bytes: Span<UInt8>) { hash = ByteHash.join(hash, ByteHash.common.wide(bytes)) }
         switch query.scope {
         case .apps(let indices, _):
             for index in indices {
-                add(batch.bytes.span.extracting(batch.askedApps[index].app.range))
+                hash = Self.mix(hash, bytes.extracting(batch.askedApps[index].app.range))
             }
-        case .catalog(let env, _), .changes(let env): add(env.span)
-        case .allCatalogs, .everything: break
+        case .catalog(let env, _), .changes(let env): hash = Self.mix(hash, env.span)
+        case .allCatalogs, .everything: hash = Self.mix(hash, 0)
         }
         if let name = query.wait?.consumer, !name.isEmpty {
-            add(batch.bytes.span.extracting(name.range))
+            hash = Self.mix(hash, bytes.extracting(name.range))
         }
         let place = Int(truncatingIfNeeded: hash) & (Self.placeCount - 1)
         let tag = UInt32(truncatingIfNeeded: hash >> 32 &+ now / Self.minute)
         return !tags.isEmpty && tags[place] == tag ? nil : Miss(place: place, tag: tag)
+    }
+
+    /// Weaker than `ByteHash.join`, but inlined.
+    @inline(__always)
+    private static func mix(_ hash: UInt64, _ value: UInt64) -> UInt64 {
+        let product = (hash ^ value ^ 0x2D35_8DCC_AA6C_78A5).multipliedFullWidth(
+            by: 0x9E37_79B9_7F4A_7C15)
+        return product.high ^ product.low
+    }
+
+    @inline(__always)
+    private static func mix(_ hash: UInt64, _ bytes: Span<UInt8>) -> UInt64 {
+        mix(hash, ByteHash.common.wide(bytes))
     }
 
     /// Adds the report to the batch.
@@ -82,15 +96,21 @@ struct RecentReads {
 extension RecentReads {
     /// The same for a request; nil also for a node, and for a command that only looks. `way`: tells
     /// the clients of one address apart.
+    @inline(__always)
     func miss(
         _ query: borrowing Query, of request: borrowing Request, way: Int,
         in batch: borrowing Batch,
         at now: UInt64
     ) -> Miss? {
         let address = request.clientBits
-        let client = ByteHash.join(ByteHash.join(address.high, address.low), UInt64(way))
+        let client = Self.mix(Self.mix(Self.mix(0, UInt64(way)), address.high), address.low)
         guard let miss = miss(query, of: client, in: batch, at: now) else { return nil }
+        return Self.isOfConsumer(request) ? miss : nil
+    }
+
+    @inline(never)
+    private static func isOfConsumer(_ request: borrowing Request) -> Bool {
         let isCommand = request.withHeader("User-Agent") { $0?.holds(CommandAgent.name) == true }
-        return isCommand || request.withHeader("Discovery-Node", { $0 != nil }) ? nil : miss
+        return !isCommand && request.withHeader("Discovery-Node") { $0 == nil }
     }
 }

@@ -15,6 +15,7 @@ final class Screening {
     }
 
     /// Returns true if the request was postponed, and throws if it is refused unread.
+    @inline(__always)
     func holdsBack(_ request: borrowing Request, _ policy: Policy, _ peers: PeerGuard)
         throws(Rejection) -> Bool
     {
