@@ -10,7 +10,7 @@ extension Bench {
     /// consumer.
     private func scrape(apps: Int, within milliseconds: Int) throws -> [Row] {
         let node = try launcher.node(
-            settings: "metrics.apps_max = \(apps)\nregistry.apps_max = \(2 * apps)")
+            settings: "[metrics]\napps_max = \(apps)")
         let fleet = Fleet(app: "shown", host: "host", perApp: 2)
         try fill(node, fleet, count: 2 * apps)
         let read = SDK.get("/discovery/fetch?env=dev&appid=bench.shown.{N}&status=1")
@@ -18,6 +18,7 @@ extension Bench {
         let (admin, client, page) = (
             try node.admin, Control(port: node.port), SDK.get("/metrics/apps")
         )
+        try admin.connect()
         var (times, worst, bytes): ([Double], [Double], Int) = ([], [], 0)
         for _ in 0..<options.rounds {
             var start = now()
@@ -40,7 +41,7 @@ extension Bench {
         try node.stop()
         return [
             ("/metrics/apps for \(apps) apps, \(bytes / 1_000) KB", times, milliseconds),
-            ("worst renewal meanwhile", worst, 10),
+            ("worst renewal meanwhile", worst, milliseconds / 10),
         ].map { what, values, milliseconds in
             Row(
                 what: what, reach: "<= \(milliseconds) ms",
@@ -53,7 +54,7 @@ extension Bench {
     /// The first flood fills the quotas and the ring of events. The second must take no memory.
     private func inventedNames(count: Int) throws -> [Row] {
         let node = try launcher.node(
-            settings: "registry.tombstones_max = 1000\nregistry.lease_seconds = 3600")
+            settings: "[registry]\ntombstones_max = 1000\nlease_seconds = 3600")
         let real = Fleet(app: "real", host: "host", perApp: 1)
         try fill(node, real, count: 1)
         var sizes: [Int] = []
