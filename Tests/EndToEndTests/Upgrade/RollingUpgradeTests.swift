@@ -235,7 +235,8 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(try new.upHosts == ["c", "d", "e"])
         #expect(try new.drain("c") && new.cancel("d").code == 0)
         let why = "/discovery/why?env=dev&appid=demo.app"
-        let events = try new.get(why).text
+        // Earlier releases do not know the protocol of an author.
+        let events = try new.get(why).text.replacing(#","protocol":"bilibili""#, with: "")
         #expect(new.stop() == .exited(0))
         try prepare(.downgradeStore, folder.path(of: "node0"))
         let old = try group.start(0, program: released)
