@@ -255,7 +255,9 @@ extension SideBySideTests {
             let others = ["a.first", "m", "z.last"]
             let flood = (0..<2_600).map { "m.\($0)" + String(repeating: "x", count: 248) }
             for app in flood + others { try node.add("a", "http://10.0.0.1:1", [("appid", app)]) }
-            let ads = try ADS(node, XDS.node(agent: "envoy"))
+            var ads = try ADS(node, XDS.node(agent: "envoy"))
+            // A debug build takes seconds for so many long names.
+            ads.waitMilliseconds = 120_000
             ads.ask(XDS.cluster, [])
             let names = try ads.names(XDS.cluster)
             #expect(others.allSatisfy(names.contains) && (2_400..<2_600).contains(names.count))

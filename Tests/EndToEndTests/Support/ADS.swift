@@ -5,6 +5,8 @@ struct ADS {
     let client: HTTP2Client
     let stream: Int
     private let introduction: [UInt8]
+    /// How long a response may take.
+    var waitMilliseconds = TestSocket.waitMilliseconds
 
     init(
         _ node: NodeProcess, _ introduction: [UInt8] = XDSMessages.node(),
@@ -22,7 +24,7 @@ struct ADS {
             on: stream)
     }
 
-    var event: HTTP2Client.Event? { client.next(on: stream) }
+    var event: HTTP2Client.Event? { client.next(on: stream, within: waitMilliseconds) }
 
     func next(_ type: String) throws -> Proto {
         let event = event
