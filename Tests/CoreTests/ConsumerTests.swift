@@ -28,7 +28,7 @@ import Testing
         private static func isKnown(_ app: AppKey) -> Bool { app.packed.last == UInt8(ascii: "!") }
     }
 
-    @Test func `invented apps displace nobody, and cast no doubt on known ones`() {
+    @Test func `invented apps displace nobody, and truncate no list of a known app`() {
         var table = Table()
         table.read("shop!", host: "web")
         for number in 0..<20_000 { table.read("invented\(number)") }

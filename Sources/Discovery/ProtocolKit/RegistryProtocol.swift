@@ -5,8 +5,8 @@ package import DiscoveryWire
 /// An API of the registry: routes that decode requests into operations, and encoders for their
 /// outcomes. The gateway does all that lies between. A value holds the protocol's settings.
 package protocol RegistryProtocol: Equatable, Sendable {
-    /// For events and consumers, and the label `route` of a `MessageProtocol`. By default from the
-    /// name of the type: `ConsulProtocol` is `consul`.
+    /// The protocol's name in events and consumers, and the label `route` of a `MessageProtocol`.
+    /// By default it follows the type: `ConsulProtocol` is `consul`.
     static var name: String { get }
 
     /// By default the client ports.

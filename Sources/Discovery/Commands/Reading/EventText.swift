@@ -6,7 +6,7 @@ struct EventText {
 
     init(_ event: JSONTree) { self.event = event }
 
-    /// With the time and the names, for a list of many apps.
+    /// The event with its time and its names, for a list of many apps.
     var line: String {
         let time = LocalTime.text(Int(event["time"].integer / 1_000_000_000))
         if event["rule"].textIfAny != nil { return "\(time)  \(sentence)" }

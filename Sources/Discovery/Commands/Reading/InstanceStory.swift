@@ -6,9 +6,9 @@ struct InstanceStory {
     let hostname: String?
     /// The oldest first.
     private(set) var events: [JSONTree]
-    /// Those that are registered.
+    /// The registered instances with this hostname.
     private var instances: [JSONTree]
-    /// Of the app's instances, if no hostname is given.
+    /// The states of the app's instances, if no hostname is given.
     var states: StateTally?
     private let isSelfPreserving: Bool
     let isFailingOpen: Bool

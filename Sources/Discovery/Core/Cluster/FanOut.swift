@@ -7,7 +7,7 @@ struct FanOut {
 
     var isDone: Bool { missing.isEmpty }
 
-    /// Of the peers that have not answered so far.
+    /// The addresses of the peers that have not answered so far.
     var addresses: Set<String> { Set(missing.values).union(unheard) }
 
     func awaits(_ call: UInt64) -> Bool { missing[call] != nil }

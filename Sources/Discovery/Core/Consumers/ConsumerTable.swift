@@ -136,7 +136,7 @@ struct ConsumerTable {
 
     private func tag(of app: AppKey) -> UInt16 { Self.tag(hash.wide(app.packed.span)) }
 
-    /// Unknown apps share one bucket, so that a flood of them casts no doubt on known apps.
+    /// Unknown apps share one bucket, so that a flood of them marks no known app as truncated.
     private func lossBucket(of app: AppKey, isKnown: Bool) -> Int {
         isKnown ? Int(tag(of: app)) % Self.lossBuckets : -1
     }

@@ -25,7 +25,7 @@ struct HistoryExchange {
     private(set) var roundCount = 0
     /// The events before this number have their authors, because a round has begun after them.
     private(set) var settled = 0
-    /// Of the last round.
+    /// The addresses of the peers that gave no answer in the last round.
     private(set) var unheard: [String] = []
     /// The addresses of the peers in the last round. Never walked.
     private var members: Set<String> = []
@@ -67,7 +67,7 @@ struct HistoryExchange {
             Round(fanOut: fanOut, members: present, eventCount: count, pagesLeft: pagesLeft))
     }
 
-    /// With this node's own position, because a load balancer may send the query back.
+    /// The query has this node's own position, because a load balancer may send it back.
     private func query(_ eventCount: Int) -> Exchange {
         .history(positions + [EventPosition(run: run, number: eventCount)])
     }

@@ -1,6 +1,6 @@
 /// A client that reads an app.
 package struct Consumer: Hashable, Sendable {
-    /// With an empty appid: all apps of the env, or of all envs if that is empty too.
+    /// An empty appid stands for all apps of the env, and an empty env for all envs.
     package var app: AppKey
     package var client: ClientIdentity
     /// The name that the client gives for itself; empty if it gives none.
@@ -28,9 +28,9 @@ package struct ReadReport: Sendable {
 
 package struct ConsumerQuery: Sendable {
     package enum Direction: Sendable {
-        /// Who reads the app.
+        /// The clients that read the app.
         case consumers
-        /// What the app's instances read.
+        /// The apps that the app's instances read.
         case dependencies
     }
 
@@ -91,7 +91,7 @@ package struct ConsumerReport: Sendable {
     package let query: ConsumerQuery
     /// When the query came.
     package let time: WallTime
-    /// With the address of each node.
+    /// The page of each node that has answered, with the node's address.
     var pages: [(node: String, page: ConsumerPage)] = []
     package var unheard: [String] = []
     /// Which apps the response may name.

@@ -22,7 +22,7 @@ package enum Outcome: Sendable {
     indirect case orders(TrafficListing)
     indirect case events(EventReport)
     indirect case feed(FeedPage)
-    /// With all instances, among which the apps of the consumers are found.
+    /// The view has all instances, among which the apps of the consumers are found.
     indirect case consumers(ConsumerReport, RegistryView)
     indirect case inspection(Inspection, RegistryView)
     /// The response to another node, in the version of its request.

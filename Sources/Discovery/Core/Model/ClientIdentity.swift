@@ -1,4 +1,4 @@
-/// Who has sent a request, as the node that took it knows. Each part is empty if it is not known.
+/// The sender of a request, as the receiving node knows it. An unknown part is empty.
 package struct ClientIdentity: Hashable, Sendable {
     /// An IP literal.
     package var address: String

@@ -39,7 +39,7 @@ struct Backlogs {
     enum Question {
         case why(EventQuery)
         case consumers(ConsumerQuery)
-        /// With the version in which the peer asks.
+        /// A peer's question has the exchange version in which the peer asks.
         case peerEvents(EventQuery, ExchangeVersion)
         case peerHistory([EventPosition], ExchangeVersion)
         case peerConsumers(ConsumerFilter, ExchangeVersion)

@@ -1,4 +1,4 @@
-/// Who reads which app, and how each app is doing.
+/// The consumers of apps, and the states of each app's instances.
 extension Node {
     /// A query for what an app reads looks at so many names and addresses of its instances.
     private static let machinesMax = 10_000

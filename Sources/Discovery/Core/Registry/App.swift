@@ -15,7 +15,7 @@ struct App {
     private(set) var instanceCount = 0
     /// Hidden instances are in no zone, and count only here.
     var hiddenCount = 0
-    /// Of all instances, hidden ones too.
+    /// The states of all instances, unlisted instances included.
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance.
     private(set) var content: UInt64 = 0

@@ -21,7 +21,7 @@ package enum DurationText {
         return total
     }
 
-    /// The same as a `TimeSpan`. A length beyond a century counts as one, so that it fits.
+    /// The duration in a text, cut to a century so that it fits into a `TimeSpan`.
     package static func length(_ text: String) -> TimeSpan? {
         milliseconds(text).map { min($0, 36_500 * 86_400_000) * TimeSpan.millisecond }
     }

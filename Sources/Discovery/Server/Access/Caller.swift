@@ -17,7 +17,7 @@ struct Caller {
 
     /// The protocol has found a token that is nobody's, or has expired.
     var hasUnknownToken = false
-    /// The same in the usual headers. The caller then counts as one without a token.
+    /// The usual headers have a token that is nobody's, so the caller counts as having none.
     var isTokenIgnored = false
     /// Known only for an operator's action.
     var hasToken = false

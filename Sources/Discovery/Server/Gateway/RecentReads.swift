@@ -94,7 +94,7 @@ struct RecentReads {
 }
 
 extension RecentReads {
-    /// The same for a request; nil also for a node, and for a command that only looks. `way`: tells
+    /// The miss of an HTTP request; nil for a node, and for a command that only looks. `way`: tells
     /// the clients of one address apart.
     @inline(__always)
     func miss(

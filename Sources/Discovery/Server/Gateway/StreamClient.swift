@@ -13,7 +13,7 @@ final class StreamClient: GRPCStreamHandler {
     /// The row of its route in `RequestCounts`.
     let row: Int
     let protocolName: String
-    /// Of the address and the token; see `RecentReads`.
+    /// A hash of the client's address and token; see `RecentReads`.
     private(set) var hash: UInt64 = 0
     var followsCatalog = false
     private(set) var consumer: [UInt8] = []
