@@ -1,0 +1,132 @@
+/// Gives the instances of one zone the weights that carry out a split and a warm-up. A pure
+/// function of the members, whatever their order. `Balancing` then shares among the zones.
+///
+/// A warm-up works within each subset, so it never bends a split. The subset with the largest share
+/// keeps its weights and the others are scaled, because some clients dial an instance again when
+/// its weight changes.
+struct ZoneShape {
+    struct Member {
+        enum Standing {
+            case healthy
+            /// Listed, but unknown or unreachable.
+            case unhealthy
+            /// Healthy, and unlisted only because its subset has 0 %.
+            case excluded
+            case unlisted
+        }
+
+        /// The instance's own weight, from 1 to `Balancing.weightMax`.
+        var weight: Int64
+        var subset = 0
+        /// From 0, which has an eighth of the weight, to `warm`. Each step doubles the weight.
+        var step = ZoneShape.warm
+        var standing = Standing.healthy
+
+        var isListed: Bool { standing == .healthy || standing == .unhealthy }
+    }
+
+    private struct Subset {
+        /// The percentage that the subset gets; 0 if none of its members counts.
+        var share: Int64 = 0
+        /// The own weights of the members that count, by step.
+        var counted = SIMD4<Int64>.zero
+        /// The sum of the listed members' `eighths`.
+        var listed: Int64 = 0
+        /// The steps that all members move up, and the lowest step after that.
+        var (shift, floor) = (0, 0)
+
+        var counts: Bool { counted != .zero }
+
+        /// The oldest member counts as warm. No member gets more than twice the share that it would
+        /// have without a warm-up.
+        mutating func placeSteps() {
+            shift = ZoneShape.warm - (counted.indices.last { counted[$0] > 0 } ?? ZoneShape.warm)
+            let whole = counted.wrappedSum() << ZoneShape.warm
+            while 2 * counted.indices.reduce(0, { $0 + eighths(counted[$1], at: $1) }) < whole {
+                floor += 1
+            }
+        }
+
+        func eighths(_ weight: Int64, at step: Int) -> Int64 {
+            weight << min(max(step + shift, floor), ZoneShape.warm)
+        }
+    }
+
+    static let warm = 3
+    /// The `capacity` of a zone without a split and without a new instance.
+    static let fullCapacity: Int64 = 1_000
+
+    let members: [Member]
+    private var subsets: [Subset]
+    /// The sum of the subsets' shares. It is 0 if the zone has only subsets with 0 %, whose app is
+    /// exempt: these subsets keep their weights.
+    private let sharesSum: Int64
+
+    /// `percents`: by subset. Only healthy members count, unless the zone has none.
+    init(_ members: [Member], percents: [Int64]) {
+        let counting: Member.Standing =
+            members.contains { $0.standing == .healthy } ? .healthy : .unhealthy
+        var subsets = percents.map { _ in Subset() }
+        for member in members where member.standing == counting {
+            subsets[member.subset].counted[member.step] += member.weight
+        }
+        for index in subsets.indices where subsets[index].counts {
+            subsets[index].share = percents[index]
+            subsets[index].placeSteps()
+        }
+        for member in members where member.isListed {
+            subsets[member.subset].listed +=
+                subsets[member.subset].eighths(member.weight, at: member.step)
+        }
+        (self.members, self.subsets) = (members, subsets)
+        sharesSum = subsets.reduce(0) { $0 + $1.share }
+    }
+
+    /// One weight for each member, from 1 to `Balancing.weightMax`. A warm member of the subset
+    /// with the largest share gets `unit` times its own weight.
+    func weights(unit: Int64) -> [Int64] {
+        let largest = subsets.reversed().max { $0.share < $1.share } ?? Subset()
+        let factors = subsets.map { subset -> (times: Int128, over: Int128) in
+            if subset.share == 0 { return (sharesSum == 0 && subset.counts ? 1 : 0, 8) }
+            return (
+                Int128(largest.listed) * Int128(subset.share),
+                Int128(subset.listed) * Int128(8 * largest.share)
+            )
+        }
+        // Most members of a subset have the same weight, and the division is most of the work.
+        var last = subsets.map { _ in (eighths: Int64(0), weight: Int64(0)) }
+        return members.map { member in
+            guard member.isListed else { return 1 }
+            let eighths = subsets[member.subset].eighths(member.weight, at: member.step)
+            if eighths != last[member.subset].eighths {
+                let (times, over) = factors[member.subset]
+                let rounded = (Int128(eighths * unit) * times + over / 2) / over
+                last[member.subset] = (
+                    eighths, Int64(min(max(1, rounded), Int128(Balancing.weightMax)))
+                )
+            }
+            return last[member.subset].weight
+        }
+    }
+
+    /// The part of its own weights with which the zone counts for a spill-over, in thousandths. New
+    /// instances count by their age, and a subset that the zone lacks takes its percentage away.
+    var capacity: Int64 {
+        let counted = subsets.reduce(SIMD4<Int64>.zero) { $0 &+ $1.counted }
+        guard counted != .zero else { return Self.fullCapacity }
+        let aged = Int128((counted &<< SIMD4(0, 1, 2, 3)).wrappedSum())
+        let percent = Int128(sharesSum == 0 ? 100 : sharesSum)
+        let whole = Int128(counted.wrappedSum()) * 800
+        return max(1, Int64(aged * percent * Int128(Self.fullCapacity) / whole))
+    }
+
+    /// The largest share of any member, in percent of its share without the split.
+    var load: Int64 {
+        let excluded = members.reduce(0) { $0 + ($1.standing == .excluded ? $1.weight : 0) }
+        let total = Int128(subsets.reduce(excluded) { $0 + $1.counted.wrappedSum() })
+        return subsets.filter { $0.share > 0 }.map { subset in
+            let own = Int128(subset.counted.wrappedSum()) * Int128(sharesSum)
+            return Int64(clamping: total * Int128(100 * subset.share) / own)
+        }.max() ?? 100
+    }
+}
