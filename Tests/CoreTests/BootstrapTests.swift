@@ -69,7 +69,7 @@ struct BootstrapTests {
     @Test func `all configured nodes are asked at once, and nothing is known yet`() {
         let start = Start(["d2", "d3"])
         #expect(start.calls.map(\.address) == ["d2", "d3"])
-        #expect(start.calls.allSatisfy { $0.exchange == .compare(digest: 0, orders: 0) })
+        #expect(start.calls.allSatisfy { $0.exchange == .compare(digest: 0, rules: [0, 0]) })
         #expect(!start.node.takeJoined())
     }
 

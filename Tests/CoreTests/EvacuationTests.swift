@@ -9,7 +9,7 @@ struct EvacuationTests {
         node.fill(["x": 2, "y": 1])
         let poll = node.poll([("a.b", node.latest())])
         let report = node.steer(.zone("x"), OperatorRule(length: TimeSpan.minute))?.trafficReport
-        #expect(report?.effect.evacuatedDifference == 2)
+        #expect(report?.effect.excludedDifference == 2)
         #expect(node.take(poll)?.view?.hosts == ["y0"])
         _ = node.register("late", zone: "x")
         _ = node.register("x0", zone: "x", release: "2")

@@ -167,7 +167,7 @@ struct SteeringTests {
     @Test func `a peer that sends no digest of orders finds no difference in them`() {
         node.steer(.zone("x"), .forAnHour, isForced: true)
         #expect(node.answer(.compare(digest: 0), in: .v2) == .same(isComplete: false))
-        #expect(node.answer(.compare(digest: 0, orders: 0), in: .v2) != .same(isComplete: false))
+        #expect(node.answer(.compare(digest: 0, rules: [0]), in: .v2) != .same(isComplete: false))
     }
 
     @Test func `a file that is shown in part has another timestamp than the whole`() {

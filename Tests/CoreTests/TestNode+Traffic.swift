@@ -23,6 +23,20 @@ extension OperatorRule {
     static func percent(_ percent: Int64) -> OperatorRule {
         OperatorRule(length: endless, percent: percent)
     }
+
+    static func split(_ percents: KeyValuePairs<String, Int64>, by key: Split.Key = .version)
+        -> OperatorRule
+    {
+        var rule = OperatorRule(length: endless)
+        rule.split = Split(by: key, percents.map { .init(value: Array($0.utf8), percent: $1) })
+        return rule
+    }
+
+    static func warmUp(_ seconds: Int) -> OperatorRule {
+        var rule = OperatorRule(length: endless)
+        rule.window = seconds * TimeSpan.second
+        return rule
+    }
 }
 
 extension Outcome {
@@ -60,6 +74,21 @@ extension TestNode {
                     "\(zone)\(number)", app: app, zone: zone, addrs: ["http://\(zone)-\(number):1"])
             }
         }
+    }
+
+    /// Registers `VERSION-0`, `VERSION-1` and so on.
+    func deploy(_ version: String, count: Int, zone: String = "sh001") {
+        for number in 0..<count {
+            _ = register("\(version)-\(number)", zone: zone, release: version)
+        }
+    }
+
+    /// The version's share of the requests of a caller, in thousandths.
+    func permille(of version: String, from caller: String = "sh001") -> Int {
+        let rows = balance()?.view?.balanced(for: Array(caller.utf8)).rows ?? []
+        let own = rows.filter { $0.instance.content.programVersion.elementsEqual(version.utf8) }
+        let sums = [own, rows].map { Double($0.reduce(0) { $0 + $1.weight }) }
+        return Int((sums[0] * 1_000 / max(1, sums[1])).rounded())
     }
 
     func hostsInTraffic(_ app: String = "a.b") -> [String] { fetch(app: app)?.view?.hosts ?? [] }

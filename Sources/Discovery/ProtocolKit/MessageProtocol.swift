@@ -47,8 +47,15 @@ package protocol MessageExchange: AnyObject {
     /// Nil once the response can be encoded.
     var need: MessageNeed? { get }
 
+    /// What the client does with the weights of the app that it asks for.
+    var weightUse: WeightUse { get }
+
     func take(_ finding: MessageFinding)
 
     /// Appends the response.
     func encode(into bytes: inout [UInt8]) -> ResponseCode
+}
+
+extension MessageExchange {
+    package var weightUse: WeightUse { .unknown }
 }

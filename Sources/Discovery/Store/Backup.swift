@@ -54,8 +54,10 @@ package enum Backup {
         return (earlier?.rows ?? []).contains { row in
             guard let length = length(row), let begin = row.heard else { return false }
             let wholeSchedule = OperatorRule.Subject.schedule(row.key.app).key
+            let isOfSchedule =
+                row.key.isTrafficRule && OperatorRule.Subject(row.key)?.kind.isShaping != true
             return begin + length > stored.time && !known.contains(row.key)
-                && !(row.key.isTrafficRule && known.contains(wholeSchedule))
+                && !(isOfSchedule && known.contains(wholeSchedule))
         }
     }
 

@@ -54,6 +54,11 @@ extension SideBySideTests {
                 return ["appid=pay.api", "all_apps=true"].map {
                     Attempt(body: "env=dev&spill_over=50&\($0)")
                 }
+            case "split": return [Attempt(body: "env=dev&appid=pay.api&shares=2=0&force=true")]
+            case "warm-up":
+                return ["appid=pay.api", "all_apps=true"].map {
+                    Attempt(body: "env=dev&seconds=60&\($0)")
+                }
             case "evacuate": return [Attempt(body: "zone=sh001&seconds=60&reason=x")]
             case "exchange": return [Attempt(body: "\u{1}\u{2}12345678")]
             case "envoy/endpoints": return [Attempt(body: #"{"resource_names":["pay.api"]}"#)]

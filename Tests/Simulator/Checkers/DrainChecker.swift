@@ -92,7 +92,7 @@ final class DrainChecker: Checker {
                 guard let held = world.instance(provider.key, on: host) else { continue }
                 let isDrained = host.own?.node.drains(at: host.clock.moment(at: world.now))
                     .contains { $0.key == provider.key }
-                let isOut = isDrained == true || held.isCritical || held.evacuation != nil
+                let isOut = isDrained == true || held.isCritical || held.exclusion != nil
                 let expected = isOut ? .waiting : held.ownStatus
                 if held.status != expected {
                     return "\(host.name) shows \(Names.text(provider.key)) as \(held.status)"

@@ -71,7 +71,7 @@ final class HealthChecker: Checker {
             // Nobody tells Go nodes of an app in which no instance takes traffic.
             if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
             // `TrafficChecker` judges who is evacuated.
-            let evacuation = (world.instance(provider.key, on: host) ?? held).evacuation
+            let evacuation = (world.instance(provider.key, on: host) ?? held).exclusion
             if host.isGo, world.dropsTrafficRules { continue }
             if status != (fails || held.isDrained || evacuation != nil ? .waiting : held.ownStatus)
             {

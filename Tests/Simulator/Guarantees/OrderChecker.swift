@@ -131,7 +131,7 @@ final class OrderChecker: Checker {
                 }
                 let isFree = Orders.Kind.allCases.allSatisfy { held.orders[$0] == nil }
                 let isMachineOut = tenant.isMachineOut || check?.status == .waiting
-                if (held.status == .up) != (isFree && !isMachineOut && held.evacuation == nil) {
+                if (held.status == .up) != (isFree && !isMachineOut && held.exclusion == nil) {
                     return "\(host.name) shows \(Names.text(key)) as \(held.status)"
                 }
             }

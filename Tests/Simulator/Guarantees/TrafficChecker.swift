@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// "Orders hold" for traffic orders, and: an evacuation takes out what it covers, but never the
-/// last instance of an app.
+/// "Orders hold" for traffic orders, and: an evacuation or a split takes out what it covers, but
+/// never the last instance of an app.
 final class TrafficChecker: Checker {
     let name = "traffic"
     let seesSteps = true
@@ -17,6 +17,7 @@ final class TrafficChecker: Checker {
         case .steering(let request):
             let ended = last.keys.filter {
                 request.subject.kind == .schedule && $0.app == request.subject.app
+                    && !$0.kind.isShaping
             }
             for subject in ended + [request.subject] { last[subject] = (request.rule, false) }
         case .steered(let report):
@@ -44,7 +45,9 @@ final class TrafficChecker: Checker {
         let entries = orders(at: host, world)
         for app in (0..<world.options.apps).map(Names.app) {
             let all = own.read { $0.held(app) }?.instances ?? []
-            let able = all.filter { $0.availability.causes.allSatisfy { $0 == .evacuation } }
+            let able = all.filter {
+                $0.availability.causes.allSatisfy { $0 == .evacuation || $0 == .split }
+            }
             if !able.isEmpty, !able.contains(where: { $0.status == .up }) {
                 return "\(host.name) has evacuated all of \(Names.text(app))"
             }
@@ -56,11 +59,11 @@ final class TrafficChecker: Checker {
                 return "\(host.name) has evacuated all of \(Names.text(app)) that is healthy"
             }
             func isCovered(_ instance: Instance) -> Bool {
-                entries.contains { $0.subject.covers(instance.key, by: $0.rule) }
+                entries.contains { $0.subject.covers(instance, by: $0.rule) }
             }
             let hasRefuge = living.contains { !isCovered($0) }
             for instance in all {
-                let isOut = instance.evacuation != nil
+                let isOut = instance.exclusion != nil
                 if isOut ? isCovered(instance) : !(isCovered(instance) && hasRefuge) { continue }
                 return
                     "\(host.name) has \(Names.text(instance.key)) wrongly \(isOut ? "out" : "in")"

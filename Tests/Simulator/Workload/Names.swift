@@ -77,7 +77,7 @@ enum Names {
         var hash: UInt64 = 14_695_981_039_346_656_037
         for instance in look.instances {
             hash = fold(instance.key.packed, from: hash)
-            hash ^= signature(instance.content, instance.status)
+            hash ^= signature(instance.content, instance.status) &+ UInt64(instance.weight)
         }
         return fold(look.schedule?.encoded ?? [], from: hash)
     }

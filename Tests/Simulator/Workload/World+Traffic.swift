@@ -34,6 +34,31 @@ extension FaultPlan {
                 random.time(.nanosecond...end - .nanosecond),
                 .steer(random.number(0...hostCount - 1), request)
             )
+        } + drawShapingRules(options)
+    }
+
+    /// Splits and warm-ups, in two worlds of three. A provider's version is its revision.
+    private func drawShapingRules(_ options: Options) -> [(TimeSpan, Fault)] {
+        var random = SplitMix64(seed: options.seed, stream: 67)
+        let end = options.seconds * TimeSpan.second
+        return (0..<(random.chance(667) ? 6 : 0)).map { _ in
+            let app = Names.app(random.number(0...min(1, options.apps - 1)))
+            let subjects: [OperatorRule.Subject] = [
+                .split(app), .split(app), .split(app), .warmUp(app), .envWarmUp(Names.env),
+            ]
+            let subject = subjects[random.number(0...subjects.count - 1)]
+            var rule = OperatorRule(length: random.chance(200) ? .zero : OperatorRule.endless)
+            rule.reason = Array("\(random.next())".utf8)
+            let share = Split.Share(
+                value: Array("r\(random.number(0...2))".utf8),
+                percent: [0, 0, 5, 40, 100][random.number(0...4)])
+            if !rule.isEnd, subject.kind == .split { rule.split = Split(by: .version, [share]) }
+            if !rule.isEnd, subject.kind != .split { rule.window = ShapingChecker.window }
+            let host = random.number(0...options.nodes.reduce(0, +) - 1)
+            return (
+                random.time(.nanosecond...end - .nanosecond),
+                .steer(host, TrafficRequest(subject, rule, isForced: true))
+            )
         }
     }
 }
@@ -59,8 +84,15 @@ extension World {
 }
 
 extension OperatorRule.Subject {
-    /// Whether the rule is an evacuation of a provider's zone or machine.
-    func covers(_ key: InstanceKey, by rule: OperatorRule) -> Bool {
+    /// Whether the rule evacuates the instance, or gives its present version 0 %.
+    func covers(_ instance: Instance, by rule: OperatorRule) -> Bool {
+        mayCover(instance.key, by: rule)
+            && rule.split.map { $0.percents[$0.subset(of: instance.content)] == 0 } ?? true
+    }
+
+    /// Whether the rule evacuates a provider's zone or machine, or gives a version of its app 0 %.
+    func mayCover(_ key: InstanceKey, by rule: OperatorRule) -> Bool {
+        if let split = rule.split { return app == key.app && split.percents.contains(0) }
         let isInZone = evacuatedZone?.elementsEqual(key.packed[key.zone.range]) == true
         guard isInZone || (kind == .machine && rule.coversAllZones) else { return false }
         guard case .machine(let address, _) = self else { return true }

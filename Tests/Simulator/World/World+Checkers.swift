@@ -3,7 +3,8 @@ extension World {
     static func checkers(for options: Options) -> [any Checker] {
         let all =
             [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
-            + guarantees(options) + (options.faults.contains(.traffic) ? [TrafficChecker()] : [])
+            + guarantees(options)
+            + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
         return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
     }
 

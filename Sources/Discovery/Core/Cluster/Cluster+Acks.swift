@@ -24,7 +24,9 @@ extension Cluster {
         let targets =
             report.keys[0].isDrain
             ? peers.indices.filter { peers[$0].target != nil }
-            : others.filter { peers[$0].isMember && !peers[$0].lacksTrafficRules }
+            : others.filter {
+                peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: report.keys[0]))
+            }
         let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
         let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
@@ -37,18 +39,19 @@ extension Cluster {
         return waiting
     }
 
-    private var peersWithoutTrafficRules: [Peer] {
-        others.map { peers[$0] }.filter { $0.isMember && $0.lacksTrafficRules }
+    private func members(lacking needed: Capabilities) -> [Peer] {
+        others.map { peers[$0] }.filter { $0.isMember && $0.lacks(needed) }
     }
 
-    /// Whether a node of an earlier release runs, and takes evacuations away from Go nodes.
-    var undoesEvacuations: Bool {
-        peersWithoutTrafficRules.contains { $0.isReachable && !$0.gaps.contains(.exchange) }
+    /// Whether such a node of an earlier release runs. At bilibili nodes it brings back the
+    /// instances that a rule which it does not know keeps out.
+    func hasRelease(lacking needed: Capabilities) -> Bool {
+        members(lacking: needed).contains { $0.isReachable && !$0.gaps.contains(.exchange) }
     }
 
     /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
     func addresses(unableToFollow subject: OperatorRule.Subject) -> [String] {
-        let lacking = peersWithoutTrafficRules
+        let lacking = members(lacking: Capabilities(keeping: subject.key))
         let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
         return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
     }
@@ -92,7 +95,9 @@ extension Cluster {
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
         for peer in others.map({ peers[$0] })
-        where peer.isMember && !(report is TrafficReport && peer.lacksTrafficRules) {
+        where peer.isMember
+            && !(report is TrafficReport && peer.lacks(Capabilities(keeping: report.keys[0])))
+        {
             // The relay of another zone passes a drain on at once.
             if peer.isReachable, !report.keys.contains(where: peer.isPending),
                 !rejecting.contains(peer.address)

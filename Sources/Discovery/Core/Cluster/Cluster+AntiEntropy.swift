@@ -74,8 +74,8 @@ extension Cluster {
         if isCompared {
             peers[peer].statistics.comparisons += 1
             let digest = records.digest(in: peers[peer].version)
-            let orders = records.registry.traffic.rules.trafficDigest
-            let call = call(peer, .compare(digest: digest, orders: orders), in: &step)
+            let rules = RuleTable.comparedRanges.map(records.registry.traffic.rules.digest(of:))
+            let call = call(peer, .compare(digest: digest, rules: rules), in: &step)
             peers[peer].beganSync(SyncRequest(call: call, kind: .digests), next: next, at: now)
         } else {
             let request = ping(peer, in: &step)

@@ -29,7 +29,9 @@ extension Cluster {
         let present = members.first { peers[$0].target != nil }
         let reachable = members.filter { peers[$0].isReachable }
         let ranks =
-            [reachable.filter { peers[$0].capabilities.contains(.traffic) }]
+            [Capabilities.shaping, .traffic].map { needed in
+                reachable.filter { peers[$0].capabilities.contains(needed) }
+            }
             + [Gaps.health, .exchange].map { gap in
                 reachable.filter { !peers[$0].gaps.contains(gap) }
             }

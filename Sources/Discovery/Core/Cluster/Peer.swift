@@ -132,8 +132,8 @@ struct Peer {
     var isWitness: Bool { isReachable && capabilities.contains(.witness) }
 
     /// False while it is unknown what the peer is.
-    var lacksTrafficRules: Bool {
-        lastAnswered != nil && !isRefusing && !capabilities.contains(.traffic)
+    func lacks(_ capability: Capabilities) -> Bool {
+        lastAnswered != nil && !isRefusing && !capabilities.contains(capability)
     }
 
     func awaits(_ call: UInt64) -> Bool {

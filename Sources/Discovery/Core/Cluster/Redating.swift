@@ -41,6 +41,7 @@ struct Redating {
     func corrected(record: Record) -> Record {
         guard record.version > limit, var state = record.state else { return record }
         (state.registered, state.upSince) = (corrected(state.registered), corrected(state.upSince))
+        state.servingSince = state.servingSince.map(corrected)
         correct(&state.amendment, &state.orderVersions, of: record.version)
         var record = record
         (record.version, record.kind) = (corrected(record.version), .instance(state))

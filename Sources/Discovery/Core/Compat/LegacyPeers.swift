@@ -21,8 +21,9 @@ struct LegacyPeers {
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
     private var repeats = Queue<(key: InstanceKey, due: Instant)>()
-    /// Evacuated instances that are overruled once the last node of an earlier release has gone.
-    private var postponed: Set<Slot> = []
+    /// Instances that a traffic rule keeps out, by the capability for that rule. They are overruled
+    /// once the last node of a release without that capability has gone. Never walked.
+    private var postponed: [Capabilities: Set<Slot>] = [:]
 
     @inline(__always)
     var nextDue: Instant? { repeats.isEmpty ? nil : repeats.first?.due }
@@ -48,7 +49,7 @@ struct LegacyPeers {
     }
 
     private static func needsMark(_ status: InstanceStatus, _ conditions: Conditions) -> Bool {
-        (conditions.isDrained || conditions.evacuation != nil) && status == .up
+        (conditions.isDrained || conditions.exclusion != nil) && status == .up
             && conditions.health?.state != .critical
     }
 
@@ -145,9 +146,13 @@ struct LegacyPeers {
         nextDue ?? .max <= now ? repeats.popFirst()?.key : nil
     }
 
-    mutating func postponeOverruling(of slot: Slot) { postponed.insert(slot) }
+    mutating func postponeOverruling(of slot: Slot, for needed: Capabilities) {
+        postponed[needed, default: []].insert(slot)
+    }
 
-    mutating func takePostponed() -> [Slot] { exchange(&postponed, with: []).sorted() }
+    mutating func takePostponed(for needed: Capabilities) -> [Slot] {
+        postponed.removeValue(forKey: needed)?.sorted() ?? []
+    }
 
     mutating func forgetDrain(of key: InstanceKey) { drainsShown[key] = nil }
 

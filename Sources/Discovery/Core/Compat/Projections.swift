@@ -7,6 +7,7 @@ extension Record.State {
             content: isOut ? instance.shown : instance.content,
             status: isOut ? .waiting : instance.ownStatus, registered: instance.registered,
             upSince: instance.upSince)
+        servingSince = instance.servingSince
         guard instance.isWithdrawn, hasOtherUp else { return }
         drainedContent = instance.isCritical ? content : instance.shown.removing(Health.markKey)
     }
@@ -25,7 +26,7 @@ extension Record.State {
     /// A client may register what it has read.
     mutating func removeMarks() {
         _ = removeHealthMark()
-        content = content.withoutDrainMark
+        content = content.withoutDrainMark.withOwnWeight
     }
 }
 

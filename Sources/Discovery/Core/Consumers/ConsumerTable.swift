@@ -41,7 +41,9 @@ struct ConsumerTable {
             let pool: Entry.Pool =
                 report.isUnverified ? .unverified : isKnown ? .knownApp : .unknownApp
             let isTaken = put(
-                Entry(consumer: consumer, lastRead: now, pool: pool, source: report.source))
+                Entry(
+                    consumer: consumer, lastRead: now, weightUse: report.weightUse, pool: pool,
+                    source: report.source))
             sweep(isTaken ? 4 : 32, at: now)
         }
     }
@@ -49,7 +51,9 @@ struct ConsumerTable {
     private mutating func put(_ entry: Entry) -> Bool {
         let identity = identity(of: entry.consumer)
         if let place = places[identity] {
+            let weightUse = max(entries[place]?.weightUse ?? .ignored, entry.weightUse)
             entries[place]?.lastRead = entry.lastRead
+            entries[place]?.weightUse = weightUse
             // An app that has got its first instance moves its consumers to the larger quota.
             guard entries[place]?.pool == .unknownApp, entry.pool == .knownApp, hasRoom(for: entry)
             else { return true }
@@ -158,7 +162,9 @@ struct ConsumerTable {
                 else { continue }
                 if page.rows.count == ConsumerPage.rowsMax { return page.isTruncated = true }
                 let lastRead = now.wall - (now.monotonic - entry.lastRead)
-                page.rows.append(ConsumerPage.Row(entry.consumer, lastRead: lastRead))
+                page.rows.append(
+                    ConsumerPage.Row(entry.consumer, lastRead: lastRead, weightUse: entry.weightUse)
+                )
             }
         }
         var lost: [Instant]

@@ -26,6 +26,7 @@ struct ConsumerEntry: Sendable {
 
     let consumer: Consumer
     var lastRead: Instant
+    var weightUse: WeightUse
     let pool: Pool
     /// See `ReadReport.source`.
     let source: UInt64

@@ -1,6 +1,6 @@
 /// What a node can do beyond what its exchange version implies. Nodes announce it with each
 /// response.
-package struct Capabilities: OptionSet, Sendable {
+package struct Capabilities: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -10,7 +10,14 @@ package struct Capabilities: OptionSet, Sendable {
     package static let witness = Capabilities(rawValue: 1)
     /// The node keeps traffic rules, and its consumers follow them.
     package static let traffic = Capabilities(rawValue: 2)
+    /// The node keeps splits and warm-ups, and its consumers follow them.
+    package static let shaping = Capabilities(rawValue: 4)
 
     /// The capabilities of this release.
-    package static let all: Capabilities = [.witness, .traffic]
+    package static let all: Capabilities = [.witness, .traffic, .shaping]
+
+    /// What a node needs to keep the traffic rule with this key.
+    init(keeping rule: InstanceKey) {
+        self = OperatorRule.Subject(rule)?.kind.isShaping == true ? .shaping : .traffic
+    }
 }

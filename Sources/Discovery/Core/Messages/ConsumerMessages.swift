@@ -20,6 +20,7 @@ package struct ReadReport: Sendable {
     package var source: UInt64
     /// Whether the address may be forged, as that of a datagram may.
     package var isUnverified: Bool
+    package var weightUse = WeightUse.unknown
 
     package init(_ consumers: [Consumer], source: UInt64, isUnverified: Bool = false) {
         (self.consumers, self.source, self.isUnverified) = (consumers, source, isUnverified)
@@ -56,9 +57,10 @@ package struct ConsumerPage: Equatable, Sendable {
         package var consumer: Consumer
         /// Up to a minute early.
         package var lastRead: WallTime
+        package var weightUse: WeightUse
 
-        package init(_ consumer: Consumer, lastRead: WallTime) {
-            (self.consumer, self.lastRead) = (consumer, lastRead)
+        package init(_ consumer: Consumer, lastRead: WallTime, weightUse: WeightUse = .unknown) {
+            (self.consumer, self.lastRead, self.weightUse) = (consumer, lastRead, weightUse)
         }
     }
 
@@ -80,6 +82,7 @@ package struct ConsumerReport: Sendable {
         package var lastRead: WallTime
         /// The address of the node that has served the last read.
         package var node: String
+        package var weightUse: WeightUse
         /// The only app with an instance of the consumer's name, or else of its address.
         package var caller: AppKey?
     }
@@ -106,9 +109,14 @@ package struct ConsumerReport: Sendable {
     package func rows(among registry: RegistryView) -> (rows: [Row], isTruncated: Bool) {
         var latest: [Consumer: Row] = [:]
         for (node, page) in pages {
-            for row in page.rows where latest[row.consumer]?.lastRead ?? .min < row.lastRead {
-                latest[row.consumer] = Row(
-                    consumer: row.consumer, lastRead: row.lastRead, node: node)
+            for row in page.rows {
+                let known = latest[row.consumer]
+                if known?.lastRead ?? .min < row.lastRead {
+                    latest[row.consumer] = Row(
+                        consumer: row.consumer, lastRead: row.lastRead, node: node,
+                        weightUse: row.weightUse)
+                }
+                latest[row.consumer]?.weightUse = max(row.weightUse, known?.weightUse ?? .ignored)
             }
         }
         let callers = Callers(of: latest.keys, among: registry)

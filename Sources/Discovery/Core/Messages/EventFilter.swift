@@ -44,8 +44,8 @@ struct EventMatcher {
         guard filter.hostname.isEmpty, let subject = event.subject else { return false }
         let isOfAllApps = filter.appid.isEmpty
         switch subject {
-        case .drain, .shares, .spillOver, .schedule: return matches(event.key)
-        case .envSpillOver(let env):
+        case .drain, .shares, .spillOver, .schedule, .split, .warmUp: return matches(event.key)
+        case .envSpillOver(let env), .envWarmUp(let env):
             return (filter.env.isEmpty || filter.env == env) && (isOfAllApps || !groups.isEmpty)
         case .zone(let zone): return isOfAllApps || groups.contains { $0.name == zone }
         case .machine(let host, _): return isOfAllApps || hasInstance(on: host)

@@ -3,9 +3,9 @@ package enum Exchange: Equatable, Sendable {
     /// Writes and renewals. A message without any only asks whether the node is reachable.
     case changes(Changes)
     /// The digest of all that the sender holds. If the receiver's digest differs, the receiver
-    /// responds with the digests of all buckets. `orders`: that of the traffic orders; nil from a
-    /// release without them.
-    case compare(digest: UInt64, orders: UInt64? = nil)
+    /// responds with the digests of all buckets. `rules`: the digest of the traffic rules of
+    /// release 1.2, then that of splits and warm-ups. An earlier release sends fewer.
+    case compare(digest: UInt64, rules: [UInt64] = [])
     /// What the sender holds in the buckets that differ. The response brings the records that the
     /// sender lacks, and names those that the receiver wants.
     case entries(Entries)

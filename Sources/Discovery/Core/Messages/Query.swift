@@ -90,6 +90,8 @@ package struct Query: Sendable {
     package var isOfOwnApps = false
     /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
     package var acceptsPartial = false
+    /// Only for a `ReadReport`.
+    package var weightUse = WeightUse.unknown
 
     package init(_ scope: Scope, wait: Wait? = nil, needsAllInstances: Bool = false) {
         self.scope = scope
@@ -97,9 +99,9 @@ package struct Query: Sendable {
         self.needsAllInstances = needsAllInstances
     }
 
-    package func judgedAlone() -> Query {
+    package func judgedAlone(weights: WeightUse = .unknown) -> Query {
         var query = self
-        query.isJudgedAlone = true
+        (query.isJudgedAlone, query.weightUse) = (true, weights)
         return query
     }
 }

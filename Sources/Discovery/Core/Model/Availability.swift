@@ -9,8 +9,11 @@ package struct Conditions: Equatable, Sendable {
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
     package var machine: MachineRecords?
-    /// The key of the rule that has evacuated the instance's zone or machine.
-    package var evacuation: InstanceKey?
+    /// The key of the traffic rule that keeps the instance out: an evacuation of its zone or its
+    /// machine, or a split that gives its subset 0 %.
+    package var exclusion: InstanceKey?
+    /// Nil unless the app has a split or a warm-up.
+    package var weight: ShapedWeight?
     /// Follows from the others, from the lease, and from whether the instance's zone is lost.
     package var liveness = Liveness.healthy
 
@@ -18,7 +21,9 @@ package struct Conditions: Equatable, Sendable {
 
     @inline(__always)
     var isEmpty: Bool {
-        guard case nil = crash, case nil = check, case nil = machine, case nil = evacuation else {
+        guard case nil = crash, case nil = check, case nil = machine, case nil = exclusion,
+            case nil = weight
+        else {
             return false
         }
         return !isDrained && !isHidden && liveness == .healthy
@@ -42,6 +47,8 @@ package enum Cause: Equatable, Sendable {
     /// The machine of the instance is in maintenance, or fails a check.
     case machine
     case evacuation
+    /// A split gives the subset of the instance 0 %.
+    case split
 }
 
 /// Whether an instance takes traffic. Nothing else decides that.
@@ -59,7 +66,7 @@ package struct Availability: Equatable, Sendable {
         if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
         if conditions.isDrained { causes.append(.drain) }
         if conditions.machine?.obstacle != nil { causes.append(.machine) }
-        if conditions.evacuation != nil { causes.append(.evacuation) }
+        if let rule = conditions.exclusion { causes.append(rule.isOfSplit ? .split : .evacuation) }
         if conditions.health?.state == .warning { warning = conditions.health }
     }
 

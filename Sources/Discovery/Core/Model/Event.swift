@@ -177,7 +177,7 @@ package struct EventReport: Equatable, Sendable {
         package var orders = Orders()
         /// The record of its `MachineRecords` that keeps the instance out.
         package var machineRecord: InstanceKey?
-        package var evacuation: OperatorRule.Subject?
+        package var exclusion: OperatorRule.Subject?
     }
 
     package static let rowsMax = 100

@@ -87,6 +87,18 @@ package struct InstanceContent: Equatable, Sendable {
         return (0..<reader.count(in: span)).map { _ in packed.copy(reader.field(of: span)) }
     }
 
+    /// The version of the instance's program.
+    package var programVersion: ArraySlice<UInt8> {
+        var reader = self.reader
+        _ = reader.field(of: packed.span)
+        return packed[reader.field(of: packed.span).range]
+    }
+
+    /// Whether both have the same version and addresses.
+    func isOfSameProcess(as other: InstanceContent) -> Bool {
+        programVersion == other.programVersion && hasSameAddresses(as: other)
+    }
+
     func hasSameAddresses(as other: InstanceContent) -> Bool {
         let (one, two) = (packed.span, other.packed.span)
         var (left, right) = (reader, other.reader)
@@ -101,9 +113,11 @@ package struct InstanceContent: Equatable, Sendable {
     }
 
     /// The value of a metadata key; nil if it is missing or empty. Allocates nothing.
-    package func value(for key: String) -> ArraySlice<UInt8>? {
+    package func value(for key: String) -> ArraySlice<UInt8>? { value(forKey: key.utf8.span) }
+
+    @inline(__always)
+    func value(forKey wanted: Span<UInt8>) -> ArraySlice<UInt8>? {
         let span = packed.span
-        let wanted = key.utf8.span
         var reader = self.reader
         for _ in 0..<2 { _ = reader.field(of: span) }
         for _ in 0..<reader.count(in: span) { _ = reader.field(of: span) }

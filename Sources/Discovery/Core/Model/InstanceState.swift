@@ -2,6 +2,8 @@
 /// the dashboard all show this. The order is that of urgency.
 package enum InstanceState: Int, CaseIterable, Comparable, Sendable {
     case failing, unreachable, drained, evacuated
+    /// A split gives the subset of the instance 0 %.
+    case excluded
     /// Its client or an operator has set status 2, or it is in maintenance.
     case waiting
     /// Listed, although no node can tell whether the instance is alive.
@@ -22,6 +24,7 @@ package enum InstanceState: Int, CaseIterable, Comparable, Sendable {
             case .crash, .check: state == .unreachable ? state : .failing
             case .drain: min(state, .drained)
             case .evacuation: min(state, .evacuated)
+            case .split: min(state, .excluded)
             case .client, .maintenance, .override, .machine: min(state, .waiting)
             }
         }
@@ -33,6 +36,7 @@ package enum InstanceState: Int, CaseIterable, Comparable, Sendable {
         case .unreachable: "unreachable"
         case .drained: "drained"
         case .evacuated: "evacuated"
+        case .excluded: "excluded"
         case .waiting: "waiting"
         case .unknown: "unknown"
         case .serving: "serving"
@@ -44,6 +48,7 @@ package enum InstanceState: Int, CaseIterable, Comparable, Sendable {
 
 /// How many instances are in each state.
 package struct StateCounts: Equatable, Sendable {
+    /// One lane for each state: a ninth state needs a wider vector.
     private var counts = SIMD8<Int32>.zero
 
     package init() {}

@@ -15,6 +15,10 @@ package struct OperatorRule: Equatable, Sendable {
         case schedule(AppKey)
         /// The spill-over for the apps of an env that have none of their own.
         case envSpillOver([UInt8])
+        case split(AppKey)
+        case warmUp(AppKey)
+        /// The warm-up for the apps of an env that have none of their own.
+        case envWarmUp([UInt8])
         /// The evacuation of a zone, in all envs.
         case zone([UInt8])
         /// The evacuation of a machine. Two zones may have the same address; see `coversAllZones`.
@@ -28,6 +32,9 @@ package struct OperatorRule: Equatable, Sendable {
     package var shares: [ZoneSchedule.Share]
     /// The payload of a spill-over; 0 turns the spill-over off.
     package var percent: Int64
+    package var split: Split?
+    /// The payload of a warm-up: one of `windows`, or 0, which turns the warm-up off.
+    package var window: TimeSpan = .zero
     /// The version with which the subject last came into force. An evacuation that is extended
     /// keeps this version, and so its rank among the other evacuations.
     package var since: RecordVersion = .zero
@@ -44,6 +51,7 @@ package struct OperatorRule: Equatable, Sendable {
     static let drainGrace = TimeSpan.minute
     /// How long a traffic rule is remembered after its end.
     private static let grace = 7 * TimeSpan.day
+    package static let windows = 30 * TimeSpan.second...TimeSpan.hour
     package static let reasonBytesMax = 200
     /// Clients multiply these by the weights of instances.
     package static let weightMax: Int64 = 1_000_000
@@ -90,6 +98,11 @@ package struct OperatorRule: Equatable, Sendable {
         if !isEnd, [.spillOver, .envSpillOver].contains(subject.kind) {
             parts.append(percent == 0 ? "off" : "below \(percent) %")
         }
+        if let split { parts.append(split.text) }
+        if !isEnd, [.warmUp, .envWarmUp].contains(subject.kind) {
+            let text = DurationText.text(milliseconds: Int(window / .millisecond))
+            parts.append(window == .zero ? "off" : "over \(text)")
+        }
         if !isEnd, length != Self.endless {
             parts.append("for \(DurationText.text(milliseconds: Int(length / .millisecond)))")
         }
@@ -97,7 +110,10 @@ package struct OperatorRule: Equatable, Sendable {
         return parts.joined(separator: ", ")
     }
 
-    var sizeEstimate: Int { shares.reduce(reason.count + author.count) { $0 + $1.zone.count + 8 } }
+    var sizeEstimate: Int {
+        shares.reduce(reason.count + author.count) { $0 + $1.zone.count + 8 }
+            + (split?.sizeEstimate ?? 0)
+    }
 
     /// Released nodes compare these digests, so both formulas must stay.
     func digest(isDrain: Bool) -> UInt64 {
@@ -110,7 +126,10 @@ package struct OperatorRule: Equatable, Sendable {
             isDrain
             ? hash(author + [0] + reason)
             : ([reason, author] + shares.map(\.zone)).map(hash).reduce(0, ByteHash.join)
-        return numbers.map(UInt64.init(bitPattern:)).reduce(start, ByteHash.join)
+        let released = numbers.map(UInt64.init(bitPattern:)).reduce(start, ByteHash.join)
+        guard split != nil || window != .zero else { return released }
+        let payload = Array("\(window.nanoseconds) \(split?.text ?? "")".utf8)
+        return ByteHash.join(released, hash(payload))
     }
 }
 
@@ -118,9 +137,14 @@ extension OperatorRule.Subject {
     /// The raw value is the third field in the key of a traffic rule.
     package enum Kind: String, CaseIterable, Sendable {
         case shares = "rule"
-        case drain, schedule, zone, machine
+        case drain, schedule, zone, machine, split
         case spillOver = "spill_over"
         case envSpillOver = "env_spill_over"
+        case warmUp = "warm_up"
+        case envWarmUp = "env_warm_up"
+
+        /// Whether the rule changes the weights of instances. Release 1.2 knows no such kind.
+        package var isShaping: Bool { self == .split || self == .warmUp || self == .envWarmUp }
     }
 
     package var kind: Kind {
@@ -130,16 +154,29 @@ extension OperatorRule.Subject {
         case .spillOver: .spillOver
         case .schedule: .schedule
         case .envSpillOver: .envSpillOver
+        case .split: .split
+        case .warmUp: .warmUp
+        case .envWarmUp: .envWarmUp
         case .zone: .zone
         case .machine: .machine
         }
     }
 
-    /// The app whose schedule the subject belongs to.
+    /// The app of a traffic rule about one app.
     package var app: AppKey? {
         switch self {
-        case .shares(let app, _), .spillOver(let app), .schedule(let app): app
-        case .drain, .envSpillOver, .zone, .machine: nil
+        case .shares(let app, _), .spillOver(let app), .schedule(let app), .split(let app),
+            .warmUp(let app):
+            app
+        case .drain, .envSpillOver, .envWarmUp, .zone, .machine: nil
+        }
+    }
+
+    /// The env of a rule about all apps of an env.
+    package var env: [UInt8]? {
+        switch self {
+        case .envSpillOver(let env), .envWarmUp(let env): env
+        case .drain, .shares, .spillOver, .schedule, .split, .warmUp, .zone, .machine: nil
         }
     }
 
@@ -147,7 +184,7 @@ extension OperatorRule.Subject {
     package var evacuatedZone: [UInt8]? {
         switch self {
         case .zone(let zone), .machine(_, let zone): zone
-        case .drain, .shares, .spillOver, .schedule, .envSpillOver: nil
+        case .drain, .shares, .spillOver, .schedule, .envSpillOver, .split, .warmUp, .envWarmUp: nil
         }
     }
 
@@ -161,8 +198,9 @@ extension OperatorRule.Subject {
         switch self {
         case .drain(let instance): return instance.drain
         case .shares(_, let caller): last = caller
-        case .spillOver, .schedule: break
-        case .envSpillOver(let name), .zone(let name): fields = [name, Self.blank]
+        case .spillOver, .schedule, .split, .warmUp: break
+        case .envSpillOver(let name), .envWarmUp(let name), .zone(let name):
+            fields = [name, Self.blank]
         case .machine(let host, let zone): (fields, last) = ([host, Self.blank], zone)
         }
         for field in fields + [Array(kind.rawValue.utf8), last] {
@@ -184,6 +222,9 @@ extension OperatorRule.Subject {
         case .spillOver: self = .spillOver(key.app)
         case .schedule: self = .schedule(key.app)
         case .envSpillOver: self = .envSpillOver(first)
+        case .split: self = .split(key.app)
+        case .warmUp: self = .warmUp(key.app)
+        case .envWarmUp: self = .envWarmUp(first)
         case .zone: self = .zone(first)
         case .machine: self = .machine(first, zone: last)
         case .drain, nil: return nil
@@ -203,9 +244,19 @@ extension OperatorRule.Subject {
         case .spillOver: "spill-over of \(app ?? "")"
         case .schedule: "schedule of \(app ?? "")"
         case .envSpillOver(let env): "spill-over of all apps in \(text(env))"
+        case .split: "split of \(app ?? "")"
+        case .warmUp: "warm-up of \(app ?? "")"
+        case .envWarmUp(let env): "warm-up of all apps in \(text(env))"
         case .zone(let zone): "evacuation of zone \(text(zone))"
         case .machine(let host, let zone):
             "evacuation of machine \(text(host))" + (zone.isEmpty ? "" : " in \(text(zone))")
         }
+    }
+}
+
+extension InstanceKey {
+    /// Whether this key of a traffic rule is that of a split.
+    package var isOfSplit: Bool {
+        packed[zone.range].elementsEqual(OperatorRule.Subject.Kind.split.rawValue.utf8)
     }
 }

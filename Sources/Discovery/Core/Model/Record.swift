@@ -22,6 +22,8 @@ package struct Record: Equatable, Sendable {
         /// As in `Instance`.
         package var registered: WallTime
         package var upSince: WallTime
+        /// As in `Instance`. In no digest; nil in a client's write, and from releases before 1.3.
+        package var servingSince: WallTime?
         /// What Go nodes are told of a drained instance, with status 2. They are not told so of the
         /// last one that takes traffic: their clients would ask for the empty list without a pause.
         /// Nodes of this project are sent the drain itself.

@@ -4,7 +4,7 @@ extension Node {
     /// A change of an instance that stays. A new condition is one more case.
     enum Change {
         /// A newer version from its client, here or at a peer.
-        case write(Record, Record.State, InstanceSpec)
+        case write(Record, Record.State, InstanceSpec, servingSince: WallTime)
         case drain(isOn: Bool)
         case crash(Health?)
         case check(Health?, isHidden: Bool)
@@ -12,7 +12,11 @@ extension Node {
         /// An observation has changed that is no condition.
         case liveness
         /// The key of the rule.
-        case evacuation(InstanceKey?)
+        case exclusion(InstanceKey?)
+        /// The caller publishes the weights of an app together.
+        case weight(ShapedWeight?)
+        /// A later `Instance.servingSince`.
+        case start(WallTime)
         /// The same write in another version.
         case version(RecordVersion)
         /// The same write, at the time when it was really made.
@@ -26,15 +30,20 @@ extension Node {
         var draft = old.draft
         var renewed: WallTime?
         switch change {
-        case .write(let record, let state, let spec):
-            (draft.spec, draft.version) = (spec, record.version)
+        case .write(let record, let state, let spec, let servingSince):
+            (draft.spec, draft.version, draft.servingSince) = (spec, record.version, servingSince)
             (draft.registered, draft.upSince) = (state.registered, state.upSince)
             draft.origin = registry.internOrigin(record.origin)
             draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
             draft.conditions.machine = registry.machine(of: record.key, spec.content)
-            if !registry.traffic.rules.evacuations.isEmpty, spec.content != old.content {
-                draft.conditions.evacuation = registry.evacuation(
+            if registry.traffic.rules.hasTrafficRules, spec.content != old.content {
+                draft.conditions.exclusion = registry.exclusion(
                     of: old.key, spec.content, in: app)
+            }
+            if let weight = provisionalWeight(of: draft, in: app, step),
+                weight.isOfBase != old.shapedWeight?.isOfBase
+            {
+                draft.conditions.weight = weight
             }
             draft.projection.isOut =
                 old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
@@ -49,8 +58,10 @@ extension Node {
             draft.projection.isOut = false
         case .machine(let machine): draft.conditions.machine = machine
         case .liveness: break
-        case .evacuation(let order):
-            draft.conditions.evacuation = order
+        case .weight(let weight): draft.conditions.weight = weight
+        case .start(let time): draft.servingSince = time
+        case .exclusion(let rule):
+            draft.conditions.exclusion = rule
             if legacy.marksDrains {
                 legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
             }
@@ -59,27 +70,34 @@ extension Node {
             draft.version = redating.corrected(old.version)
             draft.registered = redating.corrected(old.registered)
             draft.upSince = redating.corrected(old.upSince)
+            draft.servingSince = redating.corrected(old.servingSince)
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
+        // No review has kept the weight of a hidden instance up to date.
+        if old.isHidden { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         legacy.annotate(&draft, registry.traffic.rules)
         let new = Instance(draft)
-        var (isStored, isShown) = (true, true)
-        if case .liveness = change { (isStored, isShown) = (false, false) }
-        if case .evacuation = change { isStored = new.version != old.version }
+        let (isStored, isShown) =
+            switch change {
+            case .liveness: (false, false)
+            case .start: (true, false)
+            case .exclusion, .weight: (new.version != old.version, true)
+            default: (true, true)
+            }
         registry.replace(slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown)
         step.journal.retiredBytes += old.byteCount
         watches.dropCatalog(of: app)
 
         switch change {
-        case .write(let record, _, let spec) where !old.holdsSame(spec.content, spec.status):
+        case .write(let record, _, let spec, _) where !old.holdsSame(spec.content, spec.status):
             publish(app, version: record.version, in: &step)
             step.log(.replaced(new))
             step.logInvalidWeight(of: new)
             step.record(
                 old.content.hasSameAddresses(as: spec.content) ? .changed : .moved, record.key,
                 version: record.version, origin: record.origin, text: old.changes(to: new))
-        case .drain, .evacuation:
+        case .drain, .exclusion:
             cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
             publish(app, version: step.version, in: &step)
         case .crash, .check:
@@ -89,7 +107,7 @@ extension Node {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }
                 // Reviews pass hidden instances by.
-                if old.isHidden, registry.traffic.rules.hasTrafficRules || new.evacuation != nil {
+                if old.isHidden, registry.traffic.rules.hasTrafficRules || new.exclusion != nil {
                     reviews.addUrgent(app)
                 }
             }
@@ -101,14 +119,18 @@ extension Node {
         case .reissue(let gap):
             cluster.replicate(new.key, toPeersLacking: gap, at: step.now)
             registry.dropViews(app)
-        case .machine where new.contentHash != old.contentHash:
+        case .machine where new.contentHash != old.contentHash,
+            .write where new.contentHash != old.contentHash:
             publish(app, version: step.version, in: &step)
-        case .write, .version, .redated, .machine, .liveness: registry.dropViews(app)
+        case .write, .version, .redated, .machine, .liveness, .weight, .start:
+            registry.dropViews(app)
         }
         if new.liveness != old.liveness {
             step.log(.livenessChanged(new.key, new.liveness))
             if registry.follow(app) { publish(app, version: step.version, in: &step) }
-            if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
+        }
+        if new.liveness != old.liveness || new.servingSince != old.servingSince {
+            noteTrafficChange(of: app, at: step.now)
         }
         if old.key.isOfMachine {
             applyMachineRecord(old.key, old.content, new.content, in: &step)
@@ -122,10 +144,13 @@ extension Node {
     ) -> Slot {
         var draft = Instance.Draft(
             key: record.key, spec: spec, origin: registry.internOrigin(record.origin),
-            registered: state.registered, upSince: state.upSince, version: record.version)
+            registered: state.registered, upSince: state.upSince,
+            servingSince: statedStart(of: state, in: step) ?? state.upSince, version: record.version
+        )
         draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
         draft.conditions.machine = registry.machine(of: record.key, spec.content)
-        draft.conditions.evacuation = registry.evacuation(of: record.key, spec.content, in: app)
+        draft.conditions.exclusion = registry.exclusion(of: record.key, spec.content, in: app)
+        draft.conditions.weight = provisionalWeight(of: draft, in: app, step)
         legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
@@ -177,7 +202,7 @@ extension Node {
             }
         }
         if hasHealthWork { reissueCritical(in: app, in: &step) }
-        if registry.traffic.isEvacuating { noteEvacuatedChange(of: app) }
+        noteTrafficChange(of: app, at: step.now)
         noteChange(of: app)
     }
 
@@ -203,7 +228,8 @@ extension Node {
         removals.restamp(redating.corrected, records: redating.corrected(record:))
         cluster.replicate(registry.traffic.rules.restamp(after: limit, redating.corrected), at: now)
         reviews.addAll()
-        for slot in registry.allSlots where registry[slot].version > limit {
+        for slot in registry.allSlots
+        where registry[slot].version > limit || registry[slot].servingSince > limit.time {
             var amendment = registry.amendments[slot]
             var orders: OrderVersions? = registry.orderLog(of: slot).versions
             redating.correct(&amendment, &orders, of: registry[slot].version)

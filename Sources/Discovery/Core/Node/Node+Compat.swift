@@ -18,7 +18,11 @@ extension Node {
         let held = registry[slot]
         guard LegacyPeers.needsOverruling(held) else { return }
         // Two releases would overrule each other without end.
-        if !held.isDrained, cluster.undoesEvacuations { return legacy.postponeOverruling(of: slot) }
+        if !held.isDrained, let needed = held.exclusion.map(Capabilities.init(keeping:)),
+            cluster.hasRelease(lacking: needed)
+        {
+            return legacy.postponeOverruling(of: slot, for: needed)
+        }
         commit(.reissue(for: .exchange), to: slot, in: &step)
         legacy.noteOverruled(held.key, at: step.now)
     }
@@ -28,7 +32,7 @@ extension Node {
     /// sent.
     mutating func noteConflictingRenewal(of slot: Slot, from sender: Sender, in step: inout Step) {
         let key = registry[slot].key
-        guard registry.holds(key.drain) || registry.traffic.rules.knowsEvacuations else {
+        guard registry.holds(key.drain) || registry.traffic.rules.knowsExclusions else {
             return
         }
         noteHeartbeat(of: slot, age: .zero, from: sender, in: &step)
@@ -39,9 +43,12 @@ extension Node {
         while let key = legacy.nextRepeat(at: step.now) {
             cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
         }
-        guard legacy.hasPostponed, !cluster.undoesEvacuations else { return }
-        for slot in legacy.takePostponed() where registry.slots[Int(slot)].instance != nil {
-            overrule(slot, in: &step)
+        guard legacy.hasPostponed else { return }
+        for needed in [Capabilities.traffic, .shaping] where !cluster.hasRelease(lacking: needed) {
+            for slot in legacy.takePostponed(for: needed)
+            where registry.slots[Int(slot)].instance != nil {
+                overrule(slot, in: &step)
+            }
         }
     }
 
@@ -50,7 +57,7 @@ extension Node {
         for drain in registry.traffic.rules.drains {
             applyDrain(of: drain.record.key.instance, in: &step)
         }
-        if !registry.traffic.rules.evacuations.isEmpty { reviews.addAll() }
+        if registry.traffic.isExcluding { reviews.addAll() }
     }
 
     /// Called once a second while there is health work.

@@ -96,6 +96,7 @@ extension Node {
         while let action = checks.nextAction() {
             switch action {
             case .show(let slot, let health, let isHidden):
+                noteStart(of: slot, before: health, in: &step)
                 commit(.check(health, isHidden: isHidden), to: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot): cluster.replicate([registry[slot].key], at: step.now)

@@ -16,7 +16,10 @@ extension Node {
         if let slot = own.slot, record.key == own.key { return mergeSelf(record, slot, in: &step) }
         let slot = registry.find(record.key)
         guard let state = record.state else { return mergeByVersion(record, slot, in: &step) }
-        defer { mergePort(of: record, state, isNew: slot == nil, in: &step) }
+        defer {
+            mergePort(of: record, state, isNew: slot == nil, in: &step)
+            mergeStart(of: record.key, state, at: slot, in: &step)
+        }
         if let mark = state.content.drainMark { return merge(record, state, mark, in: &step) }
         guard settings.isHealthAware,
             state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true

@@ -67,6 +67,7 @@ extension Node {
     ) {
         let old = registry[slot]
         let (before, declared) = (old.declared, spec.declared)
+        let start = servingSince(of: old, after: record, state, in: step)
         // A register may come from a new process, of which nothing is known.
         let isNewProcess = state.registered != old.registered
         let hasNewLease =
@@ -96,7 +97,7 @@ extension Node {
         registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
-        commit(.write(record, state, spec), to: slot, in: &step)
+        commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if hasNewLease || hasNewChecks { regrade(slot, in: &step) }
     }
 

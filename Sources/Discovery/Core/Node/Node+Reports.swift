@@ -158,7 +158,7 @@ extension Node {
                 isHidden: instance.isHidden,
                 checker: checks.owner(of: slot), orders: instance.orders,
                 machineRecord: instance.conditions.machine?.obstacle?.key,
-                evacuation: instance.evacuation.flatMap(OperatorRule.Subject.init))
+                exclusion: instance.exclusion.flatMap(OperatorRule.Subject.init))
         }
     }
 

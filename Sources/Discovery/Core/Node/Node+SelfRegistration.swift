@@ -24,7 +24,9 @@ extension Node {
         removals.forgetCancel(of: own.key)
         if let slot = own.slot {
             commit(
-                .write(record, state, InstanceSpec(state.content, state.status)), to: slot,
+                .write(
+                    record, state, InstanceSpec(state.content, state.status),
+                    servingSince: state.upSince), to: slot,
                 in: &step)
         } else {
             let slot = insert(

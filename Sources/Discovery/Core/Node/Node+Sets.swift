@@ -67,7 +67,7 @@ extension Node {
                         "metadata may have at most \(bytes) bytes and \(entries) entries, "
                             + "together with what is stored already"))
             }
-            content = content.withoutDrainMark
+            content = content.withoutDrainMark.withOwnWeight
             if request.sender.isClient, settings.isHealthAware { content = withStandIns(content) }
             var state = Record.State(
                 content: content, status: change.status ?? old.ownStatus,

@@ -62,6 +62,12 @@ extension Node {
         var state = Record.State(
             content: mayDeclare ? withStandIns(registration.content) : registration.content,
             status: registration.status, registered: step.wall, upSince: old?.upSince ?? step.wall)
+        // After an empty start, most new instances are old processes that register again.
+        if old == nil,
+            watches.readiness.isProtected || watches.readiness.withholdsEmpty(at: step.now)
+        {
+            state.servingSince = .epoch
+        }
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
         let hasOrders = mayDeclare || (!orders.isEmpty && settings.isHealthAware)

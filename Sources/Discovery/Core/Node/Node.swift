@@ -95,12 +95,13 @@ package struct Node {
         step.input.age = .zero
         if !backlogs.isEmpty { workOffBacklogs(in: &step) }
         if !previews.isEmpty { advancePreviews(in: &step) }
-        if !reviews.isEmpty { reviewTraffic(work: TrafficReviews.workPerStep, in: &step) }
+        var reviewWork = TrafficReviews.workPerStep
+        if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
         for index in firstQuery..<batch.inputs.count {
             let input = batch.inputs[index]
             if input.comesAfterWrites { apply(input, batch, in: &step) }
         }
-        finish(&step)
+        finish(&step, reviewWork: &reviewWork)
         swap(&step.effects, &effects)
         swap(&step.journal, &journal)
         random = step.random
@@ -123,11 +124,11 @@ package struct Node {
     }
 
     @inline(__always)
-    private mutating func finish(_ step: inout Step) {
+    private mutating func finish(_ step: inout Step, reviewWork: inout Int) {
         if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
-        if !reviews.isEmpty { reviewTraffic(work: 0, in: &step) }
+        if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
         if !feed.isIdle { feed.advance(&cluster, registry, in: &step) }
         watches.flush(&registry, leases.heartbeats, in: &step)
         if store.isOn { save(in: &step) }
@@ -140,7 +141,11 @@ package struct Node {
             _ = renew(batch.bytes.span.extracting(renewal.key.range), renewal, in: &step)
         case .read(let report): note(report, at: step.now)
         case .scheduled(let schedules):
-            for scheduled in schedules { watches.schedule(scheduled, &registry, at: step.now) }
+            for scheduled in schedules {
+                watches.schedule(scheduled, &registry, at: step.now)
+                guard let app = registry.findApp(scheduled.app.packed.span) else { continue }
+                noteTrafficChange(of: app, at: step.now)
+            }
         case .reconfigured(let new): reconfigure(new, in: &step)
         case .clientLeft(let id):
             watches.clientLeft(id, in: &step)
@@ -200,7 +205,7 @@ package struct Node {
         if !feed.isIdle { due = earlier(due, feed.nextDue(eventCount: eventCount)) }
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
-        due = earlier(due, earlier(legacy.nextDue, own.nextDue))
+        due = earlier(earlier(due, reviews.nextDue), earlier(legacy.nextDue, own.nextDue))
         due = earlier(due, earlier(registry.traffic.rules.nextEnd, lostZones.nextDue))
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
@@ -215,6 +220,7 @@ package struct Node {
         advanceChecks(in: &step)
         removals.expire(at: step.now)
         expireRules(in: &step)
+        reviews.addPlanned(at: step.now)
         repeatOverrulings(in: &step)
         renewSelf(in: &step)
         watches.advance(&registry, in: &step)

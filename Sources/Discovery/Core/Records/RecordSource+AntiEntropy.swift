@@ -6,15 +6,19 @@ extension RecordSource {
     }
 
     /// The response to a peer's digests. `isComplete`: whether this node knows all instances.
-    func compare(with other: UInt64, orders: UInt64?, in version: ExchangeVersion, isComplete: Bool)
+    /// `rules`: the peer's digests of the ranges of traffic rules, as far as it knows them.
+    func compare(with other: UInt64, rules: [UInt64], in version: ExchangeVersion, isComplete: Bool)
         -> ExchangeReply
     {
-        let (own, orders) = (registry.traffic.rules.trafficDigest, version == .v1 ? nil : orders)
-        if other == digest(in: version), orders ?? own == own {
+        let table = registry.traffic.rules
+        let ranges = RuleTable.comparedRanges.prefix(version == .v1 ? 0 : rules.count)
+        if other == digest(in: version),
+            zip(ranges, rules).allSatisfy({ table.digest(of: $0) == $1 })
+        {
             return .same(isComplete: isComplete)
         }
         let health = version == .v1 ? [] : [checks.digest]
-        let further = orders == nil ? [] : registry.traffic.rules.trafficDigests
+        let further = ranges.flatMap(table.digests(in:))
         return .digests(registry.bucketDigests + health + further, isComplete: isComplete)
     }
 

@@ -26,12 +26,12 @@ struct RecordSource {
         let instance = registry[slot]
         let hasOtherUp = instance.isWithdrawn && registry.upCount(beside: slot) > 0
         var record = stored.record(of: instance, at: slot, hasOtherUp: hasOtherUp, now)
-        guard instance.evacuation != nil || registry.traffic.rules.drain(of: instance.key) != nil,
+        guard instance.exclusion != nil || registry.traffic.rules.drain(of: instance.key) != nil,
             var state = record.state
         else { return record }
         state.listeningFor = now - leases.stability.listeningSince
         if state.drainedContent != nil {
-            let keys = [instance.evacuation, instance.isDrained ? instance.key.drain : nil]
+            let keys = [instance.exclusion, instance.isDrained ? instance.key.drain : nil]
             let rules = keys.compactMap { $0.flatMap { registry.traffic.rules[$0] } }
             state.withdrawnFor = rules.map { now - $0.begin.instant }.min()
         }

@@ -19,11 +19,14 @@ struct App {
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance.
     private(set) var content: UInt64 = 0
-    /// What consumers see beside the instances. `Traffic` sets this, and the next two.
+    /// What consumers see beside the instances. `Traffic` sets this, and the next four.
     var schedule: ZoneSchedule?
     var steered: SteeredApp?
-    /// The keys of the evacuations that the app is exempt from.
+    var shaping: Shaping?
+    /// The keys of the evacuations and the split that the app is exempt from.
     var exemptions: [InstanceKey] = []
+    /// See `Traffic.overloadedCount`.
+    var isOverloaded = false
     /// Whether the zones add up their weights, which only a spill-over needs.
     var weighsZones = false {
         didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }
@@ -78,7 +81,21 @@ struct App {
         return zones.filter { $0.up.count > 0 }.map { zone in
             let counted = hasHealthy ? zone.healthy : zone.up
             let weight = weighsZones ? counted.weight : Int64(counted.count.signum())
-            return ZoneWeight(name: zone.name, weight: weight)
+            return ZoneWeight(name: zone.name, weight: weight, capacity: Int64(zone.capacity))
+        }
+    }
+
+    /// Whether the app has a split or a warm-up, or something of one is left.
+    var needsWeighing: Bool {
+        shaping != nil || isOverloaded
+            || zones.contains { $0.shapedCount > 0 || $0.capacity != ZoneShape.fullCapacity }
+    }
+
+    /// `capacities`: one for each zone; nil restores the full ones.
+    mutating func setCapacities(_ capacities: [Int64]?) {
+        for index in zones.indices {
+            let capacity = Int32(capacities?[index] ?? ZoneShape.fullCapacity)
+            if zones[index].capacity != capacity { zones[index].capacity = capacity }
         }
     }
 

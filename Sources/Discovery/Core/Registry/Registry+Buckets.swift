@@ -25,8 +25,9 @@ extension Registry {
         let own = bucketDigests
         var buckets = other.indices.prefix(own.count).reversed().filter { other[$0] != own[$0] }
         if buckets.first == drainBucket { buckets.append(buckets.removeFirst()) }
-        let (rules, theirs) = (traffic.rules.trafficDigests, other.dropFirst(firstTrafficBucket))
-        if theirs.count >= rules.count {
+        let theirs = other.dropFirst(firstTrafficBucket)
+        if theirs.count >= RuleTable.steeringBuckets.count {
+            let rules = traffic.rules.digests(in: RuleTable.trafficBuckets)
             buckets += zip(theirs.indices, rules).filter { theirs[$0] != $1 }.map(\.0)
         }
         return buckets.map { UInt16($0) }

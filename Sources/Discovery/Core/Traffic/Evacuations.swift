@@ -1,8 +1,5 @@
-/// The evacuations in force, and which instances they take out of traffic.
-///
-/// Each node works that out from its own instances, so an evacuation is one record however many it
-/// concerns. An app is *exempt* from an evacuation that would leave it no instance that takes
-/// traffic. Where two would do so together, the earlier one holds.
+/// The evacuations in force, and which instances they cover. Each node works that out from its own
+/// instances, so an evacuation is one record however many it concerns.
 struct Evacuations {
     struct Evacuation: Hashable, Comparable {
         /// The key of its rule.
@@ -48,10 +45,14 @@ struct Evacuations {
         }
     }
 
+    var hasMachines: Bool { !machines.isEmpty }
+
+    func of(zone: [UInt8]) -> Evacuation? { zones[zone] }
+
     func of(machine host: [UInt8]) -> [Evacuation] { machines[Self.hash(of: host)] ?? [] }
 
     /// The evacuations that cover an instance in this zone, the earliest first.
-    private func covering(_ key: InstanceKey, _ content: InstanceContent, in zone: [UInt8])
+    func covering(_ key: InstanceKey, _ content: InstanceContent, in zone: [UInt8])
         -> [Evacuation]
     {
         var all = zones[zone].map { [$0] } ?? []
@@ -90,74 +91,5 @@ struct Evacuations {
     /// find the nodes by their instances, and a machine record takes no traffic.
     static func isInternal(_ key: Span<UInt8>) -> Bool {
         AppKey.namesNodes(key) || MachineRecords.isRecord(key)
-    }
-
-    /// The key of the evacuation that keeps an instance out. `exemptions`: those of its app.
-    func inForce(for key: InstanceKey, _ content: InstanceContent, exemptions: [InstanceKey])
-        -> InstanceKey?
-    {
-        if isEmpty || Self.isInternal(key.packed.span) { return nil }
-        return covering(key, content, in: key.packed.copy(key.zone))
-            .first { !exemptions.contains($0.key) }?.key
-    }
-
-    /// Visits each instance of the app with the evacuation that keeps it out.
-    func forEachMember(
-        of app: AppKey, in groups: [ZoneGroup], exemptions: [InstanceKey],
-        _ visit: (ZoneGroup.Member, InstanceKey?) -> Void
-    ) {
-        let isInternal = Self.isInternal(app.packed.span)
-        for group in groups {
-            let zone = isInternal ? nil : zones[group.name]
-            let whole = zone.flatMap { exemptions.contains($0.key) ? nil : $0.key }
-            for member in group.members {
-                if isInternal || machines.isEmpty {
-                    visit(member, whole)
-                } else {
-                    let all = covering(member.instance.key, member.instance.content, in: group.name)
-                    visit(member, all.first { !exemptions.contains($0.key) }?.key)
-                }
-            }
-        }
-    }
-
-    /// The evacuations that the app is exempt from.
-    func exemptions(_ app: AppKey, in groups: [ZoneGroup]) -> [InstanceKey] {
-        if isEmpty || Self.isInternal(app.packed.span) { return [] }
-        let counts = groups.countsForTraffic
-        // For the instances that could take traffic: which evacuations cover them.
-        var left: Set<[Evacuation]> = []
-        for group in groups {
-            for member in group.members where counts(member.instance) {
-                let all = covering(member.instance.key, member.instance.content, in: group.name)
-                if all.isEmpty { return [] }
-                left.insert(all)
-                if machines.isEmpty { break }
-            }
-        }
-        var exemptions: [InstanceKey] = []
-        for evacuation in Set(left.joined()).sorted() {
-            let rest = left.filter { !$0.contains(evacuation) }
-            if rest.isEmpty { exemptions.append(evacuation.key) } else { left = rest }
-        }
-        return exemptions
-    }
-}
-
-extension [ZoneGroup] {
-    /// Which instances of this app could take traffic and count for traffic decisions: the healthy
-    /// ones, or all if none of them is healthy.
-    var countsForTraffic: (Instance) -> Bool {
-        func isHealthy(_ one: Instance) -> Bool {
-            one.liveness == .healthy && one.isUpUnlessEvacuated
-        }
-        let hasHealthy = contains { $0.members.contains { isHealthy($0.instance) } }
-        return hasHealthy ? isHealthy : \.isUpUnlessEvacuated
-    }
-}
-
-extension Instance {
-    package var isUpUnlessEvacuated: Bool {
-        status == .up || (evacuation != nil && availability.causes == [.evacuation])
     }
 }

@@ -69,7 +69,9 @@ extension Node {
     private mutating func applyRule(about subject: OperatorRule.Subject, in step: inout Step) {
         if case .drain(let key) = subject { return applyDrain(of: key, in: &step) }
         guard let key = subject.app else { return reviews.addAll() }
-        if let app = registry.findApp(key.packed.span) { steer(app, in: &step) }
+        guard let app = registry.findApp(key.packed.span) else { return }
+        steer(app, in: &step)
+        if subject.kind.isShaping { reviews.add(app) }
     }
 
     mutating func expireRules(in step: inout Step) {

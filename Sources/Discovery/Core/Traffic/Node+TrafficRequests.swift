@@ -30,8 +30,13 @@ extension Node {
             return true
         }
         let record = record(of: preview.request, in: step)
-        guard preview.compare(with: record, registry, at: step.now) else { return false }
+        guard preview.compare(with: record, registry, at: step.moment) else { return false }
         let request = preview.request
+        if !request.isForced, !request.isDryRun, let cause = preview.effect.split?.objections.first
+        {
+            step.respond(to: preview.id, .needingForce(cause))
+            return true
+        }
         var report = TrafficReport(
             entry: TrafficEntry(
                 subject: request.subject, rule: request.rule, begin: step.wall),
@@ -92,7 +97,7 @@ extension Node {
 
     private mutating func record(of request: TrafficRequest, in step: borrowing Step) -> Record {
         let (subject, rules) = (request.subject, registry.traffic.rules)
-        let known = subject.app.map(rules.entries(of:)) ?? rules.rivals(of: subject)
+        let known = rules.siblings(of: subject) ?? rules.rivals(of: subject)
         let version = step.nextVersion(after: known.map(\.record.version).max())
         var rule = request.rule
         rule.since =

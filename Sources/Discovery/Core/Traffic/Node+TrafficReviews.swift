@@ -1,26 +1,38 @@
-/// Keeps the schedules of apps, and the evacuations of their instances, in step with the rules.
+/// Keeps the schedules of apps, and the exclusions and weights of their instances, in step with the
+/// rules.
 extension Node {
     mutating func steer(_ app: AppIndex, in step: inout Step) {
         if registry.steer(app) { publish(app, version: step.version, in: &step) }
     }
 
-    /// Called when an app has changed while an evacuation is in force. An app that is not exempt
+    /// Called when an app has changed. An app that has neither a split nor a warm-up, is not exempt
     /// and has a healthy instance needs no review: each new instance comes with its condition.
-    mutating func noteEvacuatedChange(of app: AppIndex) {
+    @inline(__always)
+    mutating func noteTrafficChange(of app: AppIndex, at now: Instant) {
+        if registry.traffic.isExcluding || registry.apps[Int(app)].shaping != nil {
+            queueReview(of: app, at: now)
+        }
+    }
+
+    private mutating func queueReview(of app: AppIndex, at now: Instant) {
         let index = Int(app)
-        if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0 {
+        if registry.apps[index].count(in: nil, InstanceStatus.up.mask) == 0,
+            registry.apps[index].zones.contains(where: { $0.excludedCount > 0 })
+        {
             reviews.addUrgent(app)
-        } else if !registry.apps[index].exemptions.isEmpty
-            || !registry.apps[index].zones.contains(where: { $0.healthy.count > 0 })
+        } else if registry.apps[index].shaping != nil {
+            reviews.add(app, instanceCount: registry.apps[index].instanceCount, at: now)
+        } else if !registry.traffic.rules.evacuations.isEmpty,
+            !registry.apps[index].exemptions.isEmpty
+                || !registry.apps[index].zones.contains(where: { $0.healthy.count > 0 })
         {
             reviews.add(app)
         }
     }
 
-    /// Called before readers are served, so that an evacuation never shows them an empty app.
+    /// Called before readers are served, so that a traffic rule never shows them an empty app.
     /// `work`: how much of `TrafficReviews.workPerStep` is left.
-    mutating func reviewTraffic(work: Int, in step: inout Step) {
-        var work = work
+    mutating func reviewTraffic(work: inout Int, in step: inout Step) {
         for app in reviews.takeUrgent() {
             review(app, commitsMin: TrafficReviews.urgentCommitsMin, &work, in: &step)
         }
@@ -38,38 +50,44 @@ extension Node {
         if registry.isVacant(app) { return }
         let count = max(commitsMin, work / TrafficReviews.commitWork)
         steer(app, in: &step)
-        let exemptions = registry.traffic.rules.evacuations.exemptions(
-            registry.apps[Int(app)].key, in: registry.apps[Int(app)].zones)
-        registry.exempt(app, from: exemptions)
-        let changes = outdated(in: app)
+        let exclusions = Exclusions(
+            of: registry.apps[Int(app)].key, registry.traffic.rules.evacuations,
+            registry.apps[Int(app)].shaping?.split, in: registry.apps[Int(app)].zones)
+        registry.exempt(app, from: exclusions.exemptions)
+        let changes = outdated(in: app, exclusions)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
-        for (slot, evacuation) in changes.prefix(count) {
-            commit(.evacuation(evacuation), to: slot, in: &step)
+        for (slot, rule) in changes.prefix(count) {
+            commit(.exclusion(rule), to: slot, in: &step)
             work -= TrafficReviews.commitWork
         }
-        if changes.count > count { reviews.add(app) }
+        let isWeighed = reweigh(app, exclusions, &work, in: &step)
+        if changes.count > count || !isWeighed { reviews.add(app) }
     }
 
     /// Instances that will take traffic are first, so the app is not empty in between.
-    private mutating func outdated(in app: AppIndex) -> [(slot: Slot, evacuation: InstanceKey?)] {
-        guard registry.traffic.isEvacuating else { return [] }
-        let evacuations = registry.traffic.rules.evacuations
-        let (held, marksDrains) = (registry.apps[Int(app)], legacy.marksDrains)
+    private mutating func outdated(in app: AppIndex, _ exclusions: Exclusions)
+        -> [(slot: Slot, rule: InstanceKey?)]
+    {
+        guard registry.traffic.isExcluding || registry.apps[Int(app)].shaping?.split != nil else {
+            return []
+        }
         var (returning, others): ([(Slot, InstanceKey?)], [(Slot, InstanceKey?)]) = ([], [])
-        evacuations.forEachMember(of: held.key, in: held.zones, exemptions: held.exemptions) {
-            member, evacuation in
-            let instance = member.instance
-            if instance.evacuation == evacuation {
-                guard evacuation != nil, marksDrains, LegacyPeers.lacksMark(instance) else {
-                    return
+        for group in registry.apps[Int(app)].zones {
+            let exclusion = exclusions.finder(in: group.name)
+            for member in group.members {
+                let (instance, rule) = (member.instance, exclusion(member.instance))
+                if instance.exclusion == rule {
+                    guard rule != nil, legacy.marksDrains, LegacyPeers.lacksMark(instance) else {
+                        continue
+                    }
                 }
-            }
-            if evacuation == nil, returning.count < TrafficReviews.urgentCommitsMin,
-                instance.isUpUnlessEvacuated
-            {
-                returning.append((member.slot, nil))
-            } else {
-                others.append((member.slot, evacuation))
+                if rule == nil, returning.count < TrafficReviews.urgentCommitsMin,
+                    instance.isUpUnlessExcluded
+                {
+                    returning.append((member.slot, nil))
+                } else {
+                    others.append((member.slot, rule))
+                }
             }
         }
         return returning + others

@@ -4,7 +4,8 @@ extension Registry {
     func rejection(of request: TrafficRequest, nodeZones: [String]) -> Outcome? {
         let (subject, rules) = (request.subject, traffic.rules)
         if let app = subject.app, Evacuations.isInternal(app.packed.span) {
-            return .refused(.invalid, "this app belongs to the registry, and has no schedule")
+            let what = subject.kind.isShaping ? "split or warm-up" : "schedule"
+            return .refused(.invalid, "this app belongs to the registry, and has no \(what)")
         }
         guard rules.hasRoom(for: subject, by: request.rule.author) else {
             return .refused(
@@ -34,19 +35,21 @@ extension Registry {
         var named = request.rule.shares.map(\.zone)
         switch request.subject {
         case .shares(_, let zone), .zone(let zone): named.append(zone)
-        case .envSpillOver(let env) where !census.counts.keys.contains(where: { $0.env == env }):
-            return .unknown("no instance is in env \(Self.text(env))")
         default: break
+        }
+        if let env = request.subject.env, !census.counts.keys.contains(where: { $0.env == env }) {
+            return .needingForce("no instance is in env \(Self.text(env))")
         }
         let app = request.subject.app.map { findApp($0.packed.span).map { apps[Int($0)] } }
         if let app, app?.instanceCount ?? 0 == 0 {
-            return .unknown("the app has no instance in this env")
+            return .needingForce("the app has no instance in this env")
         }
         let known = Set(census.counts.keys.map(\.zone) + nodeZones.map { Array($0.utf8) })
             .union(app??.zones.map(\.name) ?? [])
         guard let zone = named.first(where: { !known.contains($0) }) else { return nil }
         let some = known.map(Self.text).sorted().prefix(8).joined(separator: ", ")
-        return .unknown("no instance and no node is in zone \(Self.text(zone)) (there are \(some))")
+        return .needingForce(
+            "no instance and no node is in zone \(Self.text(zone)) (there are \(some))")
     }
 
     /// Whether the end of the subject would end anything.
@@ -73,7 +76,7 @@ extension Registry {
         let cause = "no instance\(place) has \(text(host)) as its address, hostname or machine"
         return .failure(
             TrafficRejection(
-                outcome: .unknown(cause, besides: given.isEmpty ? "its zone and " : "")))
+                outcome: .needingForce(cause, besides: given.isEmpty ? "its zone and " : "")))
     }
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
@@ -84,7 +87,7 @@ struct TrafficRejection: Error {
 }
 
 extension Outcome {
-    fileprivate static func unknown(_ cause: String, besides: String = "") -> Outcome {
+    static func needingForce(_ cause: String, besides: String = "") -> Outcome {
         .refused(.invalid, "\(cause): to give the order anyway, give \(besides)force=true")
     }
 }

@@ -4,7 +4,7 @@ struct RuleTable {
     struct Entry {
         var record: Record
         let subject: OperatorRule.Subject
-        let rule: OperatorRule
+        fileprivate(set) var rule: OperatorRule
         let begin: Beginning
         var isOn: Bool
 
@@ -44,8 +44,13 @@ struct RuleTable {
         fileprivate var nextEnd: Instant?
     }
 
-    /// The buckets of traffic rules come first. The lower half is for rules about many apps.
-    static let trafficBuckets = 0..<256
+    /// The buckets of traffic rules come first: those of release 1.2, then those of splits and
+    /// warm-ups. The lower half of each range is for rules about many apps.
+    static let trafficBuckets = 0..<512
+    static let steeringBuckets = 0..<256
+    static let shapingBuckets = 256..<512
+    /// Each range has a digest of its own, so that two nodes compare only the kinds that both know.
+    static let comparedRanges = [steeringBuckets, shapingBuckets]
     static let drainBucket = trafficBuckets.upperBound
     /// The limits count the rules that have ended too. Half of the drains may be in force.
     static let drainsMax = 2_000
@@ -59,7 +64,7 @@ struct RuleTable {
     private(set) var buckets = [Bucket](repeating: Bucket(), count: drainBucket + 1)
     /// By bucket. Sorted where their order would matter.
     private var groups = [[Group: [Entry]]](repeating: [:], count: drainBucket + 1)
-    private var counts = (drains: 0, oneApp: 0, manyApps: 0, evacuations: 0)
+    private var counts = (drains: 0, oneApp: 0, manyApps: 0, exclusions: 0, shaping: 0)
     /// How many rules about single apps each author has given.
     private var countsByAuthor: [[UInt8]: Int] = [:]
     private(set) var countsInForce: [OperatorRule.Subject.Kind: Int] = [:]
@@ -76,18 +81,24 @@ struct RuleTable {
     var hasTrafficRules: Bool { trafficRuleCount > 0 }
     @inline(__always)
     var trafficRuleCount: Int { counts.oneApp + counts.manyApps }
-    /// Whether an evacuation is in force, or may have been lately.
-    var knowsEvacuations: Bool { counts.evacuations > 0 }
-    var trafficDigests: [UInt64] { buckets[Self.trafficBuckets].map(\.digest) }
-    var trafficDigest: UInt64 { buckets[Self.trafficBuckets].reduce(0) { $0 ^ $1.digest } }
+    /// Whether an evacuation or a split is in force, or may have been lately.
+    var knowsExclusions: Bool { counts.exclusions > 0 }
+
+    func digests(in range: Range<Int>) -> [UInt64] { buckets[range].map(\.digest) }
+
+    func digest(of range: Range<Int>) -> UInt64 { buckets[range].reduce(0) { $0 ^ $1.digest } }
 
     static func bucket(of key: InstanceKey) -> Int {
-        key.isDrain ? drainBucket : bucket(of: key.app, isOneApp: scope(of: key) == .oneApp)
+        if key.isDrain { return drainBucket }
+        let subject = OperatorRule.Subject(key)
+        let range = subject?.kind.isShaping == true ? shapingBuckets : steeringBuckets
+        return bucket(of: key.app, isOneApp: subject?.app != nil, in: range)
     }
 
-    private static func bucket(of group: AppKey, isOneApp: Bool) -> Int {
-        let half = trafficBuckets.count / 2
-        return Int(ByteHash.common.wide(group.packed.span) >> 1) % half + (isOneApp ? half : 0)
+    private static func bucket(of group: AppKey, isOneApp: Bool, in range: Range<Int>) -> Int {
+        let half = range.count / 2
+        let place = Int(ByteHash.common.wide(group.packed.span) >> 1) % half
+        return range.lowerBound + place + (isOneApp ? half : 0)
     }
 
     private static func scope(of key: InstanceKey) -> Scope {
@@ -115,8 +126,31 @@ struct RuleTable {
     }
 
     /// The shares, the spill-over and the end of the app's schedule.
-    func entries(of app: AppKey) -> [Entry] {
-        counts.oneApp == 0 ? [] : groups[Self.bucket(of: app, isOneApp: true)][.app(app)] ?? []
+    func entries(of app: AppKey) -> [Entry] { entries(of: app, in: Self.steeringBuckets) }
+
+    private func entries(of app: AppKey, in range: Range<Int>) -> [Entry] {
+        if counts.oneApp == 0 { return [] }
+        return groups[Self.bucket(of: app, isOneApp: true, in: range)][.app(app)] ?? []
+    }
+
+    /// The rules of the subject's app that share its bucket.
+    func siblings(of subject: OperatorRule.Subject) -> [Entry]? {
+        let range = subject.kind.isShaping ? Self.shapingBuckets : Self.steeringBuckets
+        return subject.app.map { entries(of: $0, in: range) }
+    }
+
+    func split(of app: AppKey) -> Entry? { shaping(.split, of: app) }
+
+    /// The warm-up that holds for the app: its own, or else that of its env.
+    func warmUp(of app: AppKey) -> Entry? {
+        shaping(.warmUp, of: app) ?? (counts.shaping == 0 ? nil : envRule(.envWarmUp, of: app))
+    }
+
+    private func shaping(_ kind: OperatorRule.Subject.Kind, of app: AppKey) -> Entry? {
+        if counts.shaping == 0 { return nil }
+        return entries(of: app, in: Self.shapingBuckets).first {
+            $0.isOn && $0.subject.kind == kind
+        }
     }
 
     /// The spill-over that holds for the app: its own, or else that of its env.
@@ -124,11 +158,17 @@ struct RuleTable {
         if let own = entries(of: app).first(where: { $0.isOn && $0.subject.kind == .spillOver }) {
             return own
         }
-        guard countsInForce[.envSpillOver] != nil, !Evacuations.isInternal(app.packed.span) else {
+        return envRule(.envSpillOver, of: app)
+    }
+
+    private func envRule(_ kind: OperatorRule.Subject.Kind, of app: AppKey) -> Entry? {
+        guard countsInForce[kind] != nil, !Evacuations.isInternal(app.packed.span) else {
             return nil
         }
-        let entry = self[OperatorRule.Subject.envSpillOver(app.packed.copy(app.env)).key]
-        return entry?.isOn == true ? entry : nil
+        let env = app.packed.copy(app.env)
+        let subject: OperatorRule.Subject =
+            kind == .envWarmUp ? .envWarmUp(env) : .envSpillOver(env)
+        return self[subject.key].flatMap { $0.isOn ? $0 : nil }
     }
 
     /// In the order of their keys.
@@ -149,8 +189,8 @@ struct RuleTable {
 
     /// The entries that a rule about the subject has to be newer than.
     func rivals(of subject: OperatorRule.Subject) -> [Entry] {
-        guard let app = subject.app else { return self[subject.key].map { [$0] } ?? [] }
-        return entries(of: app).filter { $0.subject == subject || $0.subject.kind == .schedule }
+        guard let all = siblings(of: subject) else { return self[subject.key].map { [$0] } ?? [] }
+        return all.filter { $0.subject == subject || $0.subject.kind == .schedule }
     }
 
     /// `author`: nil for a rule that some node has accepted already. Such rules get twice the room,
@@ -160,7 +200,7 @@ struct RuleTable {
         let (bucket, isKnown) = (buckets[Self.bucket(of: subject.key)], self[subject.key] != nil)
         if subject.kind == .drain { return isKnown || counts.drains < factor * Self.drainsMax }
         let freeBytes = factor * Self.bucketBytesMax - bucket.keyBytes
-        guard let app = subject.app else {
+        guard let all = siblings(of: subject) else {
             return isKnown || freeBytes > 0 && counts.manyApps < factor * Self.countMax
         }
         // An author gets no more than stays free (a dynamic threshold), so others find room.
@@ -168,7 +208,6 @@ struct RuleTable {
         let ownBytes = author.flatMap { bucket.keyBytesByAuthor[$0] } ?? 0
         let hasShare = ownBytes < freeBytes && ownCount < factor * Self.countMax - counts.oneApp
         // The end of a schedule takes the place of the schedule's rules.
-        let all = entries(of: app)
         let replaced = all.filter { subject.kind == .schedule || $0.subject == subject }
         if replaced.isEmpty { return hasShare && all.count < factor * Self.perAppMax }
         // Replacing another author's rule takes no room, but frees that author's share.
@@ -200,6 +239,10 @@ struct RuleTable {
         all.filter { $0.record.version > limit }.compactMap { old in
             var entry = old
             entry.record.version = corrected(old.record.version)
+            if old.subject.kind.isShaping {
+                entry.rule.since = min(old.rule.since, entry.record.version)
+                entry.record.kind = .rule(entry.rule)
+            }
             remove(old.record.key)
             // The end of the app's schedule may now be the later rule.
             let ends = rivals(of: old.subject).map(\.record.version).filter { $0 <= limit }
@@ -259,8 +302,11 @@ struct RuleTable {
             countsByAuthor.add(difference, to: entry.rule.author)
             buckets[bucket].keyBytesByAuthor.add(bytes, to: entry.rule.author)
         }
-        if entry.subject.evacuatedZone != nil { counts.evacuations += difference }
+        if entry.subject.evacuatedZone != nil || entry.subject.kind == .split {
+            counts.exclusions += difference
+        }
         guard entry.isOn else { return }
+        if entry.subject.kind.isShaping { counts.shaping += difference }
         countsInForce.add(difference, to: entry.subject.kind)
         evacuations.update(entry, isOn: difference > 0)
     }

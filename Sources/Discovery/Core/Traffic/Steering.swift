@@ -24,6 +24,14 @@ struct ZoneWeight: Equatable {
     let name: [UInt8]
     /// The sum of the weights that count: those of healthy instances, if the app has one.
     let weight: Int64
+
+    /// `capacity`: see `ZoneShape.capacity`.
+    init(name: [UInt8], weight: Int64, capacity: Int64 = ZoneShape.fullCapacity) {
+        self.name = name
+        let whole = Int128(ZoneShape.fullCapacity)
+        let scaled = Int64((Int128(weight) * Int128(capacity) + whole / 2) / whole)
+        self.weight = max(weight.signum(), scaled)
+    }
 }
 
 /// All that decides the schedule of an app, besides its instances. The schedule is a function of

@@ -19,15 +19,17 @@ struct Traffic {
     var rules = RuleTable()
     /// By zone: how many apps spill over there.
     private(set) var spillingCounts: [[UInt8]: Int] = [:]
-    /// By evacuation: how many instances it keeps out, and how many apps are exempt.
-    private(set) var evacuatedCounts: [InstanceKey: Int] = [:]
+    /// By evacuation or split: how many instances it keeps out, and how many apps are exempt.
+    private(set) var excludedCounts: [InstanceKey: Int] = [:]
     private(set) var exemptCounts: [InstanceKey: Int] = [:]
+    /// The apps whose split gives an instance more than `AppShape.loadMax`.
+    private(set) var overloadedCount = 0
     /// The instances that count for no traffic decision.
     private(set) var unhealthyCounts: [Liveness: Int] = [:]
 
-    /// Whether an evacuation is in force, or still keeps instances out after its end.
+    /// Whether an evacuation is in force, or any traffic rule keeps an instance out.
     @inline(__always)
-    var isEvacuating: Bool { !rules.evacuations.isEmpty || !evacuatedCounts.isEmpty }
+    var isExcluding: Bool { !rules.evacuations.isEmpty || !excludedCounts.isEmpty }
 
     /// Nil if the app has no schedule, or shows its file as it is.
     func steering(of app: AppKey, hasWeightlessZone: Bool) -> Steering? {
@@ -38,15 +40,20 @@ struct Traffic {
         }
         steering.spillOver = rules.spillOver(of: app)?.rule.percent ?? 0
         if !steering.rules.isEmpty || steering.spillOver > 0 { return steering }
-        let isWhole = format.showsFilesWhole && rules.evacuations.isEmpty && !hasWeightlessZone
+        let isWhole =
+            format.showsFilesWhole && rules.evacuations.isEmpty && !hasWeightlessZone
+            && rules.split(of: app) == nil
         return steering.file == nil || isWhole ? nil : steering
     }
 
     /// Called when a file or a rule has changed. Returns whether the app shows another schedule.
     mutating func steer(_ app: inout App) -> Bool {
-        if !rules.hasTrafficRules, files.isEmpty, app.schedule == nil, app.steered == nil {
+        if !rules.hasTrafficRules, files.isEmpty, app.schedule == nil, app.steered == nil,
+            app.shaping == nil
+        {
             return false
         }
+        app.shaping = Shaping(of: app.key, rules)
         let steering = steering(of: app.key, hasWeightlessZone: app.hasWeightlessZone)
         app.weighsZones = steering?.spillOver ?? 0 > 0
         if let steering { return show(steering, in: &app) }
@@ -75,14 +82,23 @@ struct Traffic {
         steered = new
     }
 
-    mutating func exempt(_ app: inout App, from evacuations: [InstanceKey]) {
-        for key in exchange(&app.exemptions, with: evacuations) { exemptCounts.add(-1, to: key) }
-        for key in evacuations { exemptCounts.add(1, to: key) }
+    mutating func exempt(_ app: inout App, from rules: [InstanceKey]) {
+        for key in exchange(&app.exemptions, with: rules) { exemptCounts.add(-1, to: key) }
+        for key in rules { exemptCounts.add(1, to: key) }
+    }
+
+    /// `shape`: nil for an app without a split and a warm-up.
+    mutating func take(_ shape: AppShape?, for app: inout App) {
+        app.setCapacities(shape?.zones.map(\.capacity))
+        let isOverloaded = shape?.load ?? 0 > AppShape.loadMax
+        if exchange(&app.isOverloaded, with: isOverloaded) != isOverloaded {
+            overloadedCount += isOverloaded ? 1 : -1
+        }
     }
 
     @inline(__always)
     mutating func count(_ instance: Instance, by difference: Int) {
-        if let key = instance.evacuation { evacuatedCounts.add(difference, to: key) }
+        if let key = instance.exclusion { excludedCounts.add(difference, to: key) }
         if instance.liveness != .healthy { unhealthyCounts.add(difference, to: instance.liveness) }
     }
 }
@@ -93,7 +109,7 @@ extension Registry {
         let app = key.flatMap { findApp($0.packed.span) }.map { apps[Int($0)] }
         let scope: TrafficListing.Scope =
             key.map { .app($0, app?.zones ?? [], exemptions: app?.exemptions ?? []) }
-            ?? .all(evacuated: traffic.evacuatedCounts, exempt: traffic.exemptCounts)
+            ?? .all(evacuated: traffic.excludedCounts, exempt: traffic.exemptCounts)
         let spilling =
             key == nil
             ? traffic.spillingCounts.keys.sorted { $0.precedes($1) } : app?.steered?.spilling ?? []
@@ -102,20 +118,25 @@ extension Registry {
     }
 
     var trafficFigures: TrafficFigures {
-        TrafficFigures(
-            rules: traffic.rules.countsInForce,
-            evacuated: traffic.evacuatedCounts.values.reduce(0, +),
-            exempt: traffic.exemptCounts.values.reduce(0, +), spilling: traffic.spillingCounts)
+        func ofEvacuations(_ counts: [InstanceKey: Int]) -> Int {
+            counts.reduce(0) { $0 + ($1.key.isOfSplit ? 0 : $1.value) }
+        }
+        return TrafficFigures(
+            rules: traffic.rules.countsInForce, evacuated: ofEvacuations(traffic.excludedCounts),
+            exempt: ofEvacuations(traffic.exemptCounts), spilling: traffic.spillingCounts,
+            overloaded: traffic.overloadedCount)
     }
 
-    /// The evacuation that keeps an instance of this app out.
+    /// The key of the traffic rule that keeps an instance of this app out.
     @inline(__always)
-    func evacuation(of key: InstanceKey, _ content: InstanceContent, in app: AppIndex)
+    func exclusion(of key: InstanceKey, _ content: InstanceContent, in app: AppIndex)
         -> InstanceKey?
     {
-        traffic.rules.evacuations.isEmpty
-            ? nil
-            : traffic.rules.evacuations.inForce(
-                for: key, content, exemptions: apps[Int(app)].exemptions)
+        let split = apps[Int(app)].shaping?.split
+        if split == nil, traffic.rules.evacuations.isEmpty { return nil }
+        return Exclusions(
+            of: apps[Int(app)].key, traffic.rules.evacuations, split,
+            exemptions: apps[Int(app)].exemptions
+        ).rule(excluding: key, content, in: key.packed.copy(key.zone))
     }
 }

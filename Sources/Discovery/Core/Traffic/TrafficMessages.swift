@@ -46,8 +46,10 @@ package struct TrafficEffect: Sendable {
     /// The app of the rule, or else the first apps whose shares change.
     package var apps: [App] = []
     package var changedCount = 0
-    /// How many more instances are evacuated than before.
-    package var evacuatedDifference = 0
+    /// Nil unless the rule is a split, or its end.
+    package var split: SplitEffect?
+    /// How many more instances are kept out than before.
+    package var excludedDifference = 0
     /// The first apps that are exempt from the evacuation.
     package var exempt: [ExemptApp] = []
     package var exemptCount = 0
@@ -73,8 +75,8 @@ package struct TrafficEntry: Equatable, Sendable {
     package let subject: OperatorRule.Subject
     package let rule: OperatorRule
     package let begin: WallTime
-    /// The instances that an evacuation keeps out, and the apps that are exempt from it.
-    package var evacuatedCount = 0
+    /// The instances that an evacuation or a split keeps out, and the apps that are exempt from it.
+    package var excludedCount = 0
     package var exemptCount = 0
 
     package var end: WallTime? {
@@ -84,7 +86,7 @@ package struct TrafficEntry: Equatable, Sendable {
 
 /// The traffic rules in force at one moment. It shares the table, and any thread may read it.
 package struct TrafficListing: Sendable {
-    /// By the key of an evacuation.
+    /// By the key of an evacuation or a split.
     typealias Counts = [InstanceKey: Int]
 
     enum Scope {
@@ -111,11 +113,14 @@ package struct TrafficListing: Sendable {
         case .app(let app, let zones, let exemptions):
             var evacuated = Counts()
             for member in zones.lazy.flatMap(\.members) {
-                if let key = member.instance.evacuation { evacuated[key, default: 0] += 1 }
+                if let key = member.instance.exclusion { evacuated[key, default: 0] += 1 }
             }
-            var held = Set(exemptions).union(evacuated.keys).compactMap { rules[$0] }
+            var held = Set(exemptions).union(evacuated.keys).filter { !$0.isOfSplit }.compactMap {
+                rules[$0]
+            }
             held += rules.entries(of: app).filter { $0.subject.kind == .shares }
-            held += rules.spillOver(of: app).map { [$0] } ?? []
+            held += [rules.spillOver(of: app), rules.split(of: app), rules.warmUp(of: app)]
+                .compactMap(\.self)
             return entries(held, evacuated, Dictionary(exemptions.map { ($0, 1) }) { $1 })
         }
     }
@@ -134,7 +139,7 @@ package struct TrafficListing: Sendable {
             TrafficEntry(
                 subject: held.subject, rule: held.rule,
                 begin: moment.wall - (moment.monotonic - held.begin.instant),
-                evacuatedCount: evacuated[held.record.key] ?? 0,
+                excludedCount: evacuated[held.record.key] ?? 0,
                 exemptCount: exempt[held.record.key] ?? 0)
         }
     }
@@ -148,4 +153,6 @@ package struct TrafficFigures: Sendable {
     package let exempt: Int
     /// By zone: how many apps spill over there.
     package let spilling: [[UInt8]: Int]
+    /// The apps whose split gives an instance more than three times its share.
+    package let overloaded: Int
 }

@@ -3,35 +3,46 @@ struct TrafficPreview {
     /// What a caller in each zone would do.
     private struct Outlook {
         let exemptions: [InstanceKey]
-        var evacuatedCount = 0
+        var excludedCount = 0
         var zones: [ZoneWeight] = []
         let schedule: ZoneSchedule?
+        let split: Split?
+        let load: Int64
+        var weights = SplitEffect.Weights()
 
-        init(_ app: App, under traffic: Traffic) {
-            let evacuations = traffic.rules.evacuations
-            exemptions = evacuations.exemptions(app.key, in: app.zones)
+        init(_ app: App, under traffic: Traffic, at wall: WallTime) {
+            let shaping = Shaping(of: app.key, traffic.rules)
+            split = shaping?.split
+            let exclusions = Exclusions(
+                of: app.key, traffic.rules.evacuations, split, in: app.zones)
+            let shape = shaping.map { AppShape(app.zones, $0, exclusions, at: wall) }
+            (exemptions, load) = (exclusions.exemptions, shape?.load ?? 100)
             let counts = app.zones.countsForTraffic
-            var (weights, count) = ([Int64](repeating: 0, count: app.zones.count), 0)
-            var (zone, seen, living) = (0, 0, weights)
-            evacuations.forEachMember(of: app.key, in: app.zones, exemptions: exemptions) {
-                member, evacuation in
-                while seen == app.zones[zone].count { (zone, seen) = (zone + 1, 0) }
-                seen += 1
-                if evacuation != nil { return count += 1 }
-                if member.instance.isUpUnlessEvacuated {
-                    weights[zone] += member.instance.boundedWeight
-                    if counts(member.instance) { living[zone] += member.instance.boundedWeight }
+            var steered: [ZoneWeight] = []
+            for (index, group) in app.zones.enumerated() {
+                let exclusion = exclusions.finder(in: group.name)
+                var (own, living) = ([Int64](), Int64(0))
+                for instance in group.members.lazy.map(\.instance) {
+                    let isOut = exclusion(instance) != nil
+                    if isOut { excludedCount += 1 }
+                    own.append(!isOut && instance.isUpUnlessExcluded ? instance.boundedWeight : 0)
+                    if counts(instance) { living += own[own.count - 1] }
                 }
+                weights.append(own)
+                guard own.contains(where: { $0 > 0 }) else { continue }
+                let capacity = shape?.zones[index].capacity ?? ZoneShape.fullCapacity
+                steered.append(ZoneWeight(name: group.name, weight: living, capacity: capacity))
             }
-            evacuatedCount = count
-            let used = weights.indices.filter { weights[$0] > 0 }
-            zones = used.map { ZoneWeight(name: app.zones[$0].name, weight: weights[$0]) }
-            let steered = used.map { ZoneWeight(name: app.zones[$0].name, weight: living[$0]) }
             let steering = traffic.steering(
                 of: app.key, hasWeightlessZone: steered.contains { $0.weight == 0 })
             schedule =
                 steering.map { $0.schedule(for: steered, ScheduleFormat()) }
                 ?? traffic.files[app.key]
+            if let shaped = shape?.weights(under: schedule) {
+                weights = zip(weights, shaped).map { zip($0, $1).map { $0.signum() * $1 } }
+            }
+            zones = zip(app.zones, weights)
+                .map { ZoneWeight(name: $0.name, weight: $1.reduce(0, +)) }.filter { $0.weight > 0 }
         }
 
         /// In thousandths.
@@ -89,7 +100,8 @@ struct TrafficPreview {
     }
 
     /// Returns whether `effect` is complete. `record`: that of the request.
-    mutating func compare(with record: Record, _ registry: Registry, at now: Instant) -> Bool {
+    mutating func compare(with record: Record, _ registry: Registry, at moment: Moment) -> Bool {
+        let now = moment.monotonic
         var after = registry.traffic
         let subject = request.subject
         after.rules.put(
@@ -97,15 +109,15 @@ struct TrafficPreview {
             at: now)
         if let key = subject.app {
             if let app = registry.findApp(key.packed.span) {
-                add(registry.apps[Int(app)], registry.traffic, after)
+                add(registry.apps[Int(app)], registry.traffic, after, at: moment.wall)
             }
             return true
         }
         return walk(registry) { preview, app in
             let isConcerned =
                 subject.evacuatedZone.map { subject.kind == .machine || app.isPresent(in: $0) }
-                ?? (subject == .envSpillOver(app.key.packed.copy(app.key.env)))
-            if isConcerned { preview.add(app, registry.traffic, after) }
+                ?? (subject.env == app.key.packed.copy(app.key.env))
+            if isConcerned { preview.add(app, registry.traffic, after, at: moment.wall) }
         }
     }
 
@@ -123,10 +135,16 @@ struct TrafficPreview {
         return nextApp >= registry.apps.count
     }
 
-    private mutating func add(_ app: App, _ present: Traffic, _ planned: Traffic) {
-        let before = Outlook(app, under: present)
-        let after = Outlook(app, under: planned)
-        effect.evacuatedDifference += after.evacuatedCount - before.evacuatedCount
+    private mutating func add(_ app: App, _ present: Traffic, _ planned: Traffic, at wall: WallTime)
+    {
+        let before = Outlook(app, under: present, at: wall)
+        let after = Outlook(app, under: planned, at: wall)
+        if request.subject.kind == .split, let split = after.split ?? before.split {
+            effect.split = SplitEffect(
+                split, isEnd: after.split == nil, in: app.zones, before: before.weights,
+                after: after.weights, loads: (before.load, after.load))
+        }
+        effect.excludedDifference += after.excludedCount - before.excludedCount
         if after.exemptions.contains(request.subject.key) {
             effect.exemptCount += 1
             if effect.exempt.count < TrafficEffect.exemptMax {
@@ -145,7 +163,7 @@ struct TrafficPreview {
             let used = Set(callers.flatMap { $0.after.map(\.zone) })
             let lacking = app.zones.filter { zone in
                 !zone.members.contains {
-                    $0.instance.isUpUnlessEvacuated && $0.instance.content.hasIPAddress
+                    $0.instance.isUpUnlessExcluded && $0.instance.content.hasIPAddress
                 }
             }.map(\.name)
             effect.apps.append(
@@ -160,7 +178,7 @@ struct TrafficPreview {
 extension App {
     /// The zones that would take traffic without any evacuation.
     fileprivate var usableZoneCount: Int {
-        zones.count { $0.members.contains { $0.instance.isUpUnlessEvacuated } }
+        zones.count { $0.members.contains { $0.instance.isUpUnlessExcluded } }
     }
 }
 

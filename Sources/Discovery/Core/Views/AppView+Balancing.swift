@@ -55,12 +55,19 @@ extension AppView {
 }
 
 extension Instance {
-    /// The `weight` in the instance's metadata, or the usual one.
-    package var weight: Int64 {
-        guard let value = shown.value(for: "weight") else { return Balancing.weightUsual }
+    /// The weight by which consumers balance.
+    package var weight: Int64 { shapedWeight?.value ?? ownWeight }
+
+    package var ownWeight: Int64 { shown.weight }
+
+    /// The own weight, small enough to be added up.
+    var boundedWeight: Int64 { min(ownWeight, Balancing.weightMax) }
+}
+
+extension InstanceContent {
+    /// The `weight` in the metadata, or the usual one.
+    var weight: Int64 {
+        guard let value = value(for: "weight") else { return Balancing.weightUsual }
         return Balancing.weight(value.span)
     }
-
-    /// Small enough to be added up.
-    var boundedWeight: Int64 { min(weight, Balancing.weightMax) }
 }

@@ -23,6 +23,8 @@ package final class AppView: Sendable {
     /// When the view was made.
     let made: Instant
     package let instanceCount: Int
+    /// Whether an instance in `zones` has a `ShapedWeight`.
+    package let isShaped: Bool
     /// Roughly the memory of the instances in these zones, whatever their status.
     package let byteCount: Int
     /// Nil if no delta can start from this view.
@@ -95,6 +97,7 @@ package final class AppView: Sendable {
         self.byteCount = byteCount
         self.attachment = attachment
         (self.cursor, self.delta) = (cursor, delta)
+        isShaped = zones.contains { $0.group.shapedCount > 0 }
         instanceCount = zones.reduce(delta?.changed.count ?? 0) { $0 + $1.count }
     }
 }

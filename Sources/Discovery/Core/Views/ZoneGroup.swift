@@ -31,6 +31,12 @@ struct ZoneGroup: Sendable {
     /// The members that are up, and the healthy ones among them.
     private(set) var up = Serving()
     private(set) var healthy = Serving()
+    /// The members that have a `ShapedWeight`.
+    private(set) var shapedCount: Int32 = 0
+    /// The members that nothing but a traffic rule keeps out.
+    private(set) var excludedCount: Int32 = 0
+    /// See `ZoneShape.capacity`.
+    var capacity = Int32(ZoneShape.fullCapacity)
     private var waitingCount = 0
     private var isWeighed = false
 
@@ -89,9 +95,12 @@ struct ZoneGroup: Sendable {
         let instance = member.instance
         content ^= instance.contentHash
         byteCount += difference * instance.byteCount
+        if instance.shapedWeight != nil { shapedCount += Int32(difference) }
         switch instance.status {
         case .up: serve(instance, by: difference)
-        case .waiting: waitingCount += difference
+        case .waiting:
+            waitingCount += difference
+            if instance.isUpUnlessExcluded { excludedCount += Int32(difference) }
         }
     }
 

@@ -42,7 +42,7 @@ struct BilibiliEncoder: ResponseEncoder {
         return .list(
             format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span),
             hidesSchedule: hidesGuessedShapes && view.schedule?.isShapeGuessed == true,
-            withCursor: format == .deltas)
+            withCursor: format == .deltas, isShaped: view.isShaped && format.showsShapedWeights)
     }
 
     /// The same object for all requests, unless the format has a parameter.
@@ -76,17 +76,20 @@ struct BilibiliEncoder: ResponseEncoder {
 }
 
 private enum AppFragment: FragmentEncoder {
-    case list(InstancesShape, hidesAddresses: Bool, hidesSchedule: Bool, withCursor: Bool)
+    case list(
+        InstancesShape, hidesAddresses: Bool, hidesSchedule: Bool, withCursor: Bool, isShaped: Bool)
     /// For callers in this zone; see `AppView.decision`.
     case balance([UInt8]?)
 
     func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage) {
         try body.stream { out, spill throws(MemoryShortage) in
             switch self {
-            case .list(let shape, let hidesAddresses, let hidesSchedule, let withCursor):
+            case .list(
+                let shape, let hidesAddresses, let hidesSchedule, let withCursor, let isShaped):
                 try ViewWriter.appendFragment(
                     of: view, shape: shape, hidesAddresses: hidesAddresses,
-                    hidesSchedule: hidesSchedule, withCursor: withCursor, to: &out, spill)
+                    hidesSchedule: hidesSchedule, withCursor: withCursor, isShaped: isShaped,
+                    to: &out, spill)
             case .balance(let zone):
                 try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)
             }

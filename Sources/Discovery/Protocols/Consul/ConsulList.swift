@@ -111,13 +111,23 @@ struct ConsulList: ResponseEncoder, ListForm {
     )
         throws(MemoryShortage) -> Summary
     {
-        let divisor = ConsulWeights.divisor(of: instances.lazy.map(\.1))
-        let entries = instances.compactMap { entry($0, weight: $1 / divisor) }
-            .filter { admits($0.node) && (state == nil || $0.isPassing) }
-            .filter { !isForConnect || $0.service.isConnectNative }
-            .sorted {
-                ($0.node.name, $0.service.id, $0.zone) < ($1.node.name, $1.service.id, $1.zone)
+        // A divisor would come and go with the steps of a warm-up, and change all weights.
+        let isShaped = instances.contains { $0.0.shapedWeight != nil }
+        let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.lazy.map(\.1))
+        let entries = instances.compactMap { instance, weight in
+            var entry = entry(instance, weight: weight / divisor)
+            // Spring and kratos read the weight from `Meta`.
+            if kind == .health, let shaped = instance.shapedWeight {
+                entry?.service.meta["weight"] = "\(shaped.value)"
+                entry?.service.hasMeta = true
             }
+            return entry
+        }
+        .filter { admits($0.node) && (state == nil || $0.isPassing) }
+        .filter { !isForConnect || $0.service.isConnectNative }
+        .sorted {
+            ($0.node.name, $0.service.id, $0.zone) < ($1.node.name, $1.service.id, $1.zone)
+        }
         var summary = Summary()
         let digest = try body.append { add throws(MemoryShortage) in
             for entry in entries {
@@ -143,14 +153,14 @@ struct ConsulList: ResponseEncoder, ListForm {
 
     func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }
 
-    /// Drained and evacuated instances never are, and waiting ones only where Consul's own state
-    /// makes them wait: some clients call critical instances.
+    /// Instances that an operator keeps out never are, and waiting ones only where Consul's own
+    /// state makes them wait: some clients call critical instances.
     func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
         let isShown = instance.availability.causes.allSatisfy { cause in
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
             case .maintenance, .crash, .check, .machine: true
-            case .drain, .evacuation, .override: false
+            case .drain, .evacuation, .split, .override: false
             }
         }
         guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }

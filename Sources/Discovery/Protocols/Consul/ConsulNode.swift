@@ -61,7 +61,7 @@ extension Instance {
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 
     /// The weight in the unit that its client has used.
-    var sentWeight: Int64 { weight / ConsulWeights.divisor(of: [weight]) }
+    var sentWeight: Int64 { ownWeight / ConsulWeights.divisor(of: [ownWeight]) }
 
     /// Whether Consul's clients can be told where it is.
     func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.isEmpty }

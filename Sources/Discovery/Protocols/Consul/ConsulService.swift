@@ -30,7 +30,7 @@ struct ConsulRecord: Codable {
         guard let sent = warningWeight.map({ min(max($0, 0), 65_535) }) else { return passing }
         guard addsWeight == true else { return sent }
         let scaled = sent * ConsulWeights.factor * min(passing, Balancing.weightMax)
-        return min(scaled / instance.weight, Balancing.weightMax)
+        return min(scaled / instance.ownWeight, Balancing.weightMax)
     }
 
     static func of(_ instance: Instance) -> ConsulRecord? {

@@ -6,7 +6,7 @@ internal import DiscoveryCore
 final class DNSApp {
     /// What one selection makes of one instance.
     struct Choice {
-        /// The instance's own; 0 if it has no part in balancing.
+        /// Within its zone; 0 if it has no part in balancing.
         var weight: Int64 = 0
         /// As in `DNSHostTable`; -1 if the instance has no record.
         var host: Int32 = -1

@@ -47,6 +47,8 @@ final class DNSExchange: MessageExchange {
         if case .lookingUp(let name) = state { .app(name.apps) } else { hosts?.need }
     }
 
+    var weightUse: WeightUse { question.type == DNSType.srv ? .followed : .ignored }
+
     func take(_ finding: MessageFinding) {
         guard case .lookingUp(let name) = state else {
             hosts?.take(finding, codec)

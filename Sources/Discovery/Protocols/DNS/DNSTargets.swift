@@ -32,7 +32,9 @@ final class DNSTargets {
         hosts: [DNSHost], endpointCount: Int, ownZone: [UInt8]
     ) {
         var (numbers, weights) = Self.balanced(view, index, selection, choices, ownZone: ownZone)
-        let divisor = selection.isConsul ? ConsulWeights.divisor(of: weights) : 1
+        // Consul's names have the weights that were sent, unless a traffic rule has replaced them.
+        let isAsSent = selection.isConsul && !view.isShaped
+        let divisor = isAsSent ? ConsulWeights.divisor(of: weights) : 1
         var (count, largest, kinds) = (0, Int64(1), UInt8(0))
         var quotient = (of: Int64(0), value: Int64(0))
         for position in numbers.indices {
@@ -61,7 +63,7 @@ final class DNSTargets {
         (self.numbers, self.weights, self.kinds) = (numbers, weights, kinds)
         (self.choices, self.hosts, self.endpointCount) = (choices, hosts, endpointCount)
         // HAProxy divides a weight by 256, so ours use the whole range.
-        scale = !selection.isConsul || largest > 65_535 ? largest : nil
+        scale = !isAsSent || largest > 65_535 ? largest : nil
     }
 
     /// The instances and weights of `balance`. To Consul, a zone that is named is the only one.

@@ -59,7 +59,7 @@ struct InstanceRow {
             case .crash, .check: nil
             case .drain: "drain: \(text(drain?.drain.reason))"
             case .machine: "its machine is in maintenance or fails a check"
-            case .evacuation: instance.evacuation.flatMap(OperatorRule.Subject.init)?.name
+            case .evacuation, .split: instance.exclusion.flatMap(OperatorRule.Subject.init)?.name
             }
         }
         return (health.map { [text($0.reason.text)] } ?? []) + causes

@@ -58,9 +58,11 @@ package struct EnvoyProtocol: RegistryProtocol {
         let known = max(0, Int64(version) ?? 0)
         let apps = batch.store(apps: [(resource.app, known)])
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
+        var query = Query(.apps(apps), wait: wait)
+        query.weightUse = .followed
         let choice = EndpointChoice(zone: zone, use: resource.scheme.map(AddressUse.named) ?? .any)
         let read = Decoded.operation(
-            .query(Query(.apps(apps), wait: wait)),
+            .query(query),
             AnyEncoder(LoadAssignment(name: name, choice: choice, known: known)))
         guard let error = [body["error_detail"], body["errorDetail"]].first(where: { $0 != .null })
         else { return read }

@@ -6,7 +6,8 @@ internal import DiscoveryShared
 ///
 /// Envoy obeys the weights of endpoints, and gRPC only those of localities. gRPC dials all
 /// endpoints of a renamed locality again, so the name has the instances' own weight, and nothing
-/// that depends on other instances or on a traffic rule.
+/// that depends on other instances or on a percentage. An instance whose weight a split or a
+/// warm-up changes apart from the others has a locality to itself.
 struct Locality {
     struct Endpoint {
         let instance: Instance
@@ -17,6 +18,10 @@ struct Locality {
         fileprivate var ownWeight: Int64
         /// The final weight.
         fileprivate(set) var weight: Int64
+
+        fileprivate var subZoneForGRPC: String {
+            instance.shapedWeight?.isOfBase == false ? "\(host) \(port)" : "\(ownWeight)"
+        }
 
         fileprivate var zone: [UInt8] { Array(instance.key.packed[instance.key.zone.range]) }
     }
@@ -72,18 +77,22 @@ struct EndpointChoice: Hashable {
         let taken = Set(first.map(\.zone) + drained.map(\.zone))
         let priorities =
             usable.isEmpty
-            ? [evacuated(in: view)] : [first, usable.filter { !taken.contains($0.zone) }]
+            ? [excluded(in: view)] : [first, usable.filter { !taken.contains($0.zone) }]
         var seen: Set<Socket> = []
         return priorities.enumerated().flatMap { priority, all in
             group(Self.merge(all, besides: &seen), priority: priority)
         }
     }
 
-    /// A caller that can use none of the remaining instances is exempt from the evacuations, as an
-    /// app is that has no other instance.
-    private func evacuated(in view: AppView) -> [Endpoint] {
-        view.zones.flatMap(\.blocks).flatMap { block in (0..<block.count).map { block[$0] } }
-            .filter { $0.liveness == .healthy && $0.isUpUnlessEvacuated }.compactMap(endpoint)
+    /// A caller that can use none of the remaining instances is exempt from the traffic rules, as
+    /// an app is that has no other instance. Evacuated instances go before a version with 0 %.
+    private func excluded(in view: AppView) -> [Endpoint] {
+        let all = view.zones.flatMap(\.blocks).flatMap { block in
+            (0..<block.count).map { block[$0] }
+        }
+        .filter { $0.liveness == .healthy && $0.isUpUnlessExcluded }.compactMap(endpoint)
+        let evacuated = all.filter { $0.instance.exclusion?.isOfSplit != true }
+        return evacuated.isEmpty ? all : evacuated
     }
 
     /// One host name would make a client refuse the whole list.
@@ -92,10 +101,10 @@ struct EndpointChoice: Hashable {
         guard let address = facts.address(for: use, where: \.isIP),
             let host = IPAddress(address.host)
         else { return nil }
-        let weight = min(instance.weight, Balancing.weightMax)
         return Endpoint(
-            instance: instance, facts: facts, host: host, port: address.port, ownWeight: weight,
-            weight: weight)
+            instance: instance, facts: facts, host: host, port: address.port,
+            ownWeight: min(instance.ownWeight, Balancing.weightMax),
+            weight: min(instance.weight, Balancing.weightMax))
     }
 
     /// An address gets the weights of all its instances, as it does from a client of `balance`.
@@ -120,7 +129,7 @@ struct EndpointChoice: Hashable {
         for var endpoint in all {
             endpoint.weight = max(1, endpoint.weight / divisor)
             let place = Place(
-                zone: endpoint.zone, subZone: isForGRPC ? "\(endpoint.ownWeight)" : "")
+                zone: endpoint.zone, subZone: isForGRPC ? endpoint.subZoneForGRPC : "")
             let position = positions[place] ?? localities.count
             if position == localities.count {
                 positions[place] = position

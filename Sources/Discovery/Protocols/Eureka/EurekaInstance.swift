@@ -26,6 +26,9 @@ struct EurekaInstance {
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
         (id, app, record) = (facts.hostname, facts.appid.uppercased(), own ?? EurekaRecord(facts))
         metadata = facts.metadata
+        if let weight = instance.shapedWeight {
+            metadata = metadata.filter { $0.key != "weight" } + [("weight", "\(weight.value)")]
+        }
         // Spring prefers the instances of its own zone by this key.
         if own == nil, !metadata.contains(where: { $0.key == "zone" }) {
             metadata.append(("zone", facts.zone))

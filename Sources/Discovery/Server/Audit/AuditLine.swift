@@ -77,6 +77,10 @@ extension OperatorRule {
         if isEnd { return fields }
         if length != Self.endless { fields["seconds"] = "\(length / TimeSpan.second)" }
         if [.spillOver, .envSpillOver].contains(subject.kind) { fields["percent"] = "\(percent)" }
+        if let split { fields["split"] = String(split.text.prefix(1_000)) }
+        if [.warmUp, .envWarmUp].contains(subject.kind) {
+            fields["warm_up_seconds"] = "\(window / TimeSpan.second)"
+        }
         let all = shares.map { "\(String(decoding: $0.zone, as: UTF8.self))=\($0.weight)" }
         if !all.isEmpty { fields["shares"] = String(all.joined(separator: ",").prefix(1_000)) }
         return fields

@@ -115,7 +115,7 @@ final class MessageGateway {
             guard let app = found.app else {
                 // An app that has lost its last instance still has consumers.
                 let names = batch.store(apps: apps.map { (key: $0, latest: 0) })
-                noteRead(Query(.apps(names)), by: message.sender, &batch)
+                noteRead(Query(.apps(names)), of: message, &batch)
                 batch.rewind(to: mark)
                 return now < found.withholdsEmptyUntil ? .refused : .noApp(isSuffix: found.isSuffix)
             }
@@ -129,7 +129,7 @@ final class MessageGateway {
                 try authorizer.authorize(
                     query, Self.policy.right, for: caller, in: &batch, encoder: &encoder)
             }
-            noteRead(read, by: message.sender, &batch)
+            noteRead(read, of: message, &batch)
             let ticket = Ticket(loop: loop.index, message: pending.count)
             batch.inputs.append(.requested(RequestID(ticket.rawValue), query))
             var message = message
@@ -142,10 +142,14 @@ final class MessageGateway {
         }
     }
 
-    private func noteRead(_ query: Query, by sender: MessageSender, _ batch: inout Batch) {
+    private func noteRead(_ query: Query, of message: Message, _ batch: inout Batch) {
+        let sender = message.sender
+        var query = query
+        query.weightUse = message.exchange.weightUse
+        let client = sender.source.bits ^ UInt64(query.weightUse.rawValue) << 62
         guard
             let miss = reads.miss(
-                query, of: sender.source.bits, in: batch, at: loop.monotonicNanoseconds)
+                query, of: client, in: batch, at: loop.monotonicNanoseconds)
         else { return }
         reads.report(
             miss, query, by: caller(sender).identity(using: protocolName),

@@ -71,8 +71,9 @@ struct RecentReads {
             Consumer(of: $0, client: client, host: host)
         }
         if consumers.isEmpty { return }
-        batch.inputs.append(
-            .read(ReadReport(consumers, source: source, isUnverified: isUnverified)))
+        var report = ReadReport(consumers, source: source, isUnverified: isUnverified)
+        report.weightUse = query.weightUse
+        batch.inputs.append(.read(report))
     }
 
     /// Every client of an SDK reads the nodes, and an importer its own instances. Neither is a

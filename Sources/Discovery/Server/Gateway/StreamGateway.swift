@@ -212,6 +212,8 @@ final class StreamGateway {
         guard
             let miss = reads.miss(query, of: client.hash, in: batch, at: loop.monotonicNanoseconds)
         else { return }
+        var query = query
+        query.weightUse = .followed
         reads.report(
             miss, query, by: caller(of: client).identity(using: client.protocolName),
             source: client.stream.source.bits, in: &batch)

@@ -18,6 +18,10 @@ extension MetricsPage {
             "discovery_apps_spared",
             help: "Apps that an evacuation spares, because no other instance takes traffic.",
             figures.exempt)
+        text.gauge(
+            "discovery_apps_overloaded",
+            help: "Apps whose split gives an instance more than three times its share without it.",
+            figures.overloaded)
         let counts = figures.spilling.merging([Array(zone.utf8): 0], uniquingKeysWith: +)
         let zones = counts.map { (String(decoding: $0, as: UTF8.self), $1) }
         for (zone, count) in zones.sorted(by: <).prefix(Self.spillingZonesMax) {

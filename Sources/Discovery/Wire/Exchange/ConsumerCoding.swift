@@ -26,6 +26,7 @@ enum ConsumerCoding {
         out.append(Field.protocolName, string: client.protocolName)
         out.append(Field.host, string: row.consumer.host)
         out.append(Field.lastRead, fixed64: row.lastRead)
+        out.append(Field.weightUse, varint: UInt64(row.weightUse.rawValue))
     }
 
     static func filter(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
@@ -64,6 +65,7 @@ enum ConsumerCoding {
     {
         var (message, client, host, lastRead) = (message, ClientIdentity(), "", WallTime.epoch)
         var (env, appid): ([UInt8], [UInt8]) = ([], [])
+        var weightUse: WeightUse?
         while let (field, value) = try message.next(Schema.Consumer.self, bytes) {
             switch field {
             case .env: env = bytes.copy(try value.range())
@@ -72,12 +74,15 @@ enum ConsumerCoding {
             case .principal: client.principal = try RecordReader.string(value.range(), bytes)
             case .protocolName: client.protocolName = try RecordReader.string(value.range(), bytes)
             case .host: host = try RecordReader.string(value.range(), bytes)
+            case .weightUse: weightUse = WeightUse(rawValue: try value.varint(UInt8.self))
             case .lastRead: lastRead = try value.wallTime()
             }
         }
         guard let app = AppKey(env: env, appid: appid) else {
             throw Rejection("the app of a consumer has too long a name")
         }
-        return ConsumerPage.Row(Consumer(of: app, client: client, host: host), lastRead: lastRead)
+        return ConsumerPage.Row(
+            Consumer(of: app, client: client, host: host), lastRead: lastRead,
+            weightUse: weightUse ?? .unknown)
     }
 }

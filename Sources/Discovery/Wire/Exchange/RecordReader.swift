@@ -96,11 +96,13 @@ enum RecordReader {
         var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
         var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
         var (orders, ages, port): (OrderVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
+        var servingSince: WallTime?
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
             case .registered: registered = try value.wallTime()
             case .upSince: upSince = try value.wallTime()
+            case .servingSince: servingSince = try value.wallTime()
             case .content: packed = try value.range()
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
@@ -121,7 +123,7 @@ enum RecordReader {
         var state = Record.State(
             content: content, status: status, registered: registered, upSince: upSince)
         if sourceSizes.contains(source.count) { state.source = bytes.copy(source) }
-        (state.health, state.checkHeaders) = (health, headers)
+        (state.health, state.checkHeaders, state.servingSince) = (health, headers, servingSince)
         (state.healthAge, state.silenceReport, state.openPort) = (healthAge, silence, port)
         (state.amendment, state.orderVersions, state.heartbeatAges) = (amendment, orders, ages)
         return state

@@ -86,6 +86,7 @@ enum RecordWriter {
             }
         }
         if let orders = state.orderVersions { out.append(Field.orders) { append(orders, to: &$0) } }
+        if let start = state.servingSince { out.append(Field.servingSince, fixed64: start) }
     }
 
     private static func append(_ versions: OrderVersions, to out: inout [UInt8]) {

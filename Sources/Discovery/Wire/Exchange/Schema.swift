@@ -40,6 +40,7 @@ enum Schema {
     enum Compare: UInt8, ProtobufField {
         case digest = 1
         case orders = 2
+        case shaping = 3
     }
 
     enum Entries: UInt8, ProtobufField {
@@ -146,6 +147,7 @@ enum Schema {
         case orders = 11
         case heartbeats = 12
         case openPort = 13
+        case servingSince = 14
     }
 
     enum OpenPort: UInt8, ProtobufField {
@@ -255,5 +257,6 @@ enum Schema {
         case protocolName = 5
         case host = 6
         case lastRead = 7
+        case weightUse = 8
     }
 }

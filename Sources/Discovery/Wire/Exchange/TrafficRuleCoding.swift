@@ -9,25 +9,44 @@ enum TrafficRuleCoding {
         case since = 4
         case reason = 5
         case author = 6
+        case split = 7
+        case window = 8
     }
 
+    private enum SplitField: UInt8, ProtobufField {
+        case key = 1
+        case shares = 2
+    }
+
+    /// A zone with its weight, or the value of a split with its percentage.
     private enum ShareField: UInt8, ProtobufField {
-        case zone = 1
-        case weight = 2
+        case name = 1
+        case number = 2
     }
 
     static func append(_ rule: OperatorRule, to out: inout [UInt8]) {
         out.append(Field.length, varint: rule.length)
         for share in rule.shares {
-            out.append(Field.shares) {
-                $0.append(ShareField.zone, text: share.zone)
-                $0.append(ShareField.weight, varint: UInt64(share.weight))
-            }
+            out.append(Field.shares) { append(share.zone, share.weight, to: &$0) }
         }
         out.append(Field.percent, varint: UInt64(rule.percent))
         out.append(Field.since, fixed64: rule.since)
         out.append(Field.reason, text: rule.reason)
         out.append(Field.author, text: rule.author)
+        if let split = rule.split { out.append(Field.split) { append(split, to: &$0) } }
+        if rule.window != .zero { out.append(Field.window, varint: rule.window) }
+    }
+
+    private static func append(_ split: Split, to out: inout [UInt8]) {
+        out.append(SplitField.key, text: split.key.text)
+        for share in split.shares {
+            out.append(SplitField.shares) { append(share.value, share.percent, to: &$0) }
+        }
+    }
+
+    private static func append(_ name: [UInt8], _ number: Int64, to out: inout [UInt8]) {
+        out.append(ShareField.name, text: name)
+        out.append(ShareField.number, varint: UInt64(number))
     }
 
     static func rule(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
@@ -42,12 +61,32 @@ enum TrafficRuleCoding {
             case .since: rule.since = try value.version()
             case .reason: rule.reason = try RecordReader.text(value.range(), bytes)
             case .author: rule.author = try RecordReader.text(value.range(), bytes)
+            case .split: rule.split = try split(value.reader(), bytes)
+            case .window: rule.window = try value.duration()
             }
             guard rule.shares.count <= OperatorRule.zonesMax, (0...100).contains(rule.percent),
-                rule.length >= .zero
+                rule.length >= .zero,
+                rule.window == .zero || OperatorRule.windows.contains(rule.window)
             else { throw malformed }
         }
         return rule
+    }
+
+    private static func split(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
+        -> Split
+    {
+        var (message, key, shares) = (message, Split.Key?.none, [Split.Share]())
+        while let (field, value) = try message.next(SplitField.self, bytes) {
+            switch field {
+            case .key: key = Split.Key(text: try RecordReader.text(value.range(), bytes))
+            case .shares where shares.count == Split.sharesMax: throw malformed
+            case .shares:
+                let pair = try share(value.reader(), bytes)
+                shares.append(Split.Share(value: pair.zone, percent: pair.weight))
+            }
+        }
+        guard let key, let split = Split(by: key, shares) else { throw malformed }
+        return split
     }
 
     private static func share(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
@@ -56,8 +95,8 @@ enum TrafficRuleCoding {
         var (message, zone, weight) = (message, [UInt8](), Int64(0))
         while let (field, value) = try message.next(ShareField.self, bytes) {
             switch field {
-            case .zone: zone = try RecordReader.text(value.range(), bytes)
-            case .weight: weight = try value.varint(Int64.self)
+            case .name: zone = try RecordReader.text(value.range(), bytes)
+            case .number: weight = try value.varint(Int64.self)
             }
         }
         guard !zone.isEmpty, (0...OperatorRule.weightMax).contains(weight) else { throw malformed }

@@ -96,13 +96,16 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Exchange {
         var (message, digest, orders) = (message, 0 as UInt64, UInt64?.none)
+        var shaping: UInt64?
         while let (field, value) = try message.next(Schema.Compare.self, bytes) {
             switch field {
             case .digest: digest = try value.fixed64(UInt64.self)
             case .orders: orders = try value.fixed64(UInt64.self)
+            case .shaping: shaping = try value.fixed64(UInt64.self)
             }
         }
-        return .compare(digest: digest, orders: orders)
+        return .compare(
+            digest: digest, rules: [orders, shaping].prefix { $0 != nil }.compactMap(\.self))
     }
 
     private func entries(

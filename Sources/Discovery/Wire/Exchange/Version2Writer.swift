@@ -6,10 +6,12 @@ enum Version2Writer {
         typealias Field = Schema.Request
         switch exchange {
         case .changes(let changes): out.append(Field.changes) { append(changes, to: &$0) }
-        case .compare(let digest, let orders):
+        case .compare(let digest, let rules):
             out.append(Field.compare) { out in
                 out.append(Schema.Compare.digest, fixed64: digest)
-                if let orders { out.append(Schema.Compare.orders, fixed64: orders) }
+                for (field, rules) in zip([Schema.Compare.orders, .shaping], rules) {
+                    out.append(field, fixed64: rules)
+                }
             }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
         case .inquiries(let inquiries):

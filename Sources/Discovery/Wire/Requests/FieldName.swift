@@ -3,7 +3,7 @@ enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
     case latest, dirty, setTimestamp, replication, fromZone, format
     case seconds, reason, force, since, allZones, cursor
-    case callers, shares, spillOver, allApps, machine, revoke, dryRun, kind, of
+    case callers, shares, spillOver, allApps, machine, revoke, dryRun, kind, of, by
 
     static let count = FieldName.allCases.count
 
@@ -42,6 +42,7 @@ enum FieldName: UInt8, CaseIterable {
         case .dryRun: "dry_run"
         case .kind: "kind"
         case .of: "of"
+        case .by: "by"
         }
     }
 
@@ -53,7 +54,7 @@ enum FieldName: UInt8, CaseIterable {
         case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
             .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
             .since, .allZones, .cursor, .callers, .shares, .spillOver, .allApps, .machine, .revoke,
-            .dryRun, .kind, .of:
+            .dryRun, .kind, .of, .by:
             "\(text) is required"
         }
     }
@@ -93,7 +94,7 @@ struct ShortName: Equatable {
     }
 }
 
-/// Finds a `FieldName` by its bytes: open addressing over 64 places, under half of them used.
+/// Finds a `FieldName` by its bytes: open addressing over 64 places, at most half of them used.
 struct FieldTable {
     private struct Place {
         var name = ShortName()

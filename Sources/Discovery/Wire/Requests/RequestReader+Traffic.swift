@@ -48,32 +48,38 @@ extension RequestReader {
         fields.first(.appid).isEmpty ? nil : try app(in: array(try fields.required(.env, limits)))
     }
 
-    private func app(in env: [UInt8]) throws(Rejection) -> AppKey {
+    func app(in env: [UInt8]) throws(Rejection) -> AppKey {
         guard let app = AppKey(env: env, appid: array(try fields.required(.appid, limits))) else {
             throw Rejection("the names are too long")
         }
         return app
     }
 
-    private func request(_ subject: OperatorRule.Subject, _ order: OperatorRule) throws(Rejection)
+    func request(_ subject: OperatorRule.Subject, _ order: OperatorRule) throws(Rejection)
         -> TrafficRequest
     {
         TrafficRequest(
             subject, order, isDryRun: try strictFlag(.dryRun), isForced: try strictFlag(.force))
     }
 
-    private func order(needsEnd: Bool) throws(Rejection) -> OperatorRule {
+    /// A rule without a payload and without an end, or the end of a rule.
+    func lastingRule() throws(Rejection) -> OperatorRule {
         if hasSkippedParameter { throw Rejection("the request has an unknown parameter") }
         let reason = fields.first(.reason)
         try fields.check(.reason, reason, bytesMax: OperatorRule.reasonBytesMax)
-        if try strictFlag(.revoke) { return OperatorRule(length: .zero, reason: array(reason)) }
-        if fields.first(.seconds).isEmpty {
-            if needsEnd {
-                throw Rejection("seconds is required: say how long the evacuation lasts")
-            }
-            return OperatorRule(length: OperatorRule.endless, reason: array(reason))
+        let length = try strictFlag(.revoke) ? .zero : OperatorRule.endless
+        return OperatorRule(length: length, reason: array(reason))
+    }
+
+    private func order(needsEnd: Bool) throws(Rejection) -> OperatorRule {
+        var rule = try lastingRule()
+        if rule.isEnd { return rule }
+        if !fields.first(.seconds).isEmpty {
+            rule.length = try length()
+        } else if needsEnd {
+            throw Rejection("seconds is required: say how long the evacuation lasts")
         }
-        return OperatorRule(length: try length(), reason: array(reason))
+        return rule
     }
 
     private func percent() throws(Rejection) -> Int64 {
@@ -113,7 +119,7 @@ extension RequestReader {
         return shares.sorted { $0.zone.lexicographicallyPrecedes($1.zone) }
     }
 
-    private static func trimmed(_ text: ArraySlice<UInt8>) -> [UInt8] {
+    static func trimmed(_ text: ArraySlice<UInt8>) -> [UInt8] {
         var text = text.drop { $0 == 0x20 }
         while text.last == 0x20 { text.removeLast() }
         return Array(text)
@@ -122,7 +128,7 @@ extension RequestReader {
     private func has(_ name: FieldName) -> Bool { fields.pairs.contains { $0.name == name } }
 
     /// A flag that is there without a value is refused too.
-    private func strictFlag(_ name: FieldName) throws(Rejection) -> Bool {
+    func strictFlag(_ name: FieldName) throws(Rejection) -> Bool {
         if fields.flag(name) { return true }
         let value = array(fields.first(name))
         let isFalse = ["0", "false"].contains { value.elementsEqual($0.utf8) }

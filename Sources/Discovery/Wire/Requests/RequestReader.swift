@@ -72,20 +72,25 @@ package struct RequestReader: ~Copyable {
         case .renew: return (.renew(try renewal(&batch)), .renew)
         case .cancel: return (.cancel(try cancellation(&batch)), .plain)
         case .set: return (.set(try setting()), .plain)
-        case .fetch: return (.query(try fetch(&batch).judgedAlone()), .fetch(requestedShape))
+        case .fetch:
+            return (
+                .query(try fetch(&batch).judgedAlone(weights: .ignored)), .fetch(requestedShape)
+            )
         case .fetchs:
-            let query = try fetchMany(&batch).judgedAlone()
+            let query = try fetchMany(&batch).judgedAlone(weights: .ignored)
             return (.query(query), asks(for: "liveness") ? .liveness : .fetchs(requestedShape))
         case .fetchAll:
             let format: ResponseFormat = asks(for: "registered") ? .registered : .plain
-            return (.query(Query(.everything).judgedAlone()), format)
+            return (.query(Query(.everything).judgedAlone(weights: .ignored)), format)
         case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
         case .polls:
             let query = try polls(holdHeader, &batch)
-            return (.query(query.judgedAlone()), fields.first(.cursor).isEmpty ? .polls : .deltas)
+            if fields.first(.cursor).isEmpty { return (.query(query.judgedAlone()), .polls) }
+            // The Swift library and `discovery watch` are the clients that ask for deltas.
+            return (.query(query.judgedAlone(weights: .followed)), .deltas)
         case .balance:
             let (query, zone) = try balance(&batch)
-            return (.query(query.judgedAlone()), .balance(zone: zone))
+            return (.query(query.judgedAlone(weights: .followed)), .balance(zone: zone))
         case .nodes: return (.nodes(ofAllZones: fields.flag(.allZones)), .plain)
         case .drain: return (.drain(try drainRequest()), .plain)
         case .undrain: return (.drain(try undrainRequest()), .plain)
@@ -95,6 +100,8 @@ package struct RequestReader: ~Copyable {
         case .consumers: return (.consumers(try consumerQuery()), .plain)
         case .schedule: return (.steer(try scheduleRequest()), .plain)
         case .evacuate: return (.steer(try evacuateRequest()), .plain)
+        case .split: return (.steer(try splitRequest()), .plain)
+        case .warmUp: return (.steer(try warmUpRequest()), .plain)
         case .orders: return (.orders(try orderedApp()), .plain)
         case .exchange:
             let version = try ExchangeReader.version(of: body)

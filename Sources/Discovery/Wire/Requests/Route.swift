@@ -1,12 +1,14 @@
 /// The routes of the bilibili API.
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
-        exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers
+        exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers, split,
+        warmUp
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
     package var isPost: Bool {
         switch self {
-        case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate:
+        case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
+            .split, .warmUp:
             true
         case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders,
             .events, .consumers:
@@ -38,6 +40,8 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .orders: "orders"
         case .events: "events"
         case .consumers: "consumers"
+        case .split: "split"
+        case .warmUp: "warm-up"
         }
     }
 

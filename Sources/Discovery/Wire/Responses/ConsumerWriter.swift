@@ -28,7 +28,7 @@ enum ConsumerWriter {
         for (name, text) in [
             ("host", consumer.host), ("address", consumer.client.address),
             ("protocol", consumer.client.protocolName), ("principal", consumer.client.principal),
-            ("node", row.node),
+            ("node", row.node), ("weights", row.weightUse.name),
         ] {
             out.append(member: name, Array(text.utf8))
         }

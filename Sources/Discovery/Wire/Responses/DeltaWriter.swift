@@ -9,7 +9,8 @@ enum DeltaWriter {
         for (index, row) in delta.changed.enumerated() {
             out.append(index == 0 ? #","changed":["# : ",")
             out.append(addingCapacity: InstanceWriter.bound(row.instance, env: nil)) { out in
-                InstanceWriter.write(row.instance, renewed: row.renewed, env: nil, to: &out)
+                InstanceWriter.write(
+                    row.instance, renewed: row.renewed, env: nil, isShaped: true, to: &out)
             }
             if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
         }

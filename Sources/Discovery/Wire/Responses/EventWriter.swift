@@ -28,9 +28,9 @@ enum EventWriter {
                 out.append(#","machine":"#)
                 out.append(quoted: record.hostname, of: record.packed)
             }
-            if let name = row.evacuation.map({ Array($0.name.utf8) }) {
-                out.append(#","evacuation":"#)
-                out.append(quoted: name.span)
+            if let rule = row.exclusion {
+                out.append(
+                    member: rule.kind == .split ? "split" : "evacuation", Array(rule.name.utf8))
             }
             if let checker = row.checker.map({ Array($0.utf8) }) {
                 out.append(#","checked_by":"#)
@@ -113,7 +113,7 @@ package struct EventPlace {
         if !event.kind.isOfRule { (zone, hostname) = (field(key.zone), field(key.hostname)) }
         guard let subject = event.subject else { return }
         zone = subject.evacuatedZone ?? []
-        if case .envSpillOver(let name) = subject { env = name }
+        if let name = subject.env { env = name }
     }
 }
 

@@ -2,8 +2,8 @@ import DiscoveryCore
 
 /// Writes one instance in the field order of Go nodes.
 enum InstanceWriter {
-    /// Room for the names of the fields, the status and five timestamps.
-    private static let fixedBytes = 256 + 5 * JSONBound.integer
+    /// Room for the names of the fields, the status, five timestamps and a shaped weight.
+    private static let fixedBytes = 296 + 8 * JSONBound.integer
 
     /// The blank instance in the answer -404 to a renewal of an unknown host, as Go nodes send it.
     static let blank = """
@@ -22,9 +22,10 @@ enum InstanceWriter {
     }
 
     /// `env`: written instead of the instance's own one, if given. An empty one leaves out the
-    /// addresses.
+    /// addresses. `isShaped`: whether a split or a warm-up replaces the weight in the metadata.
     static func write(
-        _ instance: Instance, renewed: WallTime, env: [UInt8]?, to out: inout OutputSpan<UInt8>
+        _ instance: Instance, renewed: WallTime, env: [UInt8]?, isShaped: Bool = false,
+        to out: inout OutputSpan<UInt8>
     ) {
         let content = instance.shown
         let isPlain = content.isPlain
@@ -49,8 +50,11 @@ enum InstanceWriter {
         out.write(#"],"version":""#)
         write(packed.extracting(version.range), isPlain, &out)
         out.write(#"","metadata":{"#)
+        let shaped = isShaped ? instance.shapedWeight : nil
+        if let shaped { write(shaped, of: content, to: &out) }
         for index in 0..<reader.count(in: packed) {
-            if index > 0 { out.append(UInt8(ascii: ",")) }
+            if shaped != nil, skipWeight(&reader, packed) { continue }
+            if index > 0 || shaped != nil { out.append(UInt8(ascii: ",")) }
             out.append(UInt8(ascii: "\""))
             writeField(&reader, packed, isPlain, &out)
             out.append(UInt8(ascii: "\""))
@@ -60,6 +64,30 @@ enum InstanceWriter {
             out.append(UInt8(ascii: "\""))
         }
         writeNumbers(instance, renewed, to: &out)
+    }
+
+    private static func write(
+        _ weight: ShapedWeight, of content: InstanceContent, to out: inout OutputSpan<UInt8>
+    ) {
+        out.write(#""weight":""#)
+        out.write(weight.value)
+        out.write(#"","discovery.weight":""#)
+        out.write(content.value(for: "weight").flatMap { Balancing.validWeight($0.span) } ?? 0)
+        out.append(UInt8(ascii: " "))
+        out.write(weight.value)
+        out.append(UInt8(ascii: "\""))
+    }
+
+    /// Passes the next entry of the metadata if a shaped weight replaces it.
+    private static func skipWeight(_ reader: inout InstanceContent.Reader, _ packed: Span<UInt8>)
+        -> Bool
+    {
+        var ahead = reader
+        let key = packed.extracting(ahead.field(of: packed).range)
+        guard key.holds("weight") || key.holds(ShapedWeight.markKey) else { return false }
+        _ = ahead.field(of: packed)
+        reader = ahead
+        return true
     }
 
     private static func writeKey(

@@ -1,6 +1,6 @@
 package import DiscoveryCore
 
-/// Writes the responses to schedule, evacuate and orders, which Go nodes do not have.
+/// Writes the responses about traffic rules, which bilibili nodes do not have.
 package enum TrafficWriter {
     static func append(_ data: JSONTree, to out: inout [UInt8]) {
         out.append(ResponseWriter.dataHead + data.json + "}")
@@ -32,35 +32,54 @@ package enum TrafficWriter {
         return object([
             "order": tree(of: report.entry), "dry_run": .boolean(report.isDryRun),
             "apps": .list(apps), "changed_apps": .integer(Int64(effect.changedCount)),
-            "evacuated_difference": .integer(Int64(effect.evacuatedDifference)),
+            "evacuated_difference": .integer(Int64(effect.excludedDifference)),
             "spared": .list(spared), "spared_apps": .integer(Int64(effect.exemptCount)),
             "told": .list(report.told.map { .text($0) }),
             "untold": .list(report.untold.map { .text($0) }),
             "unable": .list(report.unable.map { .text($0) }),
             "stored": report.isStored.map { .boolean($0) }, "shape": report.shape.map { .text($0) },
+            "subsets": effect.split.map { .list($0.subsets.map(tree)) },
+            "by": effect.split.map { text($0.key.text) },
+            "warnings": effect.split.map { .list(($0.objections + $0.warnings).map { .text($0) }) },
         ])
+    }
+
+    private static func tree(of subset: SplitEffect.Subset) -> JSONTree {
+        object([
+            "zone": text(subset.zone), "value": subset.value.map(text),
+            "instances": .integer(Int64(subset.count)), "before": .integer(subset.before),
+            "after": .integer(subset.after),
+        ])
+    }
+
+    private static func tree(of split: Split) -> JSONTree {
+        .object(split.shares.map { .init(name: text($0.value).text, value: .integer($0.percent)) })
     }
 
     private static func tree(of entry: TrafficEntry) -> JSONTree {
         let (subject, order) = (entry.subject, entry.rule)
-        var (env, callers, machine): ([UInt8]?, [UInt8]?, [UInt8]?)
+        var (callers, machine): ([UInt8]?, [UInt8]?)
         switch subject {
         case .shares(_, let zone): callers = zone
-        case .envSpillOver(let name): env = name
         case .machine(let host, _): machine = host
-        case .drain, .spillOver, .schedule, .zone: break
+        case .drain, .spillOver, .envSpillOver, .schedule, .zone, .split, .warmUp, .envWarmUp: break
         }
         let isSpillOver = [.spillOver, .envSpillOver].contains(subject.kind)
+        let isWarmUp = [.warmUp, .envWarmUp].contains(subject.kind)
         let isEvacuation = subject.evacuatedZone != nil
         return object(
             [
-                "env": env.map(text), "kind": .text(subject.kind.rawValue),
+                "env": subject.env.map(text), "kind": .text(subject.kind.rawValue),
                 "name": .text(subject.name), "callers": callers.map(text),
                 "shares": callers.map { _ in tree(order.shares) },
                 "spill_over": isSpillOver ? .integer(order.percent) : nil,
+                "by": order.split.map { text($0.key.text) }, "percents": order.split.map(tree),
+                "excluded": order.split.map { _ in .integer(Int64(entry.excludedCount)) },
+                "exempt": order.split.map { _ in .boolean(entry.exemptCount > 0) },
+                "warm_up_seconds": isWarmUp ? .integer(order.window / TimeSpan.second) : nil,
                 "zone": subject.evacuatedZone.map(text), "machine": machine.map(text),
                 "all_zones": machine.map { _ in .boolean(order.coversAllZones) },
-                "evacuated": isEvacuation ? .integer(Int64(entry.evacuatedCount)) : nil,
+                "evacuated": isEvacuation ? .integer(Int64(entry.excludedCount)) : nil,
                 "spared_apps": isEvacuation ? .integer(Int64(entry.exemptCount)) : nil,
                 "reason": text(order.reason), "author": text(order.author),
                 "begin_timestamp": .integer(entry.begin.nanoseconds),

@@ -8,16 +8,19 @@ package enum ViewWriter {
 
     /// Writes `{"instances":…,"scheduler":…,"latest_timestamp":T}`, the part of one application in
     /// every answer. Calls `spill` each time that at least `pieceBytes` have been written.
-    /// `hidesAddresses`: each instance has an empty env and no addresses.
+    /// `hidesAddresses`: each instance has an empty env and no addresses. `isShaped`: see
+    /// `ResponseFormat.showsShapedWeights`.
     package static func appendFragment<Failure: Error>(
         of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
-        hidesSchedule: Bool = false, withCursor: Bool = false, to out: inout [UInt8],
+        hidesSchedule: Bool = false, withCursor: Bool = false, isShaped: Bool = false,
+        to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
         if let delta = view.delta {
             return try DeltaWriter.append(delta, of: view, to: &out, spill)
         }
-        let rows = RowWriter(env: hidesAddresses ? [] : view.env, pieceBytes: pieceBytes)
+        let rows = RowWriter(
+            env: hidesAddresses ? [] : view.env, isShaped: isShaped, pieceBytes: pieceBytes)
         switch shape {
         case .byZone: out.append(#"{"instances":"#)
         case .array:
@@ -52,6 +55,7 @@ package enum ViewWriter {
 
     private struct RowWriter {
         let env: [UInt8]?
+        let isShaped: Bool
         let pieceBytes: Int
 
         func append<Failure: Error>(
@@ -64,7 +68,8 @@ package enum ViewWriter {
                 let bytesMax = 1 + InstanceWriter.bound(row.instance, env: env)
                 out.append(addingCapacity: bytesMax) { out in
                     if isSeparated { out.append(UInt8(ascii: ",")) }
-                    InstanceWriter.write(row.instance, renewed: row.renewed, env: env, to: &out)
+                    InstanceWriter.write(
+                        row.instance, renewed: row.renewed, env: env, isShaped: isShaped, to: &out)
                 }
                 if out.count >= pieceBytes { try spill(&out) }
             }

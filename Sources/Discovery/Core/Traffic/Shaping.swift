@@ -1,0 +1,124 @@
+/// The split and the warm-up that hold for an app. At least one of them is there.
+final class Shaping: Sendable {
+    let split: Split?
+    let warmUp: WarmUp?
+
+    init?(of app: AppKey, _ rules: borrowing RuleTable) {
+        split = rules.split(of: app)?.rule.split
+        warmUp = rules.warmUp(of: app).map(\.rule).flatMap {
+            $0.window > .zero ? WarmUp(window: $0.window, since: $0.since.time, for: app) : nil
+        }
+        if split == nil, warmUp == nil { return nil }
+    }
+
+    /// See `ShapedWeight.isOfBase`.
+    func isOfBase(subset: Int, servingSince: WallTime) -> Bool {
+        subset == split?.shares.count ?? 0 && warmUp?.applies(toStart: servingSince) != true
+    }
+
+    /// The weight of an instance until the next review of its app. It is final for most instances
+    /// of the subset with the largest share. Other subsets need the sums of the zone, and get 1.
+    func provisionalWeight(of draft: Instance.Draft, at wall: WallTime) -> ShapedWeight {
+        let (content, start) = (draft.spec.content, draft.servingSince)
+        let (subset, percents) = (split?.subset(of: content) ?? 0, split?.percents ?? [100])
+        let step = warmUp?.step(ofStart: start, at: wall).step ?? ZoneShape.warm
+        let whole = min(content.weight, Balancing.weightMax) * AppShape.units[0]
+        let isLargest = percents.lastIndex(of: percents.max() ?? 0) == subset
+        let value = isLargest ? min(whole >> (ZoneShape.warm - step), Balancing.weightMax) : 1
+        return ShapedWeight(value: value, isOfBase: isOfBase(subset: subset, servingSince: start))
+    }
+}
+
+/// What a `Shaping` makes of the instances of its app at one moment.
+struct AppShape {
+    /// A `load` above this needs `force`, and raises an alert.
+    static let loadMax: Int64 = 300
+    /// The factors for the instances' own weights. With 100, the default weight becomes 1,000, and
+    /// a subset with up to ten times the instances of the largest gets its share to half a point.
+    /// The factor must not follow the counts of instances, or scaling would change all weights.
+    static let units: [Int64] = [100, 10, 1]
+
+    /// One for each zone of the app, with one member for each instance.
+    private(set) var zones: [ZoneShape] = []
+    /// Whether the next tick of the warm-up changes the step of an instance.
+    private(set) var isWarming = false
+
+    private let groups: [ZoneGroup]
+    private let shaping: Shaping
+
+    /// The instances are taken as `exclusions` will leave them.
+    init(_ groups: [ZoneGroup], _ shaping: Shaping, _ exclusions: Exclusions, at wall: WallTime) {
+        (self.groups, self.shaping) = (groups, shaping)
+        for group in groups {
+            let exclusion = exclusions.finder(in: group.name)
+            var members: [ZoneShape.Member] = []
+            members.reserveCapacity(group.count)
+            for instance in group.members.lazy.map(\.instance) {
+                var member = ZoneShape.Member(weight: instance.boundedWeight)
+                member.subset = shaping.split?.subset(of: instance.content) ?? 0
+                member.standing = Self.standing(of: instance, exclusion(instance))
+                if member.isListed,
+                    let ramp = shaping.warmUp?.step(ofStart: instance.servingSince, at: wall)
+                {
+                    member.step = ramp.step
+                    if ramp.changes { isWarming = true }
+                }
+                members.append(member)
+            }
+            zones.append(ZoneShape(members, percents: shaping.split?.percents ?? [100]))
+        }
+    }
+
+    private static func standing(of instance: Instance, _ exclusion: InstanceKey?)
+        -> ZoneShape.Member.Standing
+    {
+        guard instance.isUpUnlessExcluded else { return .unlisted }
+        let isHealthy = instance.liveness == .healthy
+        guard let exclusion else { return isHealthy ? .healthy : .unhealthy }
+        return isHealthy && exclusion.isOfSplit ? .excluded : .unlisted
+    }
+
+    /// See `ZoneShape.load`.
+    var load: Int64 { zones.map(\.load).max() ?? 100 }
+
+    /// The weights by zone, in the largest unit with which clients can still calculate.
+    func weights(under schedule: ZoneSchedule?) -> [[Int64]] {
+        var weights: [[Int64]] = []
+        for unit in Self.units {
+            weights = zones.map { $0.weights(unit: unit) }
+            let sums = weights.map { $0.reduce(0, +) }
+            if !weights.joined().contains(Balancing.weightMax),
+                schedule?.rules.allSatisfy({ fitsGoSDK($0, sums) }) ?? true
+            {
+                break
+            }
+        }
+        return weights
+    }
+
+    /// The Go SDK multiplies the shares by the sums of all zones of the rule, in 64 bits.
+    private func fitsGoSDK(_ rule: ZoneSchedule.Rule, _ sums: [Int64]) -> Bool {
+        var product = rule.shares.reduce(Int64(0)) { $0.addingSaturated($1.weight) }
+        for (group, sum) in zip(groups, sums)
+        where rule.shares.contains(where: { $0.zone == group.name && $0.weight > 0 }) {
+            let (next, overflows) = product.multipliedReportingOverflow(by: max(1, sum))
+            if overflows { return false }
+            product = next
+        }
+        return true
+    }
+
+    /// The instances that have another weight than the one that `weights` gives them.
+    func changes(under schedule: ZoneSchedule?) -> [(slot: Slot, weight: ShapedWeight?)] {
+        var changes: [(slot: Slot, weight: ShapedWeight?)] = []
+        for (group, (zone, weights)) in zip(groups, zip(zones, weights(under: schedule))) {
+            for (held, (member, value)) in zip(group.members, zip(zone.members, weights)) {
+                let isOfBase = shaping.isOfBase(
+                    subset: member.subset, servingSince: held.instance.servingSince)
+                let weight = ShapedWeight(value: value, isOfBase: isOfBase)
+                if held.instance.shapedWeight != weight { changes.append((held.slot, weight)) }
+            }
+        }
+        return changes
+    }
+}

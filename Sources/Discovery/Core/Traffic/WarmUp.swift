@@ -1,0 +1,36 @@
+/// The warm-up of one app: a new instance has an eighth, a quarter and a half of its weight, for a
+/// third of the window each.
+///
+/// Steps begin only at the app's *ticks*, which are a third of the window apart on the wall clock.
+/// So all nodes take the same steps without a message, and any number of new instances wake the
+/// app's consumers once for each tick.
+struct WarmUp {
+    private let tickLength: TimeSpan
+    /// The time of tick 0. It differs from app to app, so that not all apps change at once.
+    private let origin: WallTime
+    /// When the rule was set. An instance that was serving by then keeps its whole weight.
+    private let since: WallTime
+
+    init(window: TimeSpan, since: WallTime, for app: AppKey) {
+        tickLength = window / ZoneShape.warm
+        let offset = ByteHash.common.wide(app.packed.span) % UInt64(tickLength.nanoseconds)
+        (origin, self.since) = (WallTime(Int64(offset)), since)
+    }
+
+    func applies(toStart start: WallTime) -> Bool { start > since }
+
+    /// An instance's step, and whether a later tick changes it. A start that lies more than a
+    /// window ahead comes from a wrong clock, and counts as warm.
+    func step(ofStart start: WallTime, at wall: WallTime) -> (step: Int, changes: Bool) {
+        guard applies(toStart: start) else { return (ZoneShape.warm, false) }
+        let age = tick(at: wall) - (tick(at: start - .nanosecond) + 1)
+        let warm = Int64(ZoneShape.warm)
+        return (Int(age < -warm - 1 ? warm : min(max(0, age), warm)), age < warm)
+    }
+
+    func timeToNextTick(from wall: WallTime) -> TimeSpan {
+        min(origin + tickLength * tick(at: wall) + tickLength - wall, tickLength)
+    }
+
+    private func tick(at wall: WallTime) -> Int64 { max(.zero, wall - origin) / tickLength }
+}
