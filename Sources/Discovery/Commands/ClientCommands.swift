@@ -20,7 +20,11 @@ package enum ClientCommands {
                 RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
                 DrainCommand.self, UndrainCommand.self, ImportCommand.self, KubernetesCommand.self,
             ]),
-        CommandGroup(name: "Traffic", subcommands: [ScheduleCommand.self, EvacuateCommand.self]),
+        CommandGroup(
+            name: "Traffic",
+            subcommands: [
+                ScheduleCommand.self, SplitCommand.self, WarmUpCommand.self, EvacuateCommand.self,
+            ]),
         CommandGroup(
             name: "Store",
             subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),

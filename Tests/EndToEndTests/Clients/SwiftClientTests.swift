@@ -64,6 +64,35 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `a picker gives a canary its share while the others scale, and then none`()
+            async throws
+        {
+            let node = try NodeProcess()
+            func add(_ port: Int, version: String = "1") throws {
+                let fields = [("version", version), ("addrs", "http://10.0.0.1:\(port)")]
+                #expect(try node.register("h\(port)", fields).code == 0)
+            }
+            try add(1, version: "2")
+            try add(2)
+            let consumer = try makeClient(["127.0.0.1:\(node.port)"])
+            try await running([consumer]) {
+                let picker = await consumer.picker(for: Self.appID)
+                for (port, percent) in [(3, 5), (4, 5), (5, 5), (6, 0)] {
+                    let form = "env=dev&appid=demo.app&shares=2=\(percent)"
+                    #expect(try node.post("/discovery/split", form).code == 0)
+                    try add(port)
+                    #expect(
+                        try await eventuallyAsync {
+                            (0..<10).contains { _ in picker.pick()?.url == "http://10.0.0.1:\(port)"
+                            }
+                        })
+                    let ports = (0..<10_000).compactMap { _ in picker.pick()?.port }
+                    let canary = ports.count { $0 == 1 }
+                    #expect(ports.count == 10_000 && abs(canary - 100 * percent) <= 20 * percent)
+                }
+            }
+        }
+
         @Test func `a provider is seen by a consumer, renewed, changed, and cancelled at the end`()
             async throws
         {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The program of a release. `make test-upgrade` builds each, and runs these tests with it.
-private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
+let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
 /// Three real nodes go from a release to this one and back, one by one, under load.
 @Suite(.serialized, .onOwnThread, .enabled(if: released != nil)) struct RollingUpgradeTests {
@@ -16,7 +16,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     private let living = (0..<30).map { "living\($0)" }
 
     /// Release 1.0 has store format 1 and exchange version 1. Later ones need no conversion.
-    private let isFromFirstRelease: Bool
+    let isFromFirstRelease: Bool
 
     init() throws {
         folder = try TemporaryFolder()
@@ -25,7 +25,7 @@ private let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         isFromFirstRelease = program.output.text.hasPrefix("discovery 1.0.")
     }
 
-    private func startGroup(_ zones: [String], more: String = "") throws -> NodeGroup {
+    func startGroup(_ zones: [String], more: String = "") throws -> NodeGroup {
         let seats = try zones.indices.map { index in
             let port = try ReservedPort()
             return NodeGroup.Seat(

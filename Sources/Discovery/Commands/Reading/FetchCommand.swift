@@ -12,7 +12,8 @@ struct FetchCommand: ClientCommand {
             Use this command to see where an app can be reached. Each line shows the status, \
             weight, version and addresses of an instance. Instances that take no traffic are shown \
             only with --status waiting or --status all. Their status is the cause: failing, \
-            unreachable, drained, evacuated, or waiting if a client has asked for that.
+            unreachable, drained, evacuated, excluded by a split, or waiting if a client has asked \
+            for that.
 
             If an instance is not healthy, the column LIVENESS says which instances are failing, \
             unreachable or unknown. If an instance is critical or has a warning, the column \

@@ -102,6 +102,9 @@ struct InstanceStory {
         if let order = instance["evacuation"].textIfAny {
             return "\(hostname) is evacuated: the \(order) keeps it out of traffic."
         }
+        if let rule = instance["split"].textIfAny {
+            return "\(hostname) is excluded: the \(rule) gives it 0 % of the requests."
+        }
         if let reason = instance["maintenance"].textIfAny {
             return "\(hostname) is in maintenance, and takes no traffic: \(reason)."
         }

@@ -25,7 +25,7 @@ struct OrderOptions: ParsableArguments {
         nothing: String = ""
     ) throws(CommandFailure) {
         let all = fields + [("reason", reason), ("dry_run", "\(dryRun)")]
-        let answer = try OrderReport.explainingOldNodes { () throws(CommandFailure) in
+        let answer = try OrderReport.explainingOldNodes(of: route) { () throws(CommandFailure) in
             try registry.post(route, all.compactMap { name, value in value.map { (name, $0) } })
         }
         if answer.code == -400 {
@@ -36,6 +36,9 @@ struct OrderOptions: ParsableArguments {
         if format.json { return try format.show(data) }
         for line in OrderReport(data).lines { try CommandOutput.write(line: Message.shown(line)) }
         if !dryRun { try DrainCommand.show(data) }
+        for line in WeightAdvice(for: data["order"], at: registry)?.lines ?? [] {
+            try CommandOutput.write(line: Message.shown(line))
+        }
     }
 }
 

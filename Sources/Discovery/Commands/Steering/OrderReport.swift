@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -7,10 +8,25 @@ struct OrderText {
 
     var name: String { order["name"].text }
 
+    var isEnd: Bool { order["end_timestamp"].integerIfAny == order["begin_timestamp"].integer }
+
     /// What the order says, or for an evacuation what it does.
     var content: String {
         if let percent = order["spill_over"].integerIfAny {
             return percent == 0 ? "off" : "below \(percent) %"
+        }
+        if let seconds = order["warm_up_seconds"].integerIfAny {
+            let milliseconds = Int(min(max(0, seconds), 86_400)) * 1_000
+            return seconds == 0 ? "off" : "over \(DurationText.text(milliseconds: milliseconds))"
+        }
+        if let key = order["by"].textIfAny {
+            let parts = order["percents"].members.map {
+                "\($0.value.integer) % to \(key) \($0.name)"
+            }
+            let excluded = order["excluded"].integer
+            return parts.joined(separator: ", ")
+                + (excluded > 0 ? ", \(Self.many(excluded, "instance")) out" : "")
+                + (order["exempt"] == .boolean(true) ? ", but the app has no other instance" : "")
         }
         if let count = order["evacuated"].integerIfAny {
             let spared = order["spared_apps"].integer
@@ -72,13 +88,15 @@ struct OrderReport {
     var lines: [String] {
         let unable = data["unable"].items.map(\.text).joined(separator: ", ")
         let warning = "consumers of these nodes do not follow, as they are of another release: "
-        return [headline] + shares + spared + (unable.isEmpty ? [] : [warning + unable])
+        let warnings = data["warnings"].items.map { "warning: \($0.text)" }
+        return [headline] + subsets + shares + spared + warnings
+            + (unable.isEmpty ? [] : [warning + unable])
             + addressWarnings + shapeAdvice
     }
 
     private var headline: String {
         let (text, order) = (OrderText(order: data["order"]), data["order"])
-        let isEnd = order["end_timestamp"].integerIfAny == order["begin_timestamp"].integer
+        let isEnd = text.isEnd
         let difference = data["evacuated_difference"].integer
         var parts = isEnd ? ["ended"] : []
         if order["zone"].textIfAny != nil {
@@ -93,8 +111,29 @@ struct OrderReport {
         return "\(prefix)\(text.name): \(parts.joined(separator: ", "))"
     }
 
+    /// Each subset's part of the requests that go to its zone.
+    private var subsets: [String] {
+        if data["subsets"].items.isEmpty { return [] }
+        let key = data["by"].text
+        var table = TextTable("ZONE", key.uppercased(), "INSTANCES", "BEFORE", "AFTER")
+        for subset in data["subsets"].items {
+            table.add(
+                [
+                    subset["zone"].text, subset["value"].textIfAny ?? "(others)",
+                    "\(subset["instances"].integer)",
+                ]
+                    + ["before", "after"].map {
+                        BalanceCommand.percent(subset[$0].integer, of: 1_000)
+                    })
+        }
+        return table.lines
+    }
+
+    /// The shares of the zones. A split or a warm-up seldom changes these.
     private var shares: [String] {
         let apps = data["apps"].items
+        let kind = OperatorRule.Subject.Kind(rawValue: data["order"]["kind"].text)
+        if kind?.isShaping == true, data["changed_apps"].integer == 0 { return [] }
         if apps.isEmpty { return ["no shares change at present"] }
         var table = TextTable("APP", "FROM", "BEFORE", "AFTER")
         for app in apps {
@@ -151,15 +190,20 @@ struct OrderReport {
         return parts.isEmpty ? "nowhere" : parts.joined(separator: ", ")
     }
 
-    /// Go nodes and releases before 1.2 lack the routes.
-    static func explainingOldNodes<Value>(_ ask: () throws(CommandFailure) -> Value)
+    /// bilibili nodes and earlier releases lack the routes.
+    static func explainingOldNodes<Value>(
+        of route: Route, _ ask: () throws(CommandFailure) -> Value
+    )
         throws(CommandFailure) -> Value
     {
         do throws(CommandFailure) {
             return try ask()
         } catch .refused(404, let message) {
-            throw .refused(
-                code: 404, message: "traffic orders need a node of release 1.2 (\(message))")
+            let need =
+                [.split, .warmUp].contains(route)
+                ? "splits and warm-ups need a node of release 1.3"
+                : "traffic orders need a node of release 1.2"
+            throw .refused(code: 404, message: "\(need) (\(message))")
         }
     }
 }

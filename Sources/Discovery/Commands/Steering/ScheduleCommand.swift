@@ -109,9 +109,9 @@ struct ScheduleCommand: ParsableCommand {
     struct Clear: ClientCommand {
         static let configuration = CommandConfiguration(
             commandName: "clear",
-            abstract: "End all that was set for an app, one rule, or its spill-over.",
+            abstract: "End the schedule of an app, one of its rules, or its spill-over.",
             discussion: """
-                A scheduler file of the app applies again.
+                A scheduler file of the app applies again. A split and a warm-up stay.
 
                 EXAMPLE
                   $ discovery schedule clear demo.hello --from sh001
@@ -146,7 +146,7 @@ struct ScheduleCommand: ParsableCommand {
     struct List: ClientCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "Show the schedules, spill-overs and evacuations in force.",
+            abstract: "Show all traffic rules in force, also splits, warm-ups and evacuations.",
             discussion: """
                 Scheduler files are not listed.
 
@@ -175,7 +175,8 @@ struct ScheduleCommand: ParsableCommand {
             let registry = try nodes.connect()
             var fields: [(String, String)] = []
             if let appID { fields = [("env", try env.value(at: registry)), ("appid", appID)] }
-            let data = try OrderReport.explainingOldNodes { () throws(CommandFailure) in
+            let data = try OrderReport.explainingOldNodes(of: .orders) {
+                () throws(CommandFailure) in
                 try registry.get(.orders, fields)
             }.checked("").data
             if format.json { try format.show(data) }

@@ -1,0 +1,109 @@
+internal import ArgumentParser
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// `discovery split`: how the requests for an app are shared among its versions.
+struct SplitCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "split",
+        abstract: "Share the requests for an app among its versions.",
+        discussion: """
+            A split gives a version a percentage of the requests in each zone, however many \
+            instances it has. Give the command to any node, and all nodes follow. \
+            discovery schedule list shows the splits in force.
+
+            EXAMPLE
+              $ discovery split set demo.hello --to 2=5
+
+            \(CommandFailure.exitCodes)
+            """,
+        subcommands: [Set.self, Clear.self])
+
+    struct Set: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Give percentages of the requests to versions. 0 is the rollback.",
+            discussion: """
+                The instances of all other versions share the remainder. A version with 0 % leaves \
+                the lists of every client. Other percentages reach clients as weights, so the \
+                command names the consumers that ignore weights. A new split replaces the old one.
+
+                \(OrderOptions.whoMay) The token of the app's team will do too.
+
+                EXAMPLES
+                  $ discovery split set demo.hello --to 2=5
+                  $ discovery split set demo.hello --by meta.track --to green=100 --dry-run
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var app: AppOptions
+
+        @OptionGroup var env: EnvOptions
+
+        @Option(
+            help: ArgumentHelp("Up to 8 percentages, like 2=5 or 2=5,3=1.", valueName: "shares"))
+        var to: [String] = []
+
+        @Option(
+            help: ArgumentHelp(
+                "What tells the instances apart: version, or meta.NAME for a metadata key.",
+                valueName: "key"))
+        var by = "version"
+
+        @Flag(
+            help: """
+                Set the split even if a share has no instance, or an instance would get more than \
+                three times its requests.
+                """)
+        var force = false
+
+        @OptionGroup var order: OrderOptions
+
+        func validate() throws {
+            if to.isEmpty { throw ValidationError("Give the percentages, like --to 2=5.") }
+            // An unset shell variable must not turn a split by metadata into one by version.
+            if by.isEmpty { throw ValidationError("--by needs version or meta.NAME.") }
+        }
+
+        func carryOut() throws(CommandFailure) {
+            let registry = try order.nodes.connect()
+            let fields: [(String, String?)] = [
+                ("env", try env.value(at: registry)), ("appid", app.appID), ("by", by),
+                ("shares", to.joined(separator: ",")), ("force", "\(force)"),
+            ]
+            try order.send(.split, fields, to: registry)
+        }
+    }
+
+    struct Clear: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "clear",
+            abstract: "End the split of an app.",
+            discussion: """
+                All instances share the requests by their own weights again. This is no rollback: \
+                a version that had 0 % gets requests again.
+
+                EXAMPLE
+                  $ discovery split clear demo.hello
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var app: AppOptions
+
+        @OptionGroup var env: EnvOptions
+
+        @OptionGroup var order: OrderOptions
+
+        func carryOut() throws(CommandFailure) {
+            let registry = try order.nodes.connect()
+            let fields: [(String, String?)] = [
+                ("env", try env.value(at: registry)), ("appid", app.appID), ("revoke", "true"),
+            ]
+            try order.send(
+                .split, fields, to: registry,
+                nothing: "the app has no split; see discovery schedule list")
+        }
+    }
+}

@@ -1,0 +1,108 @@
+internal import ArgumentParser
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// `discovery warm-up`: how slowly a new instance reaches its share of the requests.
+struct WarmUpCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "warm-up",
+        abstract: "Raise the weight of new instances step by step.",
+        discussion: """
+            Give the command to any node, and all nodes follow. discovery schedule list shows the \
+            warm-ups in force.
+
+            EXAMPLE
+              $ discovery warm-up set demo.hello --over 3m
+
+            \(CommandFailure.exitCodes)
+            """,
+        subcommands: [Set.self, Clear.self])
+
+    /// One app, or all apps of an env.
+    struct Scope: ParsableArguments {
+        @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
+        var appID: String?
+
+        @Flag(help: "All apps of the env that have no warm-up of their own.")
+        var allApps = false
+
+        @OptionGroup var env: EnvOptions
+
+        func validate() throws {
+            if allApps == (appID != nil) {
+                throw ValidationError("Give the name of one app, or --all-apps.")
+            }
+            try NameArgument.check([("the appid", appID), ("--env", env.env)])
+        }
+
+        func fields(at registry: RegistryConnection) throws(CommandFailure) -> [(String, String?)] {
+            [("env", try env.value(at: registry)), ("appid", appID), ("all_apps", "\(allApps)")]
+        }
+    }
+
+    struct Set: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Set how long new instances warm up.",
+            discussion: """
+                An instance that starts from now on has an eighth, a quarter and then a half of \
+                its weight, for a third of the time each. The first step may take twice as long.
+
+                \(OrderOptions.whoMay) For one app, the token of its team will do.
+
+                EXAMPLES
+                  $ discovery warm-up set demo.hello --over 3m
+                  $ discovery warm-up set --all-apps --over 1m
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var scope: Scope
+
+        @Option(
+            help: ArgumentHelp(
+                "From 30s to 1h. 0s exempts an app from the warm-up of its env.", valueName: "time")
+        )
+        var over: TimeArgument
+
+        @Flag(help: "Set the warm-up even if the node knows no such app or env.")
+        var force = false
+
+        @OptionGroup var order: OrderOptions
+
+        func validate() throws {
+            if over.milliseconds != 0 { try over.check("--over", in: 30_000...3_600_000) }
+        }
+
+        func carryOut() throws(CommandFailure) {
+            let registry = try order.nodes.connect()
+            let fields: [(String, String?)] = [("seconds", over.seconds), ("force", "\(force)")]
+            try order.send(.warmUp, try scope.fields(at: registry) + fields, to: registry)
+        }
+    }
+
+    struct Clear: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "clear",
+            abstract: "End the warm-up of an app or of an env.",
+            discussion: """
+                Instances that are warming up get their whole weight at once.
+
+                EXAMPLE
+                  $ discovery warm-up clear demo.hello
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var scope: Scope
+
+        @OptionGroup var order: OrderOptions
+
+        func carryOut() throws(CommandFailure) {
+            let registry = try order.nodes.connect()
+            try order.send(
+                .warmUp, try scope.fields(at: registry) + [("revoke", "true")], to: registry,
+                nothing: "no such warm-up is in force; see discovery schedule list")
+        }
+    }
+}
