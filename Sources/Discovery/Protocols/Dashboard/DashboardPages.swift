@@ -196,6 +196,9 @@ struct DashboardPages {
                     instance(row, drains[row.instance.key], shares)
                 }),
             "traffic": shares.byZone,
+            "subsets": shares.bySubset(
+                of: all.map(\.instance),
+                inspection.orders.entries.lazy.compactMap(\.rule.split).first),
             "events": events(of: key, countMax: 20), "steering": steering,
         ]
     }

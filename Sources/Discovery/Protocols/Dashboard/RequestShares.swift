@@ -13,6 +13,7 @@ struct RequestShares {
 
     /// Each zone of callers costs a pass over the app's instances.
     private static let callersMax = 8
+    private static let subsetsMax = 12
 
     private var callers: [Caller] = []
 
@@ -55,5 +56,27 @@ struct RequestShares {
                         }),
                 ])
             })
+    }
+
+    /// For each zone of callers, the share of each version, in thousandths. Under a split by
+    /// metadata, the values of that key stand in for the versions.
+    func bySubset(of instances: [Instance], _ split: Split?) -> JSONTree {
+        let keys = Dictionary(grouping: instances) { instance in
+            let value = split?.value(of: instance.content) ?? instance.content.programVersion
+            return String(decoding: value, as: UTF8.self)
+        }.mapValues { $0.map(\.key) }
+        let largest = keys.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
+        let shown = largest.prefix(Self.subsetsMax).sorted { $0.key < $1.key }
+        let rows = callers.map { caller in
+            let shares = shown.map { _, keys in
+                let sum = keys.reduce(0) { $0 + (caller.weights[$1] ?? 0) }
+                return JSONTree.integer((sum * 1000 + caller.total / 2) / caller.total)
+            }
+            return JSONTree.record(["from": .text(caller.zone), "shares": .list(shares)])
+        }
+        return .record([
+            "by": .text(String(decoding: (split?.key ?? .version).text, as: UTF8.self)),
+            "values": .list(shown.map { .text($0.key) }), "rows": .list(rows),
+        ])
     }
 }

@@ -1,9 +1,10 @@
 import { consumers } from "./consumers.js";
-import { orders, traffic } from "./orders.js";
+import { orders, subsets, traffic } from "./orders.js";
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
 /// The states of an instance, the most urgent first.
-const states = ["failing", "unreachable", "drained", "evacuated", "waiting", "unknown", "serving"];
+const states = ["failing", "unreachable", "drained", "evacuated", "excluded", "waiting", "unknown",
+    "serving"];
 /// What a person may want to look at. An instance may be overdue or have a warning in any state.
 const troubles = [...states.slice(0, -1), "overdue", "warning"];
 const find = (id) => document.getElementById(id);
@@ -223,7 +224,8 @@ function app(answer) {
             && h("p", { class: "lead" }, badge("critical", "This app fails open"), failingOpen),
         h("div", { class: "columns" },
             h("section", null, h("h2", null, "Where requests go"),
-                answer.traffic.map((row) => traffic(row, answer.steering))),
+                answer.traffic.map((row) => traffic(row, answer.steering)),
+                subsets(answer.subsets)),
             consumers(callers?.report, appLink)),
         orders(answer.steering),
         h("section", null, h("h2", null, "Instances"), stateFilter(),

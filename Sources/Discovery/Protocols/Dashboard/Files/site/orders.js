@@ -2,13 +2,24 @@ import { and, clock, h, many } from "./parts.js";
 
 /** @typedef {{kind: string, name: string, callers?: string, shares?: Object<string, number>,
  *     spill_over?: number, zone?: string, evacuated?: number, spared_apps?: number,
- *     reason: string, author: string, end_timestamp?: number}} Order */
+ *     by?: string, percents?: Object<string, number>, excluded?: number, exempt?: boolean,
+ *     warm_up_seconds?: number, reason: string, author: string, end_timestamp?: number}} Order */
 /** @typedef {{orders: Order[], spilling: string[]}} Steering */
 
 /** @type {(order: Order) => string} */
 function effect(order) {
     if (order.shares) return Object.entries(order.shares).map((pair) => pair.join("=")).join(", ");
     if ("spill_over" in order) return order.spill_over ? `below ${order.spill_over} %` : "off";
+    if ("warm_up_seconds" in order) {
+        return order.warm_up_seconds ? `over ${many(order.warm_up_seconds, "second")}` : "off";
+    }
+    if (order.percents) {
+        const parts = Object.entries(order.percents)
+            .map(([value, percent]) => `${percent} % to ${order.by} ${value}`);
+        if (order.excluded) parts.push(`${many(order.excluded, "instance")} out`);
+        if (order.exempt) parts.push("but the app has no other instance");
+        return parts.join(", ");
+    }
     return `${many(order.evacuated, "instance")} out`
         + (order.spared_apps ? `, ${many(order.spared_apps, "app")} exempt` : "");
 }
@@ -68,3 +79,17 @@ export function traffic({ from, to, bySchedule }, steering) {
             preserveAspectRatio: "none",
             "aria-label": `Callers in ${from}: ${and(words)}` }, bands));
 }
+
+/**
+ * The share of each version in the requests from each zone; nothing for an app with one version.
+ * @type {(all: {by: string, values: string[], rows: {from: string, shares: number[]}[]})
+ *     => Element | false}
+ */
+export const subsets = ({ by, values, rows }) =>
+    values.length > 1 && h("table", { class: "subsets", "aria-label": `Shares by ${by}` },
+        h("thead", null, h("tr", null, h("th", { scope: "col" }, `By ${by}`),
+            rows.map(({ from }) => h("th", { scope: "col" }, `From ${from}`)))),
+        h("tbody", null, values.map((value, index) => h("tr", { "data-key": value },
+            h("th", { scope: "row" }, value || "none"),
+            rows.map(({ from, shares }) =>
+                h("td", { "data-label": `from ${from}` }, `${shares[index] / 10} %`))))));

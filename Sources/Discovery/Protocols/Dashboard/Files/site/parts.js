@@ -74,7 +74,8 @@ Object.assign(shapes, {
     undrained: shapes.up, drain_ended: shapes.up, recovered: shapes.up,
     warning: "M5 1h2v6.5h-2zM5 9h2v2h-2z", passing: shapes.up,
     serving: shapes.up, failing: shapes.critical, unreachable: shapes.critical,
-    unknown: shapes.overdue, evacuated: shapes.drained, rule_set: shapes.drained,
+    unknown: shapes.overdue, evacuated: shapes.drained, excluded: shapes.drained,
+    rule_set: shapes.drained,
     rule_cleared: shapes.up, rule_expired: shapes.up,
 });
 
