@@ -154,6 +154,8 @@ class Lever:
     callers: str
     on: dict[str, float]
     off: dict[str, float]
+    # The app is in zone d alone, and the names above are those of its instances and their versions.
+    is_by_version: bool = False
 
 
 LEVERS = (
@@ -167,6 +169,15 @@ LEVERS = (
     Lever("spill-over", {"d": 10, "e": 70}, "schedule",
           {"env": ENV, "appid": "spill-over", "spill_over": "50"}, {},
           "d", on={"d": 0.5, "e": 0.5}, off={"d": 1}),
+    Lever("canary", {"v1": 10, "v2": 10}, "split", {"env": ENV, "appid": "canary"},
+          {"shares": "v2=20"}, "d", on={"v1": 0.8, "v2": 0.2}, off={"v1": 0.5, "v2": 0.5},
+          is_by_version=True),
+    Lever("rollback", {"v1": 10, "v2": 10}, "split", {"env": ENV, "appid": "rollback"},
+          {"shares": "v2=0"}, "d", on={"v1": 1}, off={"v1": 0.5, "v2": 0.5}, is_by_version=True),
+    # v2 moves after each rule, and its first step, an eighth of its weight, outlasts the run.
+    Lever("warm-up", {"v1": 36, "v2": 32}, "warm-up", {"env": ENV, "appid": "warm-up"},
+          {"seconds": "3600"}, "d", on={"v1": 0.9, "v2": 0.1}, off={"v1": 36 / 68, "v2": 32 / 68},
+          is_by_version=True),
 )
 
 

@@ -20,16 +20,18 @@ def shares_at(connection: Connection, lever: Lever) -> dict[str, float]:
     balance = connection.native("GET", "balance", appid=lever.app, zone=lever.callers)
     weights: Counter[str] = Counter()
     for instance in balance["instances"]:
-        weights[instance["zone"]] += instance["weight"]
+        weights[instance["version" if lever.is_by_version else "zone"]] += instance["weight"]
     return {zone: weight / balance["total_weight"] for zone, weight in weights.items()}
 
 
-def register(node: str, lever: Lever, zone: str, hostname: str) -> None:
-    """Instances that never renew do not count for self-preservation."""
+def register(node: str, lever: Lever, name: str, hostname: str, port: int = 80) -> None:
+    """`name`: one of the lever's weights. An instance that never renews does not count for
+    self-preservation."""
+    zone, host = ("d", name) if lever.is_by_version else (name, hostname)
     Connection(node, PATIENCE).native(
-        "POST", "register", appid=lever.app, zone=zone, hostname=hostname, status=1,
-        addrs=f"http://{hostname}.{zone}.invalid:80",
-        metadata=json.dumps({"discovery.lease": "1h", "weight": str(lever.weights[zone])}))
+        "POST", "register", appid=lever.app, zone=zone, hostname=host, status=1, version=name,
+        addrs=f"http://{host}.{zone}.invalid:{port}",
+        metadata=json.dumps({"discovery.lease": "1h", "weight": str(lever.weights[name])}))
 
 
 class Steering:
@@ -60,11 +62,23 @@ class Steering:
             node = self.operators.give(lever.route, {**lever.subject, **terms}, nodes)
             if node is None:
                 return
+            if is_on and lever.route == "warm-up" and not self.move(lever, node, 80 + len(turns)):
+                return
             turns[-1] = dataclasses.replace(turns[-1], node=node, acknowledged=self.clock.now())
             if is_on and "zone" in lever.subject:
                 # An evacuation also holds for an instance that comes later, at whatever node.
                 with contextlib.suppress(OSError, Refused):
                     register(next(nodes), lever, lever.subject["zone"], f"later-{len(turns)}")
+
+    def move(self, lever: Lever, node: str, port: int) -> bool:
+        """Starts v2 at another port, at the node that has taken the rule."""
+        while self.clock.sleep(0.1):
+            with contextlib.suppress(OSError, Refused):
+                register(node, lever, "v2", lever.app, port)
+                # The node has stored the registration once it has stored a later rule.
+                return self.operators.give(
+                    lever.route, {**lever.subject, **lever.terms}, itertools.repeat(node)) == node
+        return False
 
     def read(self, node: str) -> None:
         connection = Connection(node, PATIENCE)
