@@ -77,7 +77,7 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, pods, visibility, soak
+        streams, evacuation, splits, pods, visibility, soak
 }
 
 extension Bench {
@@ -106,6 +106,7 @@ extension Bench {
         case .catalogs: return try catalogs()
         case .streams: return try streams()
         case .evacuation: return try evacuation()
+        case .splits: return try splits()
         case .pods: return try importing()
         case .visibility: return try visibility()
         case .soak: return try soak()

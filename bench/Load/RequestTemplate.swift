@@ -126,6 +126,11 @@ struct Fleet {
                 + "%2C%22discovery.lease%22%3A%22permanent%22%7D")
     }
 
+    /// Gives the instances of version 2 a twentieth of the requests.
+    var split: RequestTemplate {
+        SDK.post("/discovery/split", form: "appid=\(appid)&env=dev&shares=2%3D5")
+    }
+
     var renew: RequestTemplate { SDK.post("/discovery/renew", form: identity) }
     var cancel: RequestTemplate { SDK.post("/discovery/cancel", form: identity, token: token) }
     var fetch: RequestTemplate {
