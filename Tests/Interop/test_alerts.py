@@ -14,6 +14,8 @@ from support import DISCOVERY, ROOT, eventually, free_port, get, instances, need
     ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "0+0x20", False),
     ("DiscoveryAppFailsOpen", "discovery_apps_failing_open", "0+0x9 2+0x10", True),
     ("DiscoveryAppFailsOpen", "discovery_apps_failing_open", "0+0x14 2 0", False),
+    ("DiscoverySplitOverloads", "discovery_apps_overloaded", "0 1+0x19", True),
+    ("DiscoverySplitOverloads", "discovery_apps_overloaded", "0+0x9 1+0x10", False),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "60+0x20", False),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "0+60x20", True),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "30 30", True)])

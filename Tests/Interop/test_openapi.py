@@ -97,7 +97,7 @@ def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
     page = re.sub(r"\(.*?\)|[][]", "", page[:page.index("## Codes")])
     listed = {}
     for method, routes, required, optional in re.findall(r"\| (GET|POST) (.*)\|(.*)\|(.*)\|", page):
-        for route in set(re.findall(r"`([\w/]+)`", routes.split(":")[0])):
+        for route in set(re.findall(r"`([\w/-]+)`", routes.split(":")[0])):
             names = {name: cell is required
                      for cell in (required, optional) for name in re.findall(r"\w+", cell)}
             listed[route] = (method.lower(), names)
@@ -111,7 +111,7 @@ def test_the_required_parameters_are_needed_and_enough(api, media_type):
     imported = {"hostname": "host-2", "metadata": '{"discovery.source":"s"}'}
     api.call("register", 0, {**INSTANCE, **imported})
     # What these routes need depends on the kind of the request.
-    varying = ("schedule", "evacuate", "consumers")
+    varying = ("schedule", "evacuate", "split", "warm-up", "consumers")
     routes = [route for path in api.file["paths"]
               if (route := path.removeprefix("/discovery/")) not in varying]
     for route in sorted(routes, key=lambda route: (route != "register", route == "cancel")):
@@ -173,14 +173,17 @@ def test_orders_of_every_kind(api, media_type):
         ("schedule", {**APP, "callers": "sh001", "shares": ["sh001=1", "sh002=1"]}),
         ("schedule", {**APP, "spill_over": 50}),
         ("schedule", {"env": "dev", "all_apps": True, "spill_over": 50}),
+        ("split", {**APP, "by": "meta.track", "shares": ["green=0"]}),
+        ("warm-up", {**APP, "seconds": 60}),
+        ("warm-up", {"env": "dev", "all_apps": True, "seconds": 60}),
         ("evacuate", {"zone": "sh001", **terms}),
         ("evacuate", {"zone": "sh002", "machine": "10.0.0.1", **terms})]
     for route, order in orders:
         assert api.call(route, 0, order, media_type)["stored"]
-    assert len(api.call("orders", 0, {})["orders"]) == 5
-    assert len(api.call("orders", 0, APP)["orders"]) == 4
+    assert len(api.call("orders", 0, {})["orders"]) == 8
+    assert len(api.call("orders", 0, APP)["orders"]) == 6
     assert "evacuation" in api.call("why", 0, KEY)["instances"][0]
-    assert len(api.call("events", 0, {"since": "1h", "kind": "rule"})["events"]) == 5
+    assert len(api.call("events", 0, {"since": "1h", "kind": "rule"})["events"]) == 8
     for route, order in orders:
         for code in [0, -404]:
             api.call(route, code, {**order, "revoke": True}, media_type)

@@ -60,7 +60,7 @@ def haproxy_by_dns(programs, folder, node, dns):
         hold obsolete 500ms\nlisten web
         bind 127.0.0.1:{port}
         balance roundrobin
-        server-template s 4 _http._tcp.{NAME} resolvers registry init-addr none\n""")
+        server-template s 8 _http._tcp.{NAME} resolvers registry init-addr none\n""")
     programs.start("haproxy", "-db", "-f", folder / "haproxy.cfg")
     return requests_to(port)
 

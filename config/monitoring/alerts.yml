@@ -29,6 +29,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.env }}/{{ $labels.app }}: no instance is serving"
+      - alert: DiscoverySplitOverloads
+        expr: discovery_apps_overloaded > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a split gives an instance over three times its share"
       - alert: DiscoverySelfPreservation
         expr: discovery_protected{state="self_preservation"} == 1
         for: 5m

@@ -1,0 +1,144 @@
+"""Real clients under a split and a warm-up, and the commands of docs/guides/releases.md."""
+import collections
+import concurrent.futures
+import http.server
+import json
+import re
+import shlex
+import subprocess
+import threading
+import time
+
+import pytest
+
+from support import DISCOVERY, ROOT, eventually, free_port, needs, post, start_node
+from test_grpc import start_server
+from test_grpc_connections import connections
+from test_traffic import envoy, grpc, haproxy_by_dns
+
+GUIDE = (ROOT / "docs/guides/releases.md").read_text()
+
+
+class Backend(http.server.ThreadingHTTPServer):
+    """Answers with its name, and keeps connections open."""
+
+    daemon_threads = True
+
+    def __init__(self, name, host):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
+            def do_GET(self):
+                self.wfile.write(
+                    f"HTTP/1.1 200 OK\r\nContent-Length: {len(name)}\r\n\r\n{name}".encode())
+
+        super().__init__((host, 0), Handler)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def handle_error(self, request, client_address):
+        """HAProxy ends its connections with a reset."""
+
+
+class Release:
+    """A node, the instances of demo.hello, and one client of theirs."""
+
+    def __init__(self, client, programs, folder):
+        self.client, self.programs, self.addresses = client, programs, {}
+        dns = free_port()
+        self.node = start_node(
+            programs, folder, f'envoy.enabled = true\ndns.listen = "127.0.0.1:{dns}"\n')
+        for name in ["old1", "old2", "old3"]:
+            self.add(name)
+        self.requests = client(programs, folder, self.node, dns)
+        self.process = programs.all[-1]
+        eventually(lambda: set(self.requests(100)) == set(self.addresses), seconds=30)
+
+    def add(self, name, version=None):
+        if self.client is grpc:
+            scheme, self.addresses[name] = "grpc", start_server(self.programs, name)[1]
+        else:
+            # HAProxy uses an IP address only once, unless it has `resolve-opts allow-dup-ip`.
+            host = f"127.0.1.{len(self.addresses) + 1}"
+            scheme, self.addresses[name] = "http", f"{host}:{Backend(name, host).server_port}"
+        post(self.node, "register", appid="demo.hello", hostname=name, env="dev", zone="sh001",
+             addrs=f"{scheme}://{self.addresses[name]}", status=1,
+             version=version or ("1" if name.startswith("old") else "2"),
+             metadata=json.dumps({"discovery.lease": "1h"}))
+
+    def run(self, command):
+        subprocess.run(
+            [DISCOVERY, *command.split(), "--env", "dev", "--server", self.node], check=True)
+
+    def percent(self, prefix, count):
+        """Fails if a call does."""
+        answers = collections.Counter(self.requests(count))
+        assert set(answers) <= set(self.addresses)
+        return sum(n for name, n in answers.items() if name.startswith(prefix)) * 100 / count
+
+    def stable_connections(self):
+        stable = [self.addresses[name] for name in ["old1", "old2", "old3"]]
+        return connections(self.process, stable)
+
+
+CLIENTS = [pytest.param(envoy, marks=needs("envoy")), haproxy_by_dns, grpc]
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs, tmp_path):
+    """gRPC draws each call by lot: one point of 10,000 calls is over four standard deviations."""
+    release = Release(client, programs, tmp_path)
+    held = release.stable_connections()
+    release.run("split set demo.hello --to 2=0")
+    release.add("new1")
+    assert release.percent("new", 300) == 0
+    release.run("split set demo.hello --to 2=5")
+    eventually(lambda: release.percent("new", 100) > 0)
+
+    def scale():
+        for number in range(4, 8):
+            release.add(f"old{number}")
+            time.sleep(0.5)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        scaling = pool.submit(scale)
+        assert 4 <= release.percent("new", 10_000) <= 6
+        scaling.result()
+    eventually(lambda: release.percent("old7", 100) > 0)
+
+    release.run("split set demo.hello --to 2=0")
+    # The promise is one second.
+    time.sleep(1)
+    assert release.percent("new", 1_000) == 0
+    # HAProxy closes its connection to a server with that of its client.
+    if client is not haproxy_by_dns:
+        assert len(held) == 3 and release.stable_connections() == held
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_a_new_instance_warms_up_without_a_new_connection(client, programs, tmp_path):
+    release = Release(client, programs, tmp_path)
+    held = release.stable_connections()
+    release.run("warm-up set demo.hello --over 1h")
+    release.add("new1")
+    eventually(lambda: release.percent("new", 100) > 0)
+    assert 2.5 <= release.percent("new", 3_000) <= 5.8
+    own = connections(release.process, [release.addresses["new1"]])
+    # A shorter window brings the next steps forward.
+    release.run("warm-up set demo.hello --over 30s")
+    eventually(lambda: release.percent("new", 1_000) > 11, seconds=40)
+    if client is not haproxy_by_dns:
+        assert release.stable_connections() == held
+        assert connections(release.process, [release.addresses["new1"]]) == own
+
+
+def test_the_guide_prints_what_it_shows(programs, tmp_path):
+    node = start_node(programs, tmp_path)
+    variables = {"DISCOVERY_NODES": node, "DEPLOY_ENV": "dev", "ZONE": "sh001"}
+    sessions = re.findall(r"```console\n(.*?)```", GUIDE, re.S)
+    steps = re.findall(r"^\$ (discovery .*)\n((?:[^$\n].*\n)*)", "".join(sessions), re.M)
+    assert len(steps) > 10
+    for command, shown in steps:
+        printed = subprocess.run(
+            [DISCOVERY, *shlex.split(command, comments=True)[1:]], env=variables, text=True,
+            check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+        pattern = re.escape(shown).replace("…\\\n", "(?:.*\n)*").replace("…", ".*")
+        assert not shown or re.fullmatch(pattern, printed), f"{command}\n{printed}"
