@@ -69,10 +69,13 @@ final class ShapingChecker: Checker {
         let whole = Double(counting.keys.reduce(0) { $0 + split.percents[$1] })
         let total = Double(subsets.values.joined().reduce(0) { $0 + $1.weight })
         guard whole > 0 else { return nil }
+        // Each weight is rounded, which matters once a subset has ten times the instances of
+        // another.
+        let tolerance = max(0.0051, Double(subsets.values.joined().count) / total / 2)
         return subsets.compactMap { subset, instances in
             let wanted = counting[subset] == nil ? 0 : Double(split.percents[subset]) / whole
             let share = Double(instances.reduce(0) { $0 + $1.weight }) / total
-            return abs(share - wanted) <= 0.0051
+            return abs(share - wanted) <= tolerance
                 ? nil : "gives subset \(subset) of \(split.text) a share of \(share)"
         }.min()
     }
