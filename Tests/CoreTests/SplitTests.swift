@@ -114,6 +114,14 @@ struct SplitTests {
         #expect(node.fetch()?.view?.instances.allSatisfy { $0.weight == 100 } == true)
     }
 
+    @Test func `a new instance of a large app has the unit of the others at once`() {
+        for zone in ["x", "y", "z"] { node.deploy("1", count: 1_400, zone: zone) }
+        node.steer(.shares(from: "x"), .shares(["x": 50, "y": 25, "z": 25]))
+        node.steer(subject, .split(["2": 0]))
+        _ = node.register("late", zone: "x")
+        #expect(["1-0", "late"].map { node.node.held(key($0, zone: "x"))?.weight } == [100, 100])
+    }
+
     @Test func `a share without an instance, or a threefold load, needs force`() {
         node.deploy("1", count: 9)
         node.deploy("2", count: 1)

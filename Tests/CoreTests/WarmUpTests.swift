@@ -44,6 +44,14 @@ struct WarmUpTests {
         #expect(node.fetch()?.view?.isShaped == false)
     }
 
+    @Test func `a longer window slows down no instance that is warm`() {
+        start()
+        _ = node.register("new")
+        node.wait(45 * TimeSpan.second)
+        node.steer(subject, .warmUp(3_600))
+        #expect(node.held("new")?.weight == 1_000)
+    }
+
     @Test func `a deploy of 1,000 instances wakes a consumer once more for each tick`() {
         node.deploy("1", count: 1_000)
         node.steer(subject, .warmUp(30))

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// "Orders hold" for traffic orders, and: an evacuation or a split takes out what it covers, but
-/// never the last instance of an app.
+/// "Operator actions hold" for traffic rules, and: an evacuation or a split takes out what it
+/// covers, but never the last instance of an app.
 final class TrafficChecker: Checker {
     let name = "traffic"
     let seesSteps = true

@@ -82,8 +82,8 @@ struct ZoneShape {
         sharesSum = subsets.reduce(0) { $0 + $1.share }
     }
 
-    /// One weight for each member, from 1 to `Balancing.weightMax`. A warm member of the subset
-    /// with the largest share gets `unit` times its own weight.
+    /// Returns a weight for each member, from 1 to `Balancing.weightMax`. A warm member of the
+    /// subset with the largest share gets `unit` times its own weight.
     func weights(unit: Int64) -> [Int64] {
         let largest = subsets.reversed().max { $0.share < $1.share } ?? Subset()
         let factors = subsets.map { subset -> (times: Int128, over: Int128) in

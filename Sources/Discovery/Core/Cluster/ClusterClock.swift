@@ -3,7 +3,7 @@
 /// Versions are wall times. A node whose clock is wrong by days would write versions that the other
 /// nodes refuse, or that lose against all that was written before. So nodes tell each other the
 /// time, and a node whose clock is more than a day away from the others does not use it. Smaller
-/// errors do no harm. The time is the `Date` of each response (`PeerReply.wall`).
+/// errors lose nothing. The time is the `Date` of each response (`PeerReply.wall`).
 struct ClusterClock {
     /// What is added to this node's own clock.
     private(set) var correction: TimeSpan = .zero

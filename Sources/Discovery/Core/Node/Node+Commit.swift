@@ -73,7 +73,7 @@ extension Node {
             draft.servingSince = redating.corrected(old.servingSince)
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
-        // No review has kept the weight of a hidden instance up to date.
+        // No review has kept the weight of an unlisted instance up to date.
         if old.isHidden { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         legacy.annotate(&draft, registry.traffic.rules)

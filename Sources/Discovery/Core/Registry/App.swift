@@ -27,6 +27,8 @@ struct App {
     var exemptions: [InstanceKey] = []
     /// See `Traffic.overloadedCount`.
     var isOverloaded = false
+    /// The factor for own weights that the last review has chosen; see `AppShape.units`.
+    var weightUnit = UInt8(AppShape.units[0])
     /// Whether the zones add up their weights, which only a spill-over needs.
     var weighsZones = false {
         didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }

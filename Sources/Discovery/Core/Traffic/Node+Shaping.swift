@@ -31,7 +31,9 @@ extension Node {
             reviews.plan(app, in: wait, from: step.now)
         }
         let hasNewSchedule = registry.take(shape, for: app)
-        return (shape.changes(under: registry.apps[Int(app)].schedule), hasNewSchedule)
+        let (unit, weights) = shape.weights(under: registry.apps[Int(app)].schedule)
+        registry.setWeightUnit(unit, of: app)
+        return (shape.changes(to: weights), hasNewSchedule)
     }
 
     @inline(__always)
@@ -40,7 +42,8 @@ extension Node {
     )
         -> ShapedWeight?
     {
-        registry.apps[Int(app)].shaping?.provisionalWeight(of: draft, at: step.wall)
+        registry.apps[Int(app)].shaping?.provisionalWeight(
+            of: draft, unit: Int64(registry.apps[Int(app)].weightUnit), at: step.wall)
     }
 
     // MARK: The start of a warm-up

@@ -100,8 +100,11 @@ extension Node {
         let known = rules.siblings(of: subject) ?? rules.rivals(of: subject)
         let version = step.nextVersion(after: known.map(\.record.version).max())
         var rule = request.rule
+        // A longer warm-up begins anew, or it would slow down instances that are warm already.
         rule.since =
-            rules[subject.key].flatMap { $0.isOn ? $0.rule.since : nil }
+            rules[subject.key].flatMap {
+                $0.isOn && $0.rule.window >= rule.window ? $0.rule.since : nil
+            }
             ?? (subject.evacuatedZone == nil ? version : rules.evacuations.nextSince(at: version))
         return Record(key: subject.key, version: version, kind: .rule(rule), origin: own.origin)
     }

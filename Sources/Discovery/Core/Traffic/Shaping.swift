@@ -18,11 +18,12 @@ final class Shaping: Sendable {
 
     /// The weight of an instance until the next review of its app. It is final for most instances
     /// of the subset with the largest share. Other subsets need the sums of the zone, and get 1.
-    func provisionalWeight(of draft: Instance.Draft, at wall: WallTime) -> ShapedWeight {
+    func provisionalWeight(of draft: Instance.Draft, unit: Int64, at wall: WallTime) -> ShapedWeight
+    {
         let (content, start) = (draft.spec.content, draft.servingSince)
         let (subset, percents) = (split?.subset(of: content) ?? 0, split?.percents ?? [100])
         let step = warmUp?.step(ofStart: start, at: wall).step ?? ZoneShape.warm
-        let whole = min(content.weight, Balancing.weightMax) * AppShape.units[0]
+        let whole = min(content.weight, Balancing.weightMax) * unit
         let isLargest = percents.lastIndex(of: percents.max() ?? 0) == subset
         let value = isLargest ? min(whole >> (ZoneShape.warm - step), Balancing.weightMax) : 1
         return ShapedWeight(value: value, isOfBase: isOfBase(subset: subset, servingSince: start))
@@ -35,10 +36,11 @@ struct AppShape {
     static let loadMax: Int64 = 300
     /// The factors for the instances' own weights. With 100, the default weight becomes 1,000, and
     /// a subset with up to ten times the instances of the largest gets its share to half a point.
-    /// The factor must not follow the counts of instances, or scaling would change all weights.
-    static let units: [Int64] = [100, 10, 1]
+    /// Another factor changes all weights, so only an overflow at clients leads to a smaller
+    /// factor.
+    static let units: [Int64] = [100, 10]
 
-    /// One for each zone of the app, with one member for each instance.
+    /// A shape for each zone of the app, with one member for each instance.
     private(set) var zones: [ZoneShape] = []
     /// Whether the next tick of the warm-up changes the step of an instance.
     private(set) var isWarming = false
@@ -81,19 +83,18 @@ struct AppShape {
     /// See `ZoneShape.load`.
     var load: Int64 { zones.map(\.load).max() ?? 100 }
 
-    /// The weights by zone, in the largest unit with which clients can still calculate.
-    func weights(under schedule: ZoneSchedule?) -> [[Int64]] {
-        var weights: [[Int64]] = []
+    /// The weights by zone, in the largest unit with which clients can still calculate, or else 1.
+    func weights(under schedule: ZoneSchedule?) -> (unit: Int64, weights: [[Int64]]) {
         for unit in Self.units {
-            weights = zones.map { $0.weights(unit: unit) }
+            let weights = zones.map { $0.weights(unit: unit) }
             let sums = weights.map { $0.reduce(0, +) }
             if !weights.joined().contains(Balancing.weightMax),
                 schedule?.rules.allSatisfy({ fitsGoSDK($0, sums) }) ?? true
             {
-                break
+                return (unit, weights)
             }
         }
-        return weights
+        return (1, zones.map { $0.weights(unit: 1) })
     }
 
     /// The Go SDK multiplies the shares by the sums of all zones of the rule, in 64 bits.
@@ -109,9 +110,9 @@ struct AppShape {
     }
 
     /// The instances that have another weight than the one that `weights` gives them.
-    func changes(under schedule: ZoneSchedule?) -> [(slot: Slot, weight: ShapedWeight?)] {
+    func changes(to weights: [[Int64]]) -> [(slot: Slot, weight: ShapedWeight?)] {
         var changes: [(slot: Slot, weight: ShapedWeight?)] = []
-        for (group, (zone, weights)) in zip(groups, zip(zones, weights(under: schedule))) {
+        for (group, (zone, weights)) in zip(groups, zip(zones, weights)) {
             for (held, (member, value)) in zip(group.members, zip(zone.members, weights)) {
                 let isOfBase = shaping.isOfBase(
                     subset: member.subset, servingSince: held.instance.servingSince)

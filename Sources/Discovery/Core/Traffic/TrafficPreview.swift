@@ -38,7 +38,7 @@ struct TrafficPreview {
             schedule =
                 steering.map { $0.schedule(for: steered, ScheduleFormat()) }
                 ?? traffic.files[app.key]
-            if let shaped = shape?.weights(under: schedule) {
+            if let shaped = shape?.weights(under: schedule).weights {
                 weights = zip(weights, shaped).map { zip($0, $1).map { $0.signum() * $1 } }
             }
             zones = zip(app.zones, weights)

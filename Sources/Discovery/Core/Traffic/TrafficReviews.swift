@@ -8,8 +8,8 @@ struct TrafficReviews {
     /// So many instances of an urgent app change in any case, so that no reader finds it empty.
     static let urgentCommitsMin = 16
     static let weightWork = 10
-    /// One review changes so many weights, so that readers see all of them at once. It is also the
-    /// size up to which an app is reviewed in the step that has changed it.
+    /// One review changes so many weights, so that readers see all of them at once. The number is
+    /// also the size up to which an app is reviewed in the step that has changed it.
     static let weightsPerReviewMax = 4_096
     /// A larger app waits so long for each of its instances, so that its changes cannot keep the
     /// node busy with reviews.
