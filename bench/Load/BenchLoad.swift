@@ -29,6 +29,9 @@ struct BenchLoad {
             for scenario in Scenario.allCases { _ = try bench.rows(of: scenario) }
             Console.result("smoke: all scenarios gave right answers")
             return 0
+        case "train":
+            for scenario in Scenario.training { _ = try bench.rows(of: scenario) }
+            return 0
         case "versus":
             let machine = Machine(options)
             Console.result(machine.description + "\n\n" + Row.head)
@@ -78,6 +81,12 @@ enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
         streams, evacuation, splits, pods, visibility, soak
+
+    /// The compiler optimises for size whatever these leave out.
+    static let training: [Scenario] = [
+        .renew, .fetch, .register, .wake, .cluster, .store, .rights, .tls, .checks, .deploy, .dns,
+        .catalogs, .streams, .evacuation,
+    ]
 }
 
 extension Bench {

@@ -45,6 +45,9 @@ struct Options {
     /// Only the answers count, not the speed.
     var smoke = false
 
+    /// Whether the node counts its branches for the compiler.
+    var isTraining: Bool { command == "train" }
+
     static let usage = """
         bench-load: measures a discovery node side by side with a minimal evhttp responder.
 
@@ -83,6 +86,7 @@ struct Options {
           all        everything, as one table
           versus     renew, fetch, polls and register against another build: --other PATH
           smoke      everything in tiny sizes; asserts answers, never speed
+          train      the usual requests of all protocols, for a node that records a profile
 
         flags (default)
           --server PATH       the node (discovery, of the same kind of build)
@@ -111,7 +115,8 @@ struct Options {
         callCount = folder + "/libbench-call-count.so"
         var rest = arguments[...]
         if let first = rest.popFirst() { command = first }
-        if command == "smoke" { shrink() }
+        if command == "smoke" || isTraining { shrink() }
+        if isTraining { (seconds, connections, instances) = (1, 64, 1_000) }
         if command == "versus" || command == "precision" { seconds = 10 }
         while let flag = rest.popFirst() {
             if flag == "--full" {

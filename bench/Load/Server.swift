@@ -19,6 +19,7 @@ final class Server {
     /// Empty folders that it made.
     private let folders: [String]
     private var running = true
+    private let recordsProfile: Bool
 
     /// How a server is started.
     struct Launch {
@@ -36,11 +37,13 @@ final class Server {
         var waits = true
         /// Library to preload and the file it counts in.
         var preload: (library: String, counter: String)?
+        /// Whether the server writes a profile when it exits, and so must not be killed.
+        var recordsProfile = false
     }
 
     init(_ launch: Launch) throws {
         (name, adminMarker) = (launch.name, launch.adminMarker)
-        files = launch.files
+        (files, recordsProfile) = (launch.files, launch.recordsProfile)
         folders = launch.folders
         log = try TemporaryFile()
         process = try Self.spawn(launch, output: log.descriptor)
@@ -103,9 +106,9 @@ final class Server {
         try Self.stop([self])
     }
 
-    /// Ends the server at once.
+    /// Ends the server at once, unless it has a profile to write.
     func crash() {
-        kill(process, SIGKILL)
+        kill(process, recordsProfile ? SIGTERM : SIGKILL)
         var status: Int32 = 0
         running = unsafe bench_reap(process, 5_000, &status) == 0
     }
@@ -187,7 +190,8 @@ struct Launcher {
                 files: [configuration], cores: cores.forServer(coreCount),
                 portMarker: "listening on 127.0.0.1:", port: port,
                 adminMarker: "admin on 127.0.0.1:", waits: port == nil,
-                preload: counter.map { (options.callCount, $0.path) }))
+                preload: counter.map { (options.callCount, $0.path) },
+                recordsProfile: options.isTraining))
     }
 
     private static let nginxProgram = "/usr/sbin/nginx"
