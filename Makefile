@@ -3,7 +3,15 @@
 PREFIX ?= /usr/local
 # With the Swift libraries inside, the program needs no toolchain and calls them directly.
 # Link-time optimisation inlines across modules, for 3 to 5 % more requests a second.
-BUILD_FLAGS ?= --static-swift-stdlib --experimental-lto-mode=full -Xswiftc -use-ld=lld
+# Debug information would add minutes to the build. Backtraces have the functions' names without.
+# Never add --lto-partitions: the linker then drops protocol conformances, and the program crashes.
+BUILD_FLAGS ?= --static-swift-stdlib --experimental-lto-mode=full -Xswiftc -use-ld=lld \
+    -debug-info-format none
+# What a training run has counted, and the flags with which the linker optimises by it.
+PROFILE := .build/profile/discovery.profdata
+PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFILE))
+# The node to try out has a package folder of its own, because it resolves fewer dependencies.
+TRIAL := .build/trial
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := $(SUDO) apt-get update && \
@@ -61,7 +69,8 @@ all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$
 .DEFAULT_GOAL := help
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
-    package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release
+    package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
+    trial profiled
 
 # List the targets.
 help:
@@ -85,20 +94,37 @@ deps:
 	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev libexpat1-dev \
 	        libnghttp2-dev g++ dpkg-dev git ca-certificates; fi
 
-# Build the server for production.
+# Build the server with link-time optimisation.
 build: deps
 	$(SWIFT) build -c release --product discovery $(BUILD_FLAGS)
 
+# Build the server as it is in the package: optimised by a profile too.
+profiled: $(PROFILE)
+	$(SWIFT) build -c release --product discovery $(PROFILED_FLAGS)
+
+$(PROFILE): Package.swift $(shell find Sources -type f) | deps
+	SWIFT=$(SWIFT) bench/train.sh $@ $(BUILD_FLAGS)
+
+# Build a node to try out, in about half the time of `make build`.
+trial: deps
+	@[ -e $(TRIAL)/release/discovery ] || \
+	    echo "Building a node to try out. On two cores that takes 3 to 6 minutes."
+	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL) && ln -sfn '$(CURDIR)/Sources' $(TRIAL)/Sources
+	DISCOVERY_TRIAL=1 $(SWIFT) build -c release --product discovery --static-swift-stdlib \
+	    -Xswiftc -use-ld=lld -debug-info-format none \
+	    --package-path $(TRIAL) --scratch-path $(TRIAL)
+
 # Run a node to try things out, on 127.0.0.1:7171. The next run has what this one was told.
-run: build
-	exec .build/release/discovery serve --store .build/store
+run: trial
+	exec $(TRIAL)/release/discovery serve --store .build/store
 
 # Run five nodes in two zones on this machine, until Ctrl-C.
-cluster: build
-	exec config/cluster/run.sh .build/release/discovery
+cluster: trial
+	exec config/cluster/run.sh $(TRIAL)/release/discovery
 
 # Build the examples, and run all tests of this package.
 test: deps
+	@[ -e .build/debug/discovery ] || echo "On two cores the first run takes 15 to 35 minutes."
 	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
 
 # Upgrade three real nodes from each release and go back, under load. Needs git history.
@@ -171,17 +197,17 @@ format:
 	$(SWIFT) format --in-place --recursive $(SWIFT_SOURCES)
 
 # Measure against the baseline and print the report.
-bench: build
+bench: profiled
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load all
 
 # Compare the speed of this build with that of the last release. Needs git history.
-bench-release: build $(call released_program,$(lastword $(RELEASED)))
+bench-release: profiled $(call released_program,$(lastword $(RELEASED)))
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load versus --other $(lastword $^)
 
 # Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.
-soak: build
+soak: profiled
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load soak
 
@@ -251,8 +277,8 @@ install: build
 	put 0644 .build/share/fish share/fish/vendor_completions.d/discovery.fish
 
 # Build a Debian package and a tarball, with checksums, for machines without the Swift toolchain.
-package: deps
-	config/debian/package.sh
+package: profiled
+	BUILD_FLAGS='$(PROFILED_FLAGS)' config/debian/package.sh
 
 # Pack the package into a container image, in .build/image. Needs root and mmdebstrap.
 image: package

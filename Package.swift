@@ -46,6 +46,13 @@ func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = [
         path: "Sources/Discovery/Protocols/\(folder)", exclude: exclude, swiftSettings: strict)
 }
 
+let programDependencies: [Package.Dependency] = [
+    // Commands, flags, --help and shell completions.
+    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+    // Log lines with levels and fields.
+    .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+]
+
 let package = Package(
     name: "discovery",
     // The library; the server runs on Linux.
@@ -55,11 +62,7 @@ let package = Package(
         .library(name: "DiscoveryClient", targets: ["DiscoveryClient"]),
         .library(name: "DiscoveryTesting", targets: ["DiscoveryTesting"]),
     ],
-    dependencies: [
-        // Commands, flags, --help and shell completions.
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
-        // Log lines with levels and fields.
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+    dependencies: programDependencies + [
         // The network of the client library; the server links none of it.
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
@@ -300,4 +303,20 @@ if Context.environment["DISCOVERY_FUZZ"] == "1" {
             ],
             path: "Tests/Fuzz", swiftSettings: warnings,
             linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]))
+}
+
+// `make run` builds a node to try out, and nothing else. It fetches 2 packages instead of 25, and
+// optimises only the modules that the native API needs.
+if Context.environment["DISCOVERY_TRIAL"] == "1" {
+    package.products = [package.products[0]]
+    package.dependencies = programDependencies
+    package.targets.removeAll {
+        $0.isTest || $0.path?.hasPrefix("Tests/") == true
+            || ["DiscoveryClient", "DiscoveryTesting"].contains($0.name)
+    }
+    let foreign = protocols.map(\.name).filter { $0 != "DiscoveryBilibili" }
+    let plain = foreign + ["DiscoveryCommands", "DiscoveryFilter", "DiscoveryGoNodes"]
+    for target in package.targets where plain.contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+    }
 }

@@ -21,8 +21,8 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
     readme = (ROOT / "README.md").read_text()
     section = re.search(r"^## Quick start\n(.*?)^## ", readme, re.S | re.M)[1]
     watch, register, changes, crash = re.findall(r"^```\w*\n(.*?)^```", section, re.S | re.M)
-    (tmp_path / ".build/release").mkdir(parents=True)
-    (tmp_path / ".build/release/discovery").symlink_to(DISCOVERY)
+    (tmp_path / ".build/trial/release").mkdir(parents=True)
+    (tmp_path / ".build/trial/release/discovery").symlink_to(DISCOVERY)
 
     def terminal(name, commands):
         """Has job control and aliases. Its namespace ends all jobs when the shell is killed."""
@@ -35,7 +35,7 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
         return shell, lambda: timeless((tmp_path / name).read_text())
 
     start = re.search(r"^make run\b", readme, re.M)[0]
-    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old build")
+    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
     assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", section)[1])
 
