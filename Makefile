@@ -109,7 +109,8 @@ $(PROFILE): Package.swift $(shell find Sources -type f) | deps
 trial: deps
 	@[ -e $(TRIAL)/release/discovery ] || \
 	    echo "Building a node to try out. On two cores that takes 4 to 8 minutes."
-	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL) && ln -sfn '$(CURDIR)/Sources' $(TRIAL)/Sources
+	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL)
+	@ln -sfn '$(CURDIR)/Sources' $(TRIAL)/Sources
 	DISCOVERY_TRIAL=1 $(SWIFT) build -c release --product discovery --static-swift-stdlib \
 	    -Xswiftc -use-ld=lld -debug-info-format none \
 	    --package-path $(TRIAL) --scratch-path $(TRIAL)
