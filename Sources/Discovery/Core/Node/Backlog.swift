@@ -39,7 +39,7 @@ struct Backlogs {
     enum Question {
         case why(EventQuery)
         case consumers(ConsumerQuery)
-        /// A peer's question has the exchange version in which the peer asks.
+        /// A peer's question has the version of the replication protocol in which the peer asks.
         case peerEvents(EventQuery, ExchangeVersion)
         case peerHistory([EventPosition], ExchangeVersion)
         case peerConsumers(ConsumerFilter, ExchangeVersion)
