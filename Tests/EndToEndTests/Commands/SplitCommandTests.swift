@@ -4,18 +4,10 @@ import Testing
 
 extension SideBySideTests {
     /// `discovery split` and `warm-up` with real nodes.
-    @Suite(.serialized) struct SplitCommandTests {
+    @Suite(.serialized) struct SplitCommandTests: RunsCommandLines {
         private static let canary = "split set demo.app --env dev --to 2=5"
         private static let polls =
             "/discovery/polls?env=dev&hostname=web-1&appid=demo.app&latest_timestamp=0"
-
-        @discardableResult
-        private func run(_ line: String, _ node: NodeProcess, code: Int32 = 0) throws -> String {
-            let ended = try ClientCommandTests.run(
-                line.split(separator: " ").map(String.init), node)
-            #expect(ended.code == code, "\(line): \(ended.errors)")
-            return (ended.output + ended.errors).split(separator: " ").joined(separator: " ")
-        }
 
         /// Registers `a`, `b` and `c` with version 1, and `d` with version 2.
         private func fill(_ node: NodeProcess) throws {

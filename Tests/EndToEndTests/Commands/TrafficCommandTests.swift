@@ -4,18 +4,10 @@ import Testing
 
 extension SideBySideTests {
     /// `discovery schedule` and `evacuate` with real nodes.
-    @Suite(.serialized) struct TrafficCommandTests {
+    @Suite(.serialized) struct TrafficCommandTests: RunsCommandLines {
         private static let rule =
             "schedule set demo.app --env dev --from sh001 --to sh001=3,sh002=1"
         private static let evacuation = "evacuate --zone sh001 --for 1h --reason power"
-
-        @discardableResult
-        private func run(_ line: String, _ node: NodeProcess, code: Int32 = 0) throws -> String {
-            let ended = try ClientCommandTests.run(
-                line.split(separator: " ").map(String.init), node)
-            #expect(ended.code == code, "\(line): \(ended.errors)")
-            return (ended.output + ended.errors).split(separator: " ").joined(separator: " ")
-        }
 
         private func fill(_ node: NodeProcess) throws {
             #expect(try node.register("a").code == 0)
