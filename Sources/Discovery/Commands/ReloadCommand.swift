@@ -9,8 +9,9 @@ struct ReloadCommand: ClientCommand {
         abstract: "Make a running node read its configuration file again.",
         discussion: """
             Use this command after you have changed the file. The node checks all settings first. \
-            If one is wrong, nothing changes, and the command prints what is wrong. Otherwise the \
-            command prints which changes are in effect, and which ones need a restart.
+            If a setting is wrong, nothing changes, and the command prints what is wrong. \
+            Otherwise the command prints which changes are in effect, and which changes need a \
+            restart.
 
             Certificates, ACLs and scheduler files need no reload: the node reads them again by \
             itself.

@@ -10,9 +10,9 @@ struct DiscoveryCommand: ParsableCommand {
         abstract: "A service registry: services find each other by name.",
         discussion: """
             The HTTP API, the configuration file and the cluster protocol are the same as in \
-            bilibili/discovery. Its clients and nodes work with this program unchanged. It also \
-            serves the clients of Consul and Eureka, DNS, Envoy, gRPC and Prometheus, and imports \
-            the pods of Kubernetes.
+            bilibili/discovery. bilibili's clients and nodes work with this program unchanged. \
+            This program also serves the clients of Consul and Eureka, DNS, Envoy, gRPC and \
+            Prometheus, and imports the pods of Kubernetes.
 
             TRY IT: run each command in its own terminal
               $ discovery serve

@@ -37,9 +37,9 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Address where clients and peers reach this node. Default: the address of \
-            --listen, or the first address of this machine if that is 0.0.0.0. Overrides \
-            [cluster] advertise.
+            Address where clients and peers reach this node. Default: the address of --listen, or \
+            the first address of this machine if --listen has 0.0.0.0. Overrides [cluster] \
+            advertise.
             """, valueName: "host:port"))
     var advertise: String?
 

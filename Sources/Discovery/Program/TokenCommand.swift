@@ -16,12 +16,13 @@ struct NewTokenCommand: ClientCommand {
         commandName: "new",
         abstract: "Make a token that lets clients write some apps, or read them.",
         discussion: """
-            Use this command when the nodes have ACLs ([auth] in the configuration). It \
-            prints the token once, on stderr, and the lines for the file of auth.file on stdout. \
-            The file holds no secret. Nodes read it again within a second.
+            Use this command when the nodes have ACLs ([auth] in the configuration). The command \
+            prints the token once, on stderr. On stdout it prints the lines to add to the ACL file \
+            (auth.file). The ACL file holds no secret, and nodes read it again within a second of \
+            a change.
 
-            Commands send it if it is in DISCOVERY_TOKEN. Other clients send it in the \
-            header Discovery-Token, or as Authorization: Bearer TOKEN.
+            The commands send the token that is in DISCOVERY_TOKEN. Other clients send the token \
+            in the header Discovery-Token, or as Authorization: Bearer TOKEN.
 
             EXAMPLE
               $ discovery token new shop-team --write 'prod/shop.*' >> auth.toml
@@ -34,27 +35,29 @@ struct NewTokenCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "App it may write, like prod/shop.api or 'prod/shop.*'. Several: repeat the option.",
+            "App that the token may write, like prod/shop.api or 'prod/shop.*'. May be repeated.",
             valueName: "env/appid"))
     var write: [String] = []
 
     @Option(
         help: ArgumentHelp(
             """
-            App it may read, like --write. Without this option it may read every app. Once this \
-            option is used, clients without a token read only what the table [others] lists.
+            App that the token may read, in the same form as --write. Without this option the \
+            token may read every app. Once any token has this option, clients without a token may \
+            read only the apps in the ACL file's table [others].
             """,
             valueName: "env/appid"))
     var read: [String] = []
 
     @Flag(
         name: .customLong("operator"),
-        help: "Let it drain any instance, evacuate zones and give any traffic rule.")
+        help: "Let the token drain any instance, evacuate zones and set any traffic rule.")
     var isOperator = false
 
     @Option(
         help: ArgumentHelp(
-            "First day (UTC) without this ACL, like 2027-06-01.", valueName: "day"))
+            "First day (UTC) on which the token no longer works, like 2027-06-01.",
+            valueName: "day"))
     var expires: String?
 
     func carryOut() throws(CommandFailure) {

@@ -9,15 +9,16 @@ struct ForwardCommand: ClientCommand {
         commandName: "forward",
         abstract: "Pass requests on to a registry, over TLS and with a token.",
         discussion: """
-            Use this command for programs whose library knows neither TLS nor tokens, like the Go \
-            SDK and kratos. Run it on the machine of the program, and give the program the address \
-            of --listen as its only node. It passes every request on to the nodes of --server, \
-            with the token of the environment variable DISCOVERY_TOKEN. With --listen \
+            Use this command for programs whose library supports neither TLS nor tokens, like the \
+            Go SDK and kratos. Run the command on the program's machine, and give the program the \
+            address of --listen as its only node. The command passes every request on to the nodes \
+            of --server, with the token of the environment variable DISCOVERY_TOKEN. With --listen \
             127.0.0.1:8500 it takes the place of a Consul agent.
 
-            For TLS all commands use these variables, each the path of a PEM file: DISCOVERY_CA, \
-            the authority that signs the certificates of the nodes, if the system does not know \
-            it; DISCOVERY_CERT and DISCOVERY_KEY, a certificate to show to the nodes.
+            For TLS, all commands read three environment variables, each the path of a PEM file. \
+            DISCOVERY_CA is the CA that signs the nodes' certificates, and is needed only if the \
+            system does not trust that CA. DISCOVERY_CERT and DISCOVERY_KEY are a client \
+            certificate and its key.
 
             EXAMPLE
               $ export DISCOVERY_CA=ca.crt DISCOVERY_TOKEN=6b0c5e0f…

@@ -18,8 +18,8 @@ struct KubernetesImportCommand: ClientCommand {
         discussion: """
             Use this command so that pods need not register themselves. The pods of each Service \
             with the label discovery.app=APPID become permanent instances of that app. Callers \
-            must be able to reach their addresses. The command runs until it is stopped, and the \
-            instances stay then.
+            must be able to reach their addresses. The command runs until it is stopped. The \
+            instances stay registered after it has stopped.
 
             EXAMPLE
               $ kubectl label service hello discovery.app=demo.hello
@@ -30,7 +30,7 @@ struct KubernetesImportCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Name of this Kubernetes cluster, which no other may have.", valueName: "name"))
+            "Name of this Kubernetes cluster. Each cluster needs its own name.", valueName: "name"))
     var cluster: String
 
     @Option(help: ArgumentHelp("Import only this namespace. Default: all.", valueName: "name"))
@@ -38,23 +38,23 @@ struct KubernetesImportCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Zone of the pods in a zone of Kubernetes, like us-east-1a=sh001. May be repeated.",
+            "Map a Kubernetes zone to a registry zone, like us-east-1a=sh001. May be repeated.",
             valueName: "from=to"))
     var zoneMap: [String] = []
 
     @Option(
         help: ArgumentHelp(
             """
-            Zone of all other pods. Default: the environment variable ZONE, else their zone in \
-            Kubernetes, else "default".
+            Zone of the pods that --zone-map does not cover. Default: the environment variable \
+            ZONE, else their zone in Kubernetes, else "default".
             """, valueName: "name"))
     var zone: String?
 
     @Option(
         help: ArgumentHelp(
             """
-            Env of the pods in a namespace, like staging=test. May be repeated. All other pods \
-            are in --env.
+            Map a namespace to an env, like staging=test. May be repeated. All other pods are in \
+            --env.
             """, valueName: "namespace=env"))
     var envMap: [String] = []
 
@@ -66,7 +66,7 @@ struct KubernetesImportCommand: ClientCommand {
     @Flag(help: "Deregister all imported pods even if no labelled Service is found.")
     var allowMassCancel = false
 
-    @Flag(help: "Cancel all that this --cluster and --namespace have imported, and end.")
+    @Flag(help: "Deregister all pods imported with this --cluster and --namespace, and exit.")
     var prune = false
 
     @OptionGroup var env: EnvOptions
@@ -212,12 +212,13 @@ struct KubernetesImportCommand: ClientCommand {
 struct KubernetesOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Address of the API server. Default: that of the pod's own cluster.", valueName: "url"))
+            "Address of the API server. Default: the API server of the importer's own cluster.",
+            valueName: "url"))
     var api: String?
 
     @Option(
         name: .customLong("api-ca"),
-        help: ArgumentHelp("PEM file with the API server's authority.", valueName: "file"))
+        help: ArgumentHelp("PEM file with the API server's CA.", valueName: "file"))
     var authority: String?
 
     @Option(

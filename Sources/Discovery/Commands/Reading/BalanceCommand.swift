@@ -10,10 +10,10 @@ struct BalanceCommand: ClientCommand {
             Show which instances a caller in a zone uses, and for what share of its requests.
             """,
         discussion: """
-            Use this command to check weights and schedules. If the schedule of the app has a \
-            rule for the zone of the caller, that rule decides. Otherwise the caller uses the \
-            instances of its own zone, or all instances if its zone has none. The traffic rules \
-            behind the result follow the table.
+            Use this command to check weights and schedules. If the schedule of the app has a rule \
+            for the zone of the caller, that rule decides. Otherwise the caller uses the instances \
+            of its own zone, or all instances if its zone has none. The traffic rules that apply \
+            are printed below the table.
 
             EXAMPLE
               $ discovery balance demo.hello --env dev --zone sh001

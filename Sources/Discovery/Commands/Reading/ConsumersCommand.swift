@@ -6,11 +6,12 @@ internal import DiscoveryWire
 struct ConsumersCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "consumers",
-        abstract: "Show who reads an app, or which apps it reads.",
+        abstract: "Show the consumers of an app, or the apps that it reads.",
         discussion: """
             Use this command before you retire an app. It asks all nodes which clients have read \
-            the app in the last 24 hours, in any protocol. CALLER is the only app that has an \
-            instance with the client's name or address. LAST READ may be up to a minute early.
+            the app in the last 24 hours, in any protocol. CALLER is the client's own app. It is \
+            shown if exactly one app has an instance with the client's name or address. The real \
+            last read may be up to a minute later than LAST READ.
 
             An empty list does not always prove that an app is unused. The lines after the table \
             say why a list may be incomplete.
@@ -27,7 +28,8 @@ struct ConsumersCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Show what the instances of this app read instead. Default: none.", valueName: "appid"))
+            "Show the apps that this app reads, instead of consumers. Default: none.",
+            valueName: "appid"))
     var of: String?
 
     @OptionGroup var env: EnvOptions

@@ -11,12 +11,12 @@ struct EventsCommand: ClientCommand {
         abstract: "Show what has changed in the cluster, and who changed it.",
         discussion: """
             Use this command to learn what happened before an incident, or to feed changes to \
-            another program. It shows registrations, updates, removals, health, drains and traffic \
-            rules of all nodes, each change once and with its author.
+            another program. It shows the registrations, updates, removals, changes of health, \
+            drains and traffic rules of all nodes. Each change appears once, with its author.
 
             A node remembers the latest 50,000 events. A line on the standard error says when \
             events may be missing. With --json each event is one line, and a line {"gap":true} \
-            stands where events may be missing.
+            shows where events may be missing.
 
             EXAMPLE
               $ discovery events --since 1h
@@ -36,7 +36,7 @@ struct EventsCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Go back so far, like 90s, 10m or 2h. Default: 1h, or no time with --follow.",
+            "How far back to start, like 90s, 10m or 2h. Default: 1h, or now with --follow.",
             valueName: "time"))
     var since: TimeArgument?
 

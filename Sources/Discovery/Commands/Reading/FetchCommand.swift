@@ -11,9 +11,8 @@ struct FetchCommand: ClientCommand {
         discussion: """
             Use this command to see where an app can be reached. Each line shows the status, \
             weight, version and addresses of an instance. Instances that take no traffic are shown \
-            only with --status waiting or --status all. Their status is the cause: failing, \
-            unreachable, drained, evacuated, excluded by a split, or waiting if a client has asked \
-            for that.
+            only with --status waiting or --status all. Their status names the cause: failing, \
+            unreachable, drained, evacuated, excluded (by a split), or waiting (set by a client).
 
             If an instance is not healthy, the column LIVENESS says which instances are failing, \
             unreachable or unknown. If an instance is critical or has a warning, the column \

@@ -11,9 +11,9 @@ struct TopCommand: ClientCommand {
             Use this command to see the load of the nodes, and whether they reach each other. \
             Rates are per second, measured over the last interval. Press Ctrl-C to stop.
 
-            The numbers come from the admin port of each node. Only programs on the same \
-            machine can reach that port, unless [admin] listen in the configuration file of \
-            the node says otherwise.
+            The numbers come from the admin port of each node. Only programs on the same machine \
+            can reach that port, unless the node's configuration sets admin.listen to another \
+            address.
 
             EXAMPLE
               $ discovery top

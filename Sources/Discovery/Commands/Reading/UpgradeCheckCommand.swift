@@ -9,12 +9,12 @@ struct UpgradeCheckCommand: ClientCommand {
         abstract: "Say whether the next node may be restarted.",
         discussion: """
             Use this command between two restarts, when you upgrade the nodes of a cluster one \
-            after the other. It asks every node whether it serves reads and can write its \
-            store, which nodes it knows, which peers of its zone it reaches, and whether a node of \
-            any zone refuses its messages. The next node may be restarted if all are healthy.
+            after the other. It asks every node whether it serves reads and can write its store, \
+            which nodes it knows, which peers of its zone it reaches, and whether a node of any \
+            zone refuses its messages. The next node may be restarted if all nodes are healthy.
 
-            A node that has been stopped is not registered, so give the size of the cluster with \
-            --count.
+            Give the size of the cluster with --count. A stopped node is not registered, so the \
+            command would not otherwise notice that it is missing.
 
             EXAMPLE
               $ discovery upgrade-check --count 5 && ssh node2 systemctl restart discovery

@@ -10,9 +10,9 @@ struct WhyCommand: ClientCommand {
         abstract: "Say why an instance is there, or why it is gone.",
         discussion: """
             Use this command when an instance has vanished, or does not get traffic. It asks all \
-            nodes what they remember, prints what happened with the time, and ends with the \
-            current state and liveness. Without a hostname it shows the events of all instances \
-            of the app.
+            nodes what they remember, prints each event with its time, and ends with the \
+            instance's current state and liveness. Without a hostname it shows the events of all \
+            instances of the app.
 
             Each node remembers the latest 50,000 events. After a restart it remembers them only \
             if it has a store.

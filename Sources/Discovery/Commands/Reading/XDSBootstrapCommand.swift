@@ -6,12 +6,16 @@ internal import DiscoveryWire
 struct XDSBootstrapCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "xds-bootstrap",
-        abstract: "Print the file with which a gRPC program dials xds:///APPID.",
+        abstract: "Print the bootstrap file that a gRPC program needs to dial xds:///APPID.",
         discussion: """
-            The nodes need envoy.enabled. Give a name that resolves to all of them, and then each \
-            node, for a program whose first node refuses it. No node is called: without an env or \
-            a zone, the program gets that of its node. The file has DISCOVERY_TOKEN, if set, and \
-            with https:// the paths in DISCOVERY_CA, DISCOVERY_CERT and DISCOVERY_KEY.
+            The nodes need envoy.enabled. In --server, give first a DNS name that resolves to all \
+            nodes, and then the address of each node. A starting program tries those addresses if \
+            its first node refuses it.
+
+            This command calls no node. If the file has no env or no zone, the program gets the \
+            env or the zone of the node that it connects to. The file contains DISCOVERY_TOKEN, if \
+            set. With https:// it also contains the paths in DISCOVERY_CA, DISCOVERY_CERT and \
+            DISCOVERY_KEY.
 
             EXAMPLE
               $ discovery xds-bootstrap --zone sh001 > xds.json

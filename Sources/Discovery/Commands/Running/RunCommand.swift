@@ -11,17 +11,17 @@ struct RunCommand: ClientCommand {
             Use this command for a program that does not register itself. The command starts the \
             program, waits until its port accepts connections, registers it and renews the \
             registration. While the port refuses connections, the status of the instance is \
-            waiting. When the program ends, the registration is cancelled at once. If another \
-            program has registered under the same name since, its registration is left alone.
+            waiting. When the program ends, the instance is deregistered at once, unless another \
+            program has registered under the same name in the meantime.
 
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
-            status of the instance is set to waiting, so that consumers leave it. After --grace, \
-            or at a second signal, the registration is cancelled and the program gets the signal. \
-            If the registry does not respond, this takes up to six seconds longer for each node, \
-            plus six seconds.
+            status of the instance is set to waiting, so that consumers stop calling it. After \
+            --grace, or at a second signal, the instance is deregistered and the program gets the \
+            signal. If the registry does not respond, the stop is delayed by up to six seconds, \
+            plus six seconds for each node.
 
-            Ctrl-C reaches the program directly, so the registration is cancelled at once. \
-            SIGHUP, SIGUSR1 and SIGUSR2 are passed on to the program.
+            Ctrl-C reaches the program directly, so the instance is deregistered at once. SIGHUP, \
+            SIGUSR1 and SIGUSR2 are passed on to the program.
 
             EXAMPLE
               $ discovery run demo.hello --addr http://127.0.0.1:8080 -- \\
@@ -58,13 +58,13 @@ struct RunCommand: ClientCommand {
     @Flag(inversion: .prefixedNo, help: "Connect to the program's port every second.")
     var watch = true
 
-    @Flag(help: "Register the program even if another one, such as a proxy, has its port.")
+    @Flag(help: "Register the program even if another process, such as a proxy, owns its port.")
     var sharedPort = false
 
     @Option(
         help: ArgumentHelp(
             """
-            Time that consumers have to leave before the program is stopped, like 500ms, 2s or 1m.
+            How long the program runs on after it is taken out of traffic, like 500ms, 2s or 1m.
             """, valueName: "time"))
     var grace = TimeArgument(milliseconds: 1_000)
 

@@ -7,9 +7,9 @@ struct EvacuateCommand: ClientCommand {
         commandName: "evacuate",
         abstract: "Keep all instances of a zone or a machine out of traffic for a while.",
         discussion: """
-            An evacuation concerns all apps of all envs, and also instances that register later. \
-            It spares an app for as long as that has no other instance that takes traffic. \
-            discovery schedule list shows the evacuations in force.
+            An evacuation applies to all apps of all envs, and also to instances that register \
+            later. An app is exempt for as long as it has no healthy instance elsewhere that takes \
+            traffic. discovery schedule list shows the evacuations in force.
 
             Only operators may evacuate. \(OrderOptions.whoMay)
 
@@ -22,13 +22,16 @@ struct EvacuateCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The zone. With --machine: evacuate the machine only there.", valueName: "name"))
+            "Zone to evacuate. With --machine, only the machine in this zone is evacuated.",
+            valueName: "name"))
     var zone: String?
 
     @Option(
         help: ArgumentHelp(
-            "The host in the addresses of instances, their hostname, or their machine in Consul.",
-            valueName: "host"))
+            """
+            Machine to evacuate: the host in its instances' addresses, their hostname, or the name \
+            of their machine in Consul.
+            """, valueName: "host"))
     var machine: String?
 
     @Option(

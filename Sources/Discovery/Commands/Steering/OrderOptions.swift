@@ -4,7 +4,7 @@ internal import DiscoveryWire
 
 /// What all commands have that give or end a traffic order.
 struct OrderOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The reason, shown with the order.", valueName: "text"))
+    @Option(help: ArgumentHelp("The reason, shown with the traffic rule.", valueName: "text"))
     var reason: String?
 
     @Flag(help: "Change nothing, and print the shares before and after.")

@@ -8,8 +8,8 @@ struct ScheduleCommand: ParsableCommand {
         commandName: "schedule",
         abstract: "Share the requests for an app among zones.",
         discussion: """
-            Give the command to any node, and all nodes follow. A rule from this command replaces \
-            that of a scheduler file for the same callers.
+            Send the command to any node, and all nodes apply it. A rule from this command \
+            replaces a scheduler file's rule for the same callers.
 
             EXAMPLE
               $ discovery schedule set demo.hello --from sh001 --to sh001=3,sh002=1
@@ -51,13 +51,15 @@ struct ScheduleCommand: ParsableCommand {
     struct Set: ClientCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Set the shares of the callers in one zone, or a spill-over.",
+            abstract: "Set where the callers in one zone send their requests, or set a spill-over.",
             discussion: """
-                With a spill-over of 50, a zone keeps its callers while the weight of its \
-                instances that are up is at least half of the mean of the app's zones. Below that, \
-                the other zones take a growing part.
+                A spill-over moves requests away from a zone that has too few healthy instances. A \
+                node adds up the weights of the app's healthy instances in each zone, and averages \
+                over the zones that have any. With --spill-over 50, the threshold is 50 % of that \
+                average. The further a zone falls below the threshold, the more of its requests go \
+                to the other zones.
 
-                \(OrderOptions.whoMay) For one app, the token of its team will do.
+                \(OrderOptions.whoMay) For one app, the token of the app's team is enough.
 
                 EXAMPLES
                   $ discovery schedule set demo.hello --from sh001 --to sh001=3,sh002=1
@@ -68,10 +70,14 @@ struct ScheduleCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @Option(help: ArgumentHelp("Their shares, like sh001=3,sh002=1.", valueName: "shares"))
+        @Option(
+            help: ArgumentHelp(
+                "Each zone's share of the requests, like sh001=3,sh002=1.", valueName: "shares"))
         var to: [String] = []
 
-        @Option(help: ArgumentHelp("From 1 to 100; 0 turns it off.", valueName: "percent"))
+        @Option(
+            help: ArgumentHelp(
+                "The threshold, from 1 to 100. 0 turns the spill-over off.", valueName: "percent"))
         var spillOver: String?
 
         @Option(
@@ -81,7 +87,7 @@ struct ScheduleCommand: ParsableCommand {
                 valueName: "time"))
         var length: TimeArgument?
 
-        @Flag(help: "Give the order even if the node knows no such app, env or zone.")
+        @Flag(help: "Set the traffic rule even if the node knows no such app, env or zone.")
         var force = false
 
         @OptionGroup var order: OrderOptions
@@ -111,7 +117,8 @@ struct ScheduleCommand: ParsableCommand {
             commandName: "clear",
             abstract: "End the schedule of an app, one of its rules, or its spill-over.",
             discussion: """
-                A scheduler file of the app applies again. A split and a warm-up stay.
+                If the app has a scheduler file, the file applies again. The app's split and \
+                warm-up stay in force.
 
                 EXAMPLE
                   $ discovery schedule clear demo.hello --from sh001
@@ -156,7 +163,7 @@ struct ScheduleCommand: ParsableCommand {
                 \(CommandFailure.exitCodes)
                 """)
 
-        @Argument(help: ArgumentHelp("Only the orders that concern this app.", valueName: "appid"))
+        @Argument(help: ArgumentHelp("Only the traffic rules of this app.", valueName: "appid"))
         var appID: String?
 
         @OptionGroup var env: EnvOptions

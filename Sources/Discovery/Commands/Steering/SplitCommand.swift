@@ -9,8 +9,8 @@ struct SplitCommand: ParsableCommand {
         abstract: "Share the requests for an app among its versions.",
         discussion: """
             A split gives a version a percentage of the requests in each zone, however many \
-            instances it has. Give the command to any node, and all nodes follow. \
-            discovery schedule list shows the splits in force.
+            instances it has. Send the command to any node, and all nodes apply it. discovery \
+            schedule list shows the splits in force.
 
             EXAMPLE
               $ discovery split set demo.hello --to 2=5
@@ -22,13 +22,14 @@ struct SplitCommand: ParsableCommand {
     struct Set: ClientCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Give percentages of the requests to versions. 0 is the rollback.",
+            abstract: "Give each version a percentage of the requests. Give 0 to roll back.",
             discussion: """
-                The instances of all other versions share the remainder. A version with 0 % leaves \
-                the lists of every client. Other percentages reach clients as weights, so the \
-                command names the consumers that ignore weights. A new split replaces the old one.
+                The instances of all other versions share the remainder. A version with 0 % is \
+                left out of the lists of every client. Other percentages reach clients as weights, \
+                so the command names the consumers that ignore weights. A new split replaces the \
+                app's old split.
 
-                \(OrderOptions.whoMay) The token of the app's team will do too.
+                \(OrderOptions.whoMay) The token of the app's team is enough too.
 
                 EXAMPLES
                   $ discovery split set demo.hello --to 2=5
@@ -53,8 +54,8 @@ struct SplitCommand: ParsableCommand {
 
         @Flag(
             help: """
-                Set the split even if a share has no instance, or an instance would get more than \
-                three times its requests.
+                Set the split even if a version with a share has no instance, or if an instance \
+                would get more than three times the requests that it gets without a split.
                 """)
         var force = false
 

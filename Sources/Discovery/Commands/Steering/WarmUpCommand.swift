@@ -8,8 +8,8 @@ struct WarmUpCommand: ParsableCommand {
         commandName: "warm-up",
         abstract: "Raise the weight of new instances step by step.",
         discussion: """
-            Give the command to any node, and all nodes follow. discovery schedule list shows the \
-            warm-ups in force.
+            Send the command to any node, and all nodes apply it. discovery schedule list shows \
+            the warm-ups in force.
 
             EXAMPLE
               $ discovery warm-up set demo.hello --over 3m
@@ -45,10 +45,11 @@ struct WarmUpCommand: ParsableCommand {
             commandName: "set",
             abstract: "Set how long new instances warm up.",
             discussion: """
-                An instance that starts from now on has an eighth, a quarter and then a half of \
-                its weight, for a third of the time each. The first step may take twice as long.
+                An instance that starts from now on has an eighth of its weight, then a quarter, \
+                and then a half. Each step takes a third of --over, but the first step may take \
+                twice as long.
 
-                \(OrderOptions.whoMay) For one app, the token of its team will do.
+                \(OrderOptions.whoMay) For one app, the token of the app's team is enough.
 
                 EXAMPLES
                   $ discovery warm-up set demo.hello --over 3m

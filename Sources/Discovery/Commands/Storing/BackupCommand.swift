@@ -8,16 +8,16 @@ internal import DiscoveryWire
 struct BackupCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Copy all that a running node holds into a file.",
+        abstract: "Copy all records of a running node into a file.",
         discussion: """
-            The file has the instances, drains, traffic orders, tombstones and events of one \
-            moment. The node goes on serving, and needs no store for this. An existing file is \
-            replaced when the new one is complete. discovery restore makes the file the store of \
-            a node.
+            The file has the instances, drains, traffic rules, tombstones and events as they were \
+            at one moment. The node goes on serving, and needs no store for this. An existing file \
+            is replaced when the new file is complete. discovery restore makes the file the store \
+            of a node.
 
             A node may lack records if it started empty less than a lease ago, or cannot read its \
-            store. Its copy is taken only if no other node responds, and never replaces an \
-            existing file.
+            store. The command copies such a node only if no other node responds, and then never \
+            replaces an existing file.
 
             EXAMPLE
               $ discovery backup registry-backup.db
@@ -32,7 +32,7 @@ struct BackupCommand: ClientCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Admin port of the node, or several separated by commas. The first one that responds \
+            Admin port of the node, or several separated by commas. The first node that responds \
             is used. Default: the environment variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
             """, valueName: "host:port"))
     var admin: String?

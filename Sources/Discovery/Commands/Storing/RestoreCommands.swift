@@ -9,12 +9,13 @@ struct RestoreCommand: ClientCommand {
         commandName: "restore",
         abstract: "Make a backup the store of a stopped node.",
         discussion: """
-            Stop the node, restore, and start it. The node passes the records on to its peers, \
-            where newer ones win. The former store stays in the folder under another name.
+            Stop the node, run this command, and start the node again. The node passes the records \
+            on to its peers. Where a peer has a newer record, the newer record wins. The former \
+            store stays in the folder under another name.
 
             The file is a backup, or the registry.db of a stopped node, of this release or an \
-            earlier one. If it is older than ten minutes, the node restores everything but the \
-            instances with a lease: their providers register again by themselves.
+            earlier release. If the file is older than ten minutes, the node restores everything \
+            but the instances with a lease: their providers register again by themselves.
 
             EXAMPLE
               $ discovery restore registry-backup.db --store /var/lib/discovery
@@ -53,8 +54,8 @@ struct DowngradeStoreCommand: ClientCommand {
         abstract: "Rewrite the store of a stopped node for release 1.0.",
         discussion: """
             Use this command before you go back to release 1.0, which would otherwise set the \
-            store aside and start without it. Health, its events and traffic orders are left out. \
-            The former store stays in the folder under another name.
+            store aside and start without it. Health states, health events and traffic rules are \
+            left out. The former store stays in the folder under another name.
 
             EXAMPLE
               $ discovery downgrade-store --store /var/lib/discovery

@@ -7,16 +7,19 @@ struct DeclarationOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Health check that the registry makes: a URL with http, https, grpc, grpcs or tcp, a \
-            path like /health, grpc or tcp for the first address, or ttl=30s. Options may follow: \
-            "/health interval=5s timeout=1s failures=3". Repeat the flag for each check.
+            Health check that the registry makes. Give a URL (http, https, grpc, grpcs or tcp), or \
+            a TTL like ttl=30s. To check the instance's own address, give only a path like \
+            /health, or the word grpc or tcp. Options may follow: "/health interval=5s timeout=1s \
+            failures=3". Repeat the flag for each check.
             """, valueName: "target"))
     var check: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "How long the instance lives without a renewal, from 5s to 1h. Default: the node's.",
-            valueName: "time"))
+            """
+            How long the instance stays registered without a renewal, from 5s to 1h. Default: the \
+            node's registry.lease_seconds.
+            """, valueName: "time"))
     var lease: String?
 
     /// Only HTTP has a form that is known here. Nodes split addresses at commas.

@@ -9,10 +9,10 @@ struct NodeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Address of a registry node, or several separated by commas. The first one that \
-            responds is used. Behind a proxy a path may follow. For TLS write https://host:port; \
-            discovery help forward names the variables for it. Default: the environment variable \
-            DISCOVERY_NODES, else 127.0.0.1:7171.
+            Address of a registry node, or several separated by commas. The first node that \
+            responds is used. The address of a node behind a proxy may end with a path. For TLS, \
+            write https://host:port; discovery help forward lists the TLS variables. Default: the \
+            environment variable DISCOVERY_NODES, else 127.0.0.1:7171.
             """, valueName: "host:port"))
     var server: String?
 
@@ -97,8 +97,8 @@ struct HostOptions: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
             """
-            Name of the instance in the app. why, drain, undrain, set and cancel also take the ID \
-            of a Consul service.
+            Name of the instance in the app. The commands why, drain, undrain, set and cancel also \
+            take the ID of a Consul service.
             """, valueName: "hostname"
         ))
     var argument: String?

@@ -12,17 +12,17 @@ struct WatchCommand: ClientCommand {
         abstract: "Print each change of the instances of apps, or write them to a file.",
         discussion: """
             Use this command to see changes as they happen. Each line has the time, then + for a \
-            new instance, - for one that is gone, or ~ for one that changed. Press Ctrl-C to stop. \
-            While the registry does not respond, watch tries again and keeps the last known \
+            new instance, - for a removed instance, or ~ for a changed instance. Press Ctrl-C to \
+            stop. While the registry does not respond, watch tries again and keeps the last known \
             instances.
 
             With --template and --output, the instances are written to a file instead. Use this \
             for a program that reads its backends from a file, such as nginx. The file is replaced \
             atomically, and only if its content changed. Then the --exec command runs, and is \
-            retried if it fails. If an app loses its last instance, the file keeps the last ones. \
-            The file is not written before each of its apps has had an instance, so use one watch \
-            and one file per app if some may have none. SIGHUP makes watch read the template \
-            again.
+            retried if it fails. If an app loses its last instance, the file keeps the app's last \
+            known instances. The file is first written when each of its apps has had an instance. \
+            If an app may have no instance, give that app its own watch and its own file. SIGHUP \
+            makes watch read the template again.
 
             TEMPLATE
               upstream demo {
@@ -34,8 +34,8 @@ struct WatchCommand: ClientCommand {
             The lines between {{each APPID}} and {{end}} are repeated for each instance of the \
             app. There you can use {{appid}} {{zone}} {{hostname}} {{version}} {{scheme}} {{host}} \
             {{port}} {{weight}}, {{meta KEY}}, and {{index}}, which counts from 1. Host and port \
-            are those of the first address with --scheme. \
-            The weight is the final one for a caller in --zone.
+            come from the instance's first address with the scheme of --scheme. The weight is the \
+            effective weight for a caller in --zone.
 
             Providers choose these values, so they are checked. An instance is left out if a value \
             that the template uses is empty, or has characters other than letters, digits and \
@@ -91,7 +91,7 @@ struct WatchCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Scale the weights of an app down to at most this; HAProxy needs 256. Default: none.",
+            "Scale an app's weights down to this maximum; HAProxy needs 256. Default: none.",
             valueName: "number"))
     var weightMax: Int32?
 

@@ -47,14 +47,15 @@ struct DrainCommand: ClientCommand {
         discussion: """
             Use this command before you work on a machine. Consumers do not see the instance until \
             the drain expires or you run discovery undrain. The drain lasts even if the program \
-            restarts or registers again, and when nodes restart in turn or have a store.
+            restarts or registers again. It survives a restart of the nodes if they restart one at \
+            a time, or if they have a store.
 
-            The command says which nodes have told their consumers. Some clients ask once more \
-            within 5 s, so stop the program after that.
+            The command says which nodes have told their consumers. Wait 5 s before you stop the \
+            program, because some clients call once more.
 
-            Only operators and teams that may write the app can drain it. Run the command on a \
-            node's machine or at an address in cluster.allow, or set DISCOVERY_TOKEN to the \
-            cluster.token of the nodes or to the token of a team.
+            To drain an instance, you must be an operator, or in a team that may write the app. \
+            Run the command on a node's machine or at an address in cluster.allow, or set \
+            DISCOVERY_TOKEN to the cluster.token of the nodes or to the token of a team.
 
             EXAMPLE
               $ discovery drain demo.hello host-3 --for 2h --reason "new disk"
@@ -73,7 +74,7 @@ struct DrainCommand: ClientCommand {
     @Option(help: ArgumentHelp("The reason, shown by discovery drains.", valueName: "text"))
     var reason: String
 
-    @Flag(help: "Drain the instance even if it is the last one of its app that takes traffic.")
+    @Flag(help: "Drain the instance even if no other instance of its app takes traffic.")
     var force = false
 
     @OptionGroup var nodes: NodeOptions

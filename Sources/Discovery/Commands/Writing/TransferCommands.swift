@@ -12,9 +12,9 @@ struct ExportCommand: ClientCommand {
         discussion: """
             Use this command to copy instances to another registry with discovery import. For a \
             backup, use discovery backup. The output has the instances of all apps and envs, \
-            waiting ones too, but not the nodes of the registry (infra.discovery). Drains, \
-            evacuations and health are left out: each instance has the status that its program \
-            gave it. One export can have about three million instances.
+            including waiting instances, but not the nodes of the registry (infra.discovery). \
+            Drains, evacuations and health are left out: each instance has the status that its \
+            program gave it. One export can have about three million instances.
 
             EXAMPLE
               $ discovery export --server 10.0.0.1:7171 > registry.ndjson
@@ -106,8 +106,8 @@ struct ImportCommand: ClientCommand {
             Use this command to copy the output of discovery export into another registry. The \
             registry evicts each instance when its lease ends, unless it is permanent or its \
             program renews it. Instances that are already registered are skipped. If one line of \
-            the file cannot be read, no instance is registered. Instances with checks need their \
-            addresses in checks.allow of the nodes.
+            the file cannot be read, no instance is registered. If an instance has checks, the \
+            nodes' checks.allow must list its address.
 
             EXAMPLE
               $ discovery import registry.ndjson --server 10.0.0.2:7171
@@ -240,13 +240,14 @@ struct DiffCommand: ClientCommand {
         commandName: "diff",
         abstract: "Show which instances differ between two nodes.",
         discussion: """
-            Use this command when consumers of two nodes see different instances. A line with - \
-            is an instance that only the first node has, with + one that only the second has. \
-            With ~ both have it, and the line shows the fields that differ.
+            Use this command when consumers of two nodes see different instances. A line with - is \
+            an instance that only the first node has. A line with + is an instance that only the \
+            second node has. A line with ~ is an instance that both nodes have, and shows the \
+            fields that differ.
 
             The times of registration and renewal are not compared. While instances change, \
-            differences of a second or two are normal: run the command again to see which ones \
-            stay.
+            differences of a second or two are normal: run the command again to see which \
+            differences stay.
 
             EXAMPLE
               $ discovery diff 10.0.0.1:7171 10.0.0.2:7171

@@ -54,10 +54,11 @@ struct RegisterCommand: ClientCommand {
         abstract: "Register an instance once, without renewing it.",
         discussion: """
             Use this command in scripts, or to try the registry. The registry evicts the instance \
-            when its lease ends, by default after 90 s, unless it is registered again. \
-            With --permanent it stays until it is cancelled, as a database should. To keep a \
-            program registered for as long as it runs, start the program with discovery run. \
-            A check of another machine's address needs that address in checks.allow of the nodes.
+            when its lease ends, by default after 90 s, unless it is registered again. With \
+            --permanent the instance stays until it is deregistered, which suits a database. To \
+            keep a program registered for as long as it runs, start the program with discovery \
+            run. If a check calls another machine, the nodes' checks.allow must list that \
+            machine's address.
 
             EXAMPLE
               $ discovery register demo.hello --addr http://10.0.0.1:8080
@@ -92,14 +93,15 @@ struct RegisterCommand: ClientCommand {
 
     @OptionGroup var declarations: DeclarationOptions
 
-    @Flag(help: "Keep the instance without renewals, until it is cancelled.")
+    @Flag(help: "Keep the instance without renewals, until it is deregistered.")
     var permanent = false
 
     @Option(
         help: ArgumentHelp(
             "With --permanent and --check: deregister the instance when its checks have failed "
-                + "for this long, from 5s to 720h. A time-out for this long unlists it, and "
-                + "deregisters it only after protection_ceiling_seconds.",
+                + "for this long, from 5s to 720h. If the checks time out for this long, the "
+                + "instance is unlisted. It is deregistered only once the time-outs have also "
+                + "lasted for registry.protection_ceiling_seconds.",
             valueName: "time"))
     var removeAfter: String?
 
@@ -147,9 +149,9 @@ struct SetCommand: ClientCommand {
         commandName: "set",
         abstract: "Change the status or the metadata of an instance.",
         discussion: """
-            Use this command to change the weight or the status of an instance until its program \
-            registers again. Metadata with other keys stays as it is. To keep an instance out of \
-            traffic, use discovery drain.
+            Use this command to change the weight or the status of an instance. The change lasts \
+            until the instance's program registers again. Metadata keys that you do not name stay \
+            as they are. To keep an instance out of traffic, use discovery drain.
 
             EXAMPLE
               $ discovery set demo.hello host-1 --status waiting
@@ -198,10 +200,11 @@ struct SetCommand: ClientCommand {
 struct CancelCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "cancel",
-        abstract: "Remove an instance from the registry.",
+        abstract: "Deregister an instance.",
         discussion: """
             Use this command for an instance whose program has stopped. A program that still runs \
-            registers again within 30 s. To take it out of traffic, use discovery drain instead.
+            registers again within 30 s. To take a running instance out of traffic, use discovery \
+            drain instead.
 
             EXAMPLE
               $ discovery cancel demo.hello host-1
