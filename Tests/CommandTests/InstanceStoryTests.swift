@@ -21,7 +21,7 @@ struct InstanceStoryTests {
         #expect(story.events.count == 2)
         #expect(story.line(story.events[0]).hasSuffix("registered by 10.0.0.9, at 10.0.0.1:7171"))
         let sentence = try #require(story.sentence)
-        #expect(sentence.hasPrefix("h1 is gone because 10.0.0.9 cancelled it at 1970-01-01"))
+        #expect(sentence.hasPrefix("h1 is gone because 10.0.0.9 deregistered it at 1970-01-01"))
     }
 
     @Test func `an evicted instance is gone because it stopped renewing`() throws {

@@ -75,7 +75,7 @@ extension EndToEndTests.OneNode {
             #expect(took > 0.9 && took < 2, "\(took) s")
             let answer = try client.remainder()
             #expect(answer.hasPrefix("HTTP/1.1 400 "))
-            #expect(answer.hasSuffix("the whole request head must arrive within 1 s"))
+            #expect(answer.hasSuffix("all request headers must arrive within 1 s"))
             let reason = ["reason": "headNotInTime"]
             #expect(
                 try eventually {

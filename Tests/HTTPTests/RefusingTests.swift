@@ -86,7 +86,7 @@ private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
         ),
         (
             "a large head", "GET /\(String(repeating: "x", count: 20_000)) HTTP/1.1\r\n", 400,
-            "the head has more than 16384 bytes"
+            "the headers have more than 16384 bytes"
         ),
     ]
 
@@ -194,7 +194,7 @@ private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
         }
         #expect(
             socket.receiveReply()?.body
-                == "400 Bad Request: the whole request head must arrive within 1 s")
+                == "400 Bad Request: all request headers must arrive within 1 s")
         #expect((900...5000).contains(milliseconds() - start))
     }
 

@@ -60,7 +60,8 @@ import Testing
         let bytes =
             Bytes.hex("01 01 00 00000000 00000001")
             + record(content: Bytes.hex(Bytes.content), length: length)
-        #expect(throws: Rejection("the exchange ends too early, after \(bytes.count) bytes")) {
+        let sentence = "the replication message ends too early, after \(bytes.count) bytes"
+        #expect(throws: Rejection(sentence)) {
             try ExchangeReader.exchange(bytes.span)
         }
     }

@@ -25,27 +25,27 @@ import Testing
     // MARK: Frame
 
     @Test(arguments: [
-        ("", "the exchange ends too early, after 0 bytes"),
-        ("01", "the exchange ends too early, after 1 bytes"),
-        ("00 02", "this node speaks the exchange versions 1, 2, got version 0"),
-        ("03 02", "this node speaks the exchange versions 1, 2, got version 3"),
-        ("01 00", "there is no exchange of kind 0"),
-        ("01 05", "there is no exchange of kind 5"),
-        ("01 82", "an exchange of kind 130 is an answer"),
-        ("01 02 00000000000000", "the exchange ends too early, after 9 bytes"),
-        ("01 02 0000000000000000 00", "the exchange has 1 bytes too many"),
-        ("01 01 02 00000000 00000000", "a flag of the exchange must be 0 or 1, got 2"),
+        ("", "the replication message ends too early, after 0 bytes"),
+        ("01", "the replication message ends too early, after 1 bytes"),
+        ("00 02", "this node speaks the replication protocol versions 1, 2, got version 0"),
+        ("03 02", "this node speaks the replication protocol versions 1, 2, got version 3"),
+        ("01 00", "there is no replication message of kind 0"),
+        ("01 05", "there is no replication message of kind 5"),
+        ("01 82", "a replication message of kind 130 is an answer"),
+        ("01 02 00000000000000", "the replication message ends too early, after 9 bytes"),
+        ("01 02 0000000000000000 00", "the replication message has 1 bytes too many"),
+        ("01 01 02 00000000 00000000", "a flag of the replication message must be 0 or 1, got 2"),
     ])
     func `the frame of a question is strict`(digits: String, sentence: String) {
         #expect(refusal(Bytes.hex(digits)) == sentence)
     }
 
     @Test(arguments: [
-        ("01 02 0000000000000000", "an exchange of kind 2 is not an answer"),
-        ("01 87", "there is no exchange of kind 135"),
-        ("01 82 02", "a flag of the exchange must be 0 or 1, got 2"),
-        ("01 83 02 00000000", "a flag of the exchange must be 0 or 1, got 2"),
-        ("01 85 00", "the exchange has 1 bytes too many"),
+        ("01 02 0000000000000000", "a replication message of kind 2 is not an answer"),
+        ("01 87", "there is no replication message of kind 135"),
+        ("01 82 02", "a flag of the replication message must be 0 or 1, got 2"),
+        ("01 83 02 00000000", "a flag of the replication message must be 0 or 1, got 2"),
+        ("01 85 00", "the replication message has 1 bytes too many"),
     ])
     func `so is that of an answer`(digits: String, sentence: String) {
         #expect(refusal(Bytes.hex(digits), isReply: true) == sentence)
@@ -99,7 +99,7 @@ import Testing
         #expect(refusal(Bytes.hex("01 03 00000002 0007 0008 00000000")) == nil)
         #expect(
             refusal(Bytes.hex("01 03 00000003 0007 0008 0007 00000000"))
-                == "the exchange names a part twice")
+                == "the replication message names a part twice")
     }
 
     // MARK: Names
@@ -116,7 +116,7 @@ import Testing
             Bytes.hex("01 03 00000000 00000001", key, rest),
             Bytes.hex("01 01 00 00000000 00000001", key, rest),
         ]
-        let sentence = "a name in the exchange is empty, not UTF-8 or not printable"
+        let sentence = "a name in the replication message is empty, not UTF-8 or not printable"
         for question in questions { #expect(refusal(question) == sentence) }
         let answers = [
             Bytes.hex("01 81 00000000 00000000 00000000 00000001", key, rest),
@@ -129,7 +129,8 @@ import Testing
         let short = Bytes.hex(
             "01 01 00 00000000 00000001 03646576 0161 017a f068", Bytes.int(5), Bytes.int(9),
             "00 00")
-        #expect(refusal(short) == "the exchange ends too early, after \(short.count) bytes")
+        #expect(
+            refusal(short) == "the replication message ends too early, after \(short.count) bytes")
     }
 
     // MARK: Records
@@ -147,7 +148,8 @@ import Testing
                     == "a text in a record is not UTF-8 or not printable")
         }
         let short = cancel(origin: "ff 6e")
-        #expect(refusal(short) == "the exchange ends too early, after \(short.count) bytes")
+        #expect(
+            refusal(short) == "the replication message ends too early, after \(short.count) bytes")
     }
 
     @Test func `a record is an instance, a cancel, an eviction or a drain`() {

@@ -301,14 +301,15 @@ import Testing
         body.removeLast()
         #expect(
             reading(.exchange, body, type: binary)
-                == .unable("the exchange announces 1 numbers, but has only 7 bytes left"))
+                == .unable(
+                    "the replication message announces 1 numbers, but has only 7 bytes left"))
     }
 
     @Test func `a refused exchange is refused, and any other JSON is no answer`() {
-        let refused = answerText(Rejection("there is no exchange of kind 9").outcome)
+        let refused = answerText(Rejection("there is no replication message of kind 9").outcome)
         #expect(
             outcome(.exchange, refused)
-                == .refused("answered code -400: there is no exchange of kind 9"))
+                == .refused("answered code -400: there is no replication message of kind 9"))
         #expect(outcome(.exchange, #"{"code":-400}"#) == .refused("answered code -400"))
         let text = #"{"code":-500,"message":"about\u001b to start","ttl":1}"#
         #expect(outcome(.exchange, text) == .unable("answered code -500: about? to start"))

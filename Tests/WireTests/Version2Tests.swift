@@ -137,16 +137,19 @@ import Testing
     }
 
     @Test(arguments: [
-        ("02", "the exchange ends too early, after 1 bytes"),
+        ("02", "the replication message ends too early, after 1 bytes"),
         ("02 0a ffffffffffffffffff01", "the message ends too early, after 12 bytes"),
         ("02 0a ffffffffffffffffffff01", "a number in the message has more than ten bytes"),
         ("02 0b", "a field of the message has the invalid tag 11"),
         ("02 0200", "a field of the message has the invalid tag 2"),
         ("02 0801", "field 1 of a message has the wrong wire type 0"),
         ("02 1a05 0a03 808004", "field 1 of a message is too large: 65536"),
-        ("02 1a04 0a02 0101", "the exchange names a part twice"),
-        ("02 0a04 1a02 3200", "the exchange ends too early, after 0 bytes"),
-        ("02 0a0e 120c 0a0a 03640a76 0161 017a 0168", "a name in the exchange is empty, not UTF-8"),
+        ("02 1a04 0a02 0101", "the replication message names a part twice"),
+        ("02 0a04 1a02 3200", "the replication message ends too early, after 0 bytes"),
+        (
+            "02 0a0e 120c 0a0a 03640a76 0161 017a 0168",
+            "a name in the replication message is empty, not UTF-8"
+        ),
     ])
     func `a malformed request is refused with its cause`(digits: String, message: String) {
         let bytes = Bytes.hex(digits)

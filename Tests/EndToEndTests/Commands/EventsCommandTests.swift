@@ -28,7 +28,7 @@ extension SideBySideTests {
                 "dev/demo.app  sh002  h2  registered \(by[2])",
                 "dev/demo.app  sh001  h1  changed \(by[1]): metadata: password",
                 "evacuation of zone sh002 set \(by[1]): for 600s, reason: power",
-                "dev/demo.app  sh001  h1  cancelled \(by[0])",
+                "dev/demo.app  sh001  h1  deregistered \(by[0])",
             ]
             for node in group.nodes {
                 let told = try events(["demo.app", "--env", "dev"], node)

@@ -90,7 +90,7 @@ extension SideBySideTests {
 
             stop(importer)
             let pruned = try ClientCommandTests.run(Self.command + ["--prune"], node)
-            #expect(pruned.code == 0 && pruned.output == "cancelled 2 of 2 instances\n")
+            #expect(pruned.code == 0 && pruned.output == "deregistered 2 of 2 instances\n")
             #expect(try node.hostnames() == ["own"])
             #expect(try ClientCommandTests.run(Self.command + ["--prune"], node).code == 1)
         }
@@ -167,7 +167,7 @@ extension SideBySideTests {
             stop(importer)
             let prune = Self.command + ["--prune", "--env-map", "shop=test"]
             #expect(
-                try ClientCommandTests.run(prune, node).output == "cancelled 3 of 3 instances\n")
+                try ClientCommandTests.run(prune, node).output == "deregistered 3 of 3 instances\n")
         }
 
         @Test func `the importer waits for as long as the API server asks`() throws {
@@ -212,7 +212,7 @@ extension SideBySideTests {
             let all = (dead.map(\.address) + nodes.map { "127.0.0.1:\($0.port)" }).joined(
                 separator: ",")
             let pruned = try ClientCommandTests.run(Self.command + ["--prune", "--server", all])
-            #expect(pruned.output == "cancelled 3 of 3 instances\n")
+            #expect(pruned.output == "deregistered 3 of 3 instances\n")
             #expect(pruned.code != 0 && dead.allSatisfy { pruned.errors.contains($0.address) })
             for node in nodes { #expect(try node.mentions("kubernetes/east") == 0) }
         }
@@ -354,7 +354,7 @@ extension SideBySideTests {
         @Test(arguments: [
             ("--cluster a.b", 64, "small letters"), ("--zone-map a", 64, "--zone-map must be like"),
             ("--env-map a=b,a=c", 64, "--env-map must be like"),
-            ("--zone x", 4, "this is no pod"), ("--api 127.0.0.1:1", 4, "--api must be"),
+            ("--zone x", 4, "not running in a pod"), ("--api 127.0.0.1:1", 4, "--api must be"),
             ("--api http://127.0.0.1:1 --api-token-file /dev/null", 4, "must have one token"),
         ])
         func `a wrong flag is named`(flags: String, code: Int, cause: String) throws {

@@ -40,15 +40,15 @@ extension SideBySideTests {
             #expect(try group[1].upHosts == ["a", "b"])
             let evacuated = try run(Self.evacuation, group[1])
             #expect(evacuated.hasPrefix("evacuation of zone sh001: 1 instance out, until"))
-            #expect(evacuated.contains("dev/lonely is spared: it has no other instance"))
+            #expect(evacuated.contains("dev/lonely is exempt: it has no other instance"))
             for node in group.nodes { #expect(try node.upHosts == ["b"]) }
             #expect(try run("export", group[2]).ranges(of: #""status":1"#).count == 3)
             #expect(
                 try run("why demo.app a --env dev", group[2]).contains("zone sh001 keeps it out"))
-            #expect(try run("why lonely c --env dev", group[2]).contains("spares this app"))
-            #expect(try run("schedule list", group[0]).contains("1 instance out, 1 app spared"))
+            #expect(try run("why lonely c --env dev", group[2]).contains("exempts this app"))
+            #expect(try run("schedule list", group[0]).contains("1 instance out, 1 app exempt"))
             let second = try run("evacuate --machine 10.0.0.2 --for 1m --reason disk", group[0])
-            #expect(second.contains("dev/demo.app is spared: an earlier evacuation has taken"))
+            #expect(second.contains("dev/demo.app is exempt: an earlier evacuation has taken"))
             #expect(try group[0].metric("discovery_instances_evacuated") == 1)
             #expect(try group[0].adminPage("/ui/overview").text.contains(#""reason":"power""#))
 
@@ -76,7 +76,7 @@ extension SideBySideTests {
             node = try start("store")
             #expect(try node.upHosts == ["b"])
             let backup = ["backup", file, "--admin", "127.0.0.1:\(node.adminPort)"]
-            #expect(try ClientCommandTests.run(backup).output.contains("2 traffic orders"))
+            #expect(try ClientCommandTests.run(backup).output.contains("2 traffic rules"))
             let copy = ["--store", folder.path(of: "copy")]
             #expect(try ClientCommandTests.run(["restore", file] + copy).code == 0)
             node = try start("copy")

@@ -33,8 +33,8 @@ extension SideBySideTests {
             let told = try why(["demo.app", "h1"], node)
             #expect(told.lines.count == 3)
             #expect(told.output.contains("  registered by 127.0.0.1, at 127.0.0.1:"))
-            #expect(told.output.contains("  cancelled by 127.0.0.1, at 127.0.0.1:"))
-            #expect(told.output.contains("h1 is gone because 127.0.0.1 cancelled it at "))
+            #expect(told.output.contains("  deregistered by 127.0.0.1, at 127.0.0.1:"))
+            #expect(told.output.contains("h1 is gone because 127.0.0.1 deregistered it at "))
         }
 
         /// Defect: what happened in one zone was told of the instance in the other.
@@ -47,9 +47,9 @@ extension SideBySideTests {
             #expect(try node.post("/discovery/cancel", cancel).code == 0)
             let told = try why(["demo.app", "h1"], node)
             #expect(told.lines.count == 5)
-            #expect(told.output.contains("  sh002  cancelled by 127.0.0.1"))
+            #expect(told.output.contains("  sh002  deregistered by 127.0.0.1"))
             #expect(told.output.contains("In sh001: h1 is registered and takes traffic."))
-            #expect(told.output.contains("In sh002: h1 is gone because 127.0.0.1 cancelled it"))
+            #expect(told.output.contains("In sh002: h1 is gone because 127.0.0.1 deregistered it"))
         }
 
         @Test func `what nobody remembers is said in a sentence`() throws {

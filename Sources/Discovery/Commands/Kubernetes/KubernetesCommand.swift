@@ -203,7 +203,7 @@ struct KubernetesImportCommand: ClientCommand {
             let envs = all.map(\.env).joined(separator: " or ")
             throw failure ?? .nothing("env \(envs) has no instance of \(all[0].source)")
         }
-        try CommandOutput.write(line: "cancelled \(cancelled.count) of \(found.count) instances")
+        try CommandOutput.write(line: "deregistered \(cancelled.count) of \(found.count) instances")
         if let failure { throw failure }
     }
 }
@@ -258,7 +258,7 @@ struct KubernetesOptions: ParsableArguments {
         }
         guard let host = Environment["KUBERNETES_SERVICE_HOST"],
             let port = Environment["KUBERNETES_SERVICE_PORT"].flatMap({ UInt16($0) })
-        else { throw .broken("this is no pod: give --api, --api-ca and --api-token-file") }
+        else { throw .broken("not running in a pod: give --api, --api-ca and --api-token-file") }
         var server = Endpoint(host: host, port: port)
         server.isSecure = true
         return server

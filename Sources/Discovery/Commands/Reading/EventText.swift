@@ -23,7 +23,7 @@ struct EventText {
         case "registered": return "registered\(origin)"
         case "moved": return "registered again with other addresses\(origin)\(detail)"
         case "changed": return "changed\(origin)\(detail)"
-        case "cancelled": return "cancelled\(origin)\(detail)"
+        case "cancelled": return "deregistered\(origin)\(detail)"
         case "evicted":
             return "evicted: no renewal for \(event["silent_milliseconds"].integer / 1000) s"
                 + (node.isEmpty ? "" : "; the last one was sent to \(node)")
@@ -34,7 +34,7 @@ struct EventText {
         case "refused": return "refused\(origin)\(detail)"
         case "critical":
             return "out of traffic\(detail)" + (node.isEmpty ? "" : ", seen by \(node)")
-        case "recovered": return "no longer critical, because its client was heard again"
+        case "recovered": return "no longer critical, because its client renewed or registered"
         case "warning": return "warning\(detail), seen by \(node)"
         case "passing": return "its checks pass, seen by \(node)"
         case "rule_set": return "\(rule) set\(origin)\(detail)"

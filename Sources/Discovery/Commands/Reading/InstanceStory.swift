@@ -155,8 +155,8 @@ struct InstanceStory {
             return "\(hostname) is gone since \(time(last)), because \(last["text"].text)."
         case "cancelled":
             return
-                "\(hostname) is gone because \(author.isEmpty ? "its client" : author) cancelled "
-                + "it at \(time(last))."
+                "\(hostname) is gone because \(author.isEmpty ? "its client" : author) "
+                + "deregistered it at \(time(last))."
         case "evicted":
             let heard = time(last, earlier: last["silent_milliseconds"].integer)
             return "\(hostname) is gone because it stopped renewing at \(heard)."

@@ -87,8 +87,8 @@ struct Post {
             if route == .renew, code == 0, !owner.owns(answer.data) {
                 (isDisplaced, isRegistered) = (true, false)
                 StandardStream.error.write(
-                    line: "discovery run: another program has registered under this name; this one "
-                        + "is registered again if that one leaves")
+                    line: "discovery run: another program has registered under this name; this "
+                        + "program is registered again if the other program leaves")
             }
             if answer.code != 0, answer.code != -404 {
                 failure = "the registry answered \(answer.code): \(answer.message)"

@@ -31,7 +31,7 @@ struct OrderText {
         if let count = order["evacuated"].integerIfAny {
             let spared = order["spared_apps"].integer
             return "\(Self.many(count, "instance")) out"
-                + (spared > 0 ? ", \(Self.many(spared, "app")) spared" : "")
+                + (spared > 0 ? ", \(Self.many(spared, "app")) exempt" : "")
         }
         return order["shares"].members.map { "\($0.name)=\($0.value.integer)" }.joined(
             separator: ",")
@@ -50,7 +50,7 @@ struct OrderText {
     var sentence: String {
         let isSpared = order["spared_apps"].integer > 0
         let reason = order["reason"].text
-        return "\(name): " + (isSpared ? "spares this app, which has no other instance" : content)
+        return "\(name): " + (isSpared ? "exempts this app, which has no other instance" : content)
             + "; by \(order["author"].text), \(duration)" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
@@ -151,7 +151,7 @@ struct OrderReport {
         let shown = data["spared"].items.prefix(Self.sparedShownMax)
         let more = data["spared_apps"].integer - Int64(shown.count)
         return shown.map {
-            "\(Self.name(of: $0)) is spared: "
+            "\(Self.name(of: $0)) is exempt: "
                 + ($0["partly_evacuated"] == .boolean(true)
                     ? "an earlier evacuation has taken its other instances"
                     : "it has no other instance that takes traffic")
@@ -202,7 +202,7 @@ struct OrderReport {
             let need =
                 [.split, .warmUp].contains(route)
                 ? "splits and warm-ups need a node of release 1.3"
-                : "traffic orders need a node of release 1.2"
+                : "traffic rules need a node of release 1.2"
             throw .refused(code: 404, message: "\(need) (\(message))")
         }
     }

@@ -146,7 +146,7 @@ struct ScheduleCommand: ParsableCommand {
             ]
             try order.send(
                 .schedule, try scope.fields(at: registry) + fields, to: registry,
-                nothing: "no such order is in force; see discovery schedule list")
+                nothing: "no such traffic rule is in force; see discovery schedule list")
         }
     }
 
@@ -187,9 +187,9 @@ struct ScheduleCommand: ParsableCommand {
                 try registry.get(.orders, fields)
             }.checked("").data
             if format.json { try format.show(data) }
-            if data["orders"].items.isEmpty { throw .nothing("no traffic order is in force") }
+            if data["orders"].items.isEmpty { throw .nothing("no traffic rule is in force") }
             if format.json { return }
-            var table = TextTable("ORDER", "EFFECT", "UNTIL", "BY", "REASON")
+            var table = TextTable("RULE", "EFFECT", "UNTIL", "BY", "REASON")
             for order in data["orders"].items {
                 let text = OrderText(order: order)
                 table.add(

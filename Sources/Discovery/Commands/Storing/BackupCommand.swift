@@ -51,7 +51,8 @@ struct BackupCommand: ClientCommand {
         if let kept {
             StandardStream.error.write(
                 line:
-                    "warning: the node lacks drains or orders of the earlier backup, now \(kept)"
+                    "warning: the node lacks drains or traffic rules of the earlier backup, "
+                    + "which is kept as \(kept)"
             )
         }
         try CommandOutput.write(line: "\(file): \(stored.summary)")
@@ -95,7 +96,7 @@ extension Transaction {
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
         let orders = trafficRuleCount
         return "\(instances) instances, \(drains) drains, "
-            + (orders > 0 ? "\(orders) traffic orders, " : "") + "\(tombstones) tombstones, "
+            + (orders > 0 ? "\(orders) traffic rules, " : "") + "\(tombstones) tombstones, "
             + "\(events.count) events"
     }
 }

@@ -76,7 +76,7 @@ struct DowngradeStoreCommand: ClientCommand {
         try outcome.show("rewritten for release 1.0", in: store, hasOrders: false)
         if let orders = outcome.stored?.trafficRuleCount, orders > 0 {
             StandardStream.error.write(
-                line: "warning: release 1.0 has no traffic orders, so these are left out: \(orders)"
+                line: "warning: release 1.0 has no traffic rules, so these are left out: \(orders)"
             )
         }
         let permanent = (outcome.stored?.rows ?? []).count { row in

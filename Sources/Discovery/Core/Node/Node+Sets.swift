@@ -75,7 +75,7 @@ extension Node {
             let version = step.nextVersion(after: old.version)
             if request.sender.isClient, !giveOrders(change, at: slot, version: version, to: &state)
             {
-                return .refused(.refused(.invalid, "the metadata leaves no room for its orders"))
+                return .refused(.refused(.invalid, "metadata leaves no room for operator actions"))
             }
             let spec = settings.spec(of: old.key, state)
             if request.sender.isClient,

@@ -10,9 +10,9 @@ extension Registry {
         guard rules.hasRoom(for: subject, by: request.rule.author) else {
             return .refused(
                 .overloaded,
-                "there may be \(RuleTable.countMax) such orders, "
+                "there may be \(RuleTable.countMax) such traffic rules, "
                     + "\(RuleTable.perAppMax) for one app, and from one author as many as "
-                    + "stay free. An order counts until a week after its end")
+                    + "stay free. A traffic rule counts until a week after its end")
         }
         if request.rule.isEnd { return nil }
         if case .shares(let app, _) = subject, rules[subject.key]?.isOn != true,
@@ -88,6 +88,6 @@ struct TrafficRejection: Error {
 
 extension Outcome {
     static func needingForce(_ cause: String, besides: String = "") -> Outcome {
-        .refused(.invalid, "\(cause): to give the order anyway, give \(besides)force=true")
+        .refused(.invalid, "\(cause): to set the traffic rule anyway, give \(besides)force=true")
     }
 }

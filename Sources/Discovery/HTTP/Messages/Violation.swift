@@ -48,7 +48,7 @@ package enum Violation: UInt8, Error, CaseIterable, Sendable {
         case .malformedFieldName: "a header name is not valid, or no colon directly follows it"
         case .foldedField: "a header must not be continued on the next line"
         case .malformedFieldValue: "a header value must not contain control bytes"
-        case .headTooLarge: "the head has more than \(limits.headBytesMax) bytes"
+        case .headTooLarge: "the headers have more than \(limits.headBytesMax) bytes"
         case .missingHost: "HTTP/1.1 needs a Host header"
         case .repeatedHost: "there must be only one Host header"
         case .malformedContentLength: "Content-Length must be 1 to 18 digits"
@@ -63,7 +63,7 @@ package enum Violation: UInt8, Error, CaseIterable, Sendable {
         case .malformedChunkSize: "a chunk size must be 1 to 8 hexadecimal digits and nothing else"
         case .malformedChunkEnd: "a chunk must end with CR LF"
         case .tooManyChunks: "a request may have at most \(Chunks.countMax) chunks"
-        case .headNotInTime: "the whole request head must arrive within \(limits.headSecondsMax) s"
+        case .headNotInTime: "all request headers must arrive within \(limits.headSecondsMax) s"
         case .bodyNotInTime: "the whole request body must arrive within \(limits.bodySecondsMax) s"
         }
     }

@@ -36,8 +36,8 @@ struct ConsulCatalog {
             do throws(Rejection) {
                 let writes = try step(ConsulMachine(found, env: env, zone: zone, context), found)
                 let partial = Rejection(
-                    "all that this node knows of is removed, but it misses a peer that may know "
-                        + "more: try again", refusal: .notReady)
+                    "this node has removed all that it knows of, but cannot reach a peer that may "
+                        + "know more: try again", refusal: .notReady)
                 return .writes(
                     writes.first ?? .cancel(nil), then: Array(writes.dropFirst()),
                     ending: isWhole && found.missesPeer ? partial : nil)

@@ -36,7 +36,7 @@ struct TLSSettings: Sendable, Equatable {
         if clients == .require, clientAuthorities.isEmpty {
             reader.reject(
                 "tls.client_ca", found: "missing",
-                allowed: "the PEM file of the authority that signs the certificates of clients, "
+                allowed: "the PEM file of the CA that signs the certificates of clients, "
                     + "because tls.clients is \"require\"")
         }
         guard let listen else {

@@ -72,7 +72,7 @@ struct BacklogRooms: Sendable {
     private let questions = WaitingRoom(for: "questions")
     /// Each keeps the node's drains and events, and takes a pass over all instances.
     private let inspections = WaitingRoom(for: "inspections", size: 64)
-    private let orders = WaitingRoom(for: "traffic orders")
+    private let orders = WaitingRoom(for: "traffic rules")
     private let eventReaders = WaitingRoom(for: "readers of events")
 
     subscript(backlog: Policy.Backlog) -> WaitingRoom {

@@ -25,7 +25,7 @@ struct BinaryReader {
     mutating func flag(_ bytes: Span<UInt8>) throws(Rejection) -> Bool {
         let byte = try number(UInt8.self, bytes)
         guard byte <= 1 else {
-            throw Rejection("a flag of the exchange must be 0 or 1, got \(byte)")
+            throw Rejection("a flag of the replication message must be 0 or 1, got \(byte)")
         }
         return byte == 1
     }
@@ -43,7 +43,8 @@ struct BinaryReader {
         let rest = bytes.count - position
         guard count <= rest / bytesMin else {
             throw Rejection(
-                "the exchange announces \(count) \(things), but has only \(rest) bytes left")
+                "the replication message announces \(count) \(things), but has only "
+                    + "\(rest) bytes left")
         }
         return count
     }
@@ -70,7 +71,8 @@ struct BinaryReader {
             let length = Int(try number(UInt8.self, bytes))
             let field = try skip(length, bytes)
             guard KeyField.isSound(bytes.extracting(field)) else {
-                throw Rejection("a name in the exchange is empty, not UTF-8 or not printable")
+                throw Rejection(
+                    "a name in the replication message is empty, not UTF-8 or not printable")
             }
         }
         return start..<position
@@ -78,14 +80,14 @@ struct BinaryReader {
 
     func end(_ bytes: Span<UInt8>) throws(Rejection) {
         guard position == bytes.count else {
-            throw Rejection("the exchange has \(bytes.count - position) bytes too many")
+            throw Rejection("the replication message has \(bytes.count - position) bytes too many")
         }
     }
 
     @inline(__always)
     private func need(_ count: Int, _ bytes: Span<UInt8>) throws(Rejection) {
         guard bytes.count &- position >= count else {
-            throw Rejection("the exchange ends too early, after \(bytes.count) bytes")
+            throw Rejection("the replication message ends too early, after \(bytes.count) bytes")
         }
     }
 }

@@ -19,7 +19,7 @@ package enum ExchangeReader {
         // A bucket that is named many times would be searched as many times.
         if case .entries(let entries) = exchange, Set(entries.buckets).count < entries.buckets.count
         {
-            throw Rejection("the exchange names a part twice")
+            throw Rejection("the replication message names a part twice")
         }
         return exchange
     }
@@ -37,12 +37,12 @@ package enum ExchangeReader {
 
     static func version(of bytes: Span<UInt8>) throws(Rejection) -> ExchangeVersion {
         guard bytes.count >= 2 else {
-            throw Rejection("the exchange ends too early, after \(bytes.count) bytes")
+            throw Rejection("the replication message ends too early, after \(bytes.count) bytes")
         }
         guard let version = ExchangeVersion(rawValue: bytes[0]) else {
             throw Rejection(
-                "this node speaks the exchange versions \(VersionsHeader.value), got version "
-                    + "\(bytes[0])")
+                "this node speaks the replication protocol versions \(VersionsHeader.value), "
+                    + "got version \(bytes[0])")
         }
         return version
     }

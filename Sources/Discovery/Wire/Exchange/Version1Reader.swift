@@ -34,7 +34,7 @@ struct Version1Reader {
         _ = try place.skip(1, bytes)
         let byte = try place.number(UInt8.self, bytes)
         guard let kind = ExchangeKind(rawValue: byte) else {
-            throw Rejection("there is no exchange of kind \(byte)")
+            throw Rejection("there is no replication message of kind \(byte)")
         }
         return kind
     }
@@ -51,7 +51,7 @@ struct Version1Reader {
             let app = AppKey(packed: bytes.copy(try place.key(2, bytes)))
             return .events(EventQuery(app: app, hostname: try text(bytes), since: since))
         case .changesReply, .sameReply, .sumsReply, .entriesReply, .laterReply, .eventsReply:
-            throw Rejection("an exchange of kind \(kind.rawValue) is an answer")
+            throw Rejection("a replication message of kind \(kind.rawValue) is an answer")
         }
     }
 
@@ -72,7 +72,7 @@ struct Version1Reader {
             for _ in 0..<count { events.append(try event(bytes)) }
             return .events(events)
         case .changes, .compare, .entries, .events:
-            throw Rejection("an exchange of kind \(kind.rawValue) is not an answer")
+            throw Rejection("a replication message of kind \(kind.rawValue) is not an answer")
         }
     }
 

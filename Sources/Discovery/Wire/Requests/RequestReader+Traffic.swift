@@ -9,7 +9,7 @@ extension RequestReader {
         let caller = array(try fields.optional(.callers, limits))
         let hasSpillOver = !fields.first(.spillOver).isEmpty
         if hasSpillOver, !caller.isEmpty || !fields.first(.shares).isEmpty {
-            throw Rejection("a spill-over and a rule are two orders: give one at a time")
+            throw Rejection("a spill-over and shares are two traffic rules: give one at a time")
         }
         if hasSpillOver, !order.isEnd { order.percent = try percent() }
         if try strictFlag(.allApps) {
