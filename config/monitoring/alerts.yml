@@ -90,7 +90,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $labels.instance }}: more than 10 instances died without a cancel in 10 minutes
+            {{ $labels.instance }}: more than 10 instances were evicted in 10 minutes, without a
+            deregistration
       - alert: DiscoveryLostInstances
         expr: >-
           (sum by (instance, env) (discovery_instances) or 0 * sum by (instance, env)
@@ -114,18 +115,18 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the file of auth.file has a mistake; the log names it"
+          summary: "{{ $labels.instance }}: the ACL file has a mistake; the log names it"
       - alert: DiscoveryRightsEnd
         expr: discovery_auth_expires_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $labels.instance }}: a table of auth.file loses its rights in less than 14 days
+            {{ $labels.instance }}: an ACL in auth.file expires in less than 14 days
       - alert: DiscoveryCertificateEnds
         expr: discovery_certificate_expires_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: the certificate ends in less than 14 days"
+          summary: "{{ $labels.instance }}: the certificate expires in less than 14 days"
       - alert: DiscoveryCertificateFiles
         expr: discovery_certificate_problem == 1
         for: 1m

@@ -28,7 +28,7 @@ extension MetricsPage {
         if let version = peer.version {
             text.gauge(
                 "discovery_peer_exchange_version",
-                help: "The version of the exchange that is spoken with the peer.",
+                help: "The version of the replication protocol that is used with the peer.",
                 labels: labels, Int(version.rawValue))
         }
         text.gauge(

@@ -8,7 +8,7 @@ extension MetricsPage {
     func writeTraffic(_ figures: TrafficFigures, zone: String, _ text: inout PrometheusText) {
         for kind in OperatorRule.Subject.Kind.allCases where ![.drain, .schedule].contains(kind) {
             text.gauge(
-                "discovery_traffic_orders", help: "Traffic orders in force, by kind.",
+                "discovery_traffic_orders", help: "Traffic rules in force, by kind.",
                 labels: ["kind": kind.rawValue], figures.rules[kind] ?? 0)
         }
         text.gauge(
@@ -16,11 +16,11 @@ extension MetricsPage {
             figures.evacuated)
         text.gauge(
             "discovery_apps_spared",
-            help: "Apps that an evacuation spares, because no other instance takes traffic.",
+            help: "Apps exempt from an evacuation, because no other instance takes traffic.",
             figures.exempt)
         text.gauge(
             "discovery_apps_overloaded",
-            help: "Apps whose split gives an instance more than three times its share without it.",
+            help: "Apps whose split gives an instance more than three times its usual share.",
             figures.overloaded)
         let counts = figures.spilling.merging([Array(zone.utf8): 0], uniquingKeysWith: +)
         let zones = counts.map { (String(decoding: $0, as: UTF8.self), $1) }

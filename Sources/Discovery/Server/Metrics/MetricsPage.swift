@@ -70,7 +70,7 @@ struct MetricsPage: Sendable {
             report.applications)
         text.gauge("discovery_pollers", help: "Polls that are held now.", report.waiters)
         text.gauge(
-            "discovery_tombstones", help: "Tombstones of cancelled instances.",
+            "discovery_tombstones", help: "Tombstones of deregistered instances.",
             report.tombstones)
         text.counter(
             "discovery_tombstones_dropped_total",
@@ -121,8 +121,8 @@ struct MetricsPage: Sendable {
         }
         text.gauge(
             "discovery_instances_unlisted",
-            help: "Registered instances in all envs and zones but the "
-                + "\(MetricsPage.placesMax) largest.",
+            help: "Registered instances that discovery_instances leaves out: it has only the "
+                + "\(MetricsPage.placesMax) largest pairs of env and zone.",
             places.dropFirst(MetricsPage.placesMax).reduce(census.unlisted) { $0 + $1.value.total })
     }
 
@@ -150,7 +150,7 @@ struct MetricsPage: Sendable {
             UInt64(statistics.evictions))
         text.counter(
             "discovery_limit_refusals_total",
-            help: "Requests refused because of the limit on memory, or of one on a count.",
+            help: "Requests refused because of the memory limit, or of a limit on a count.",
             UInt64(statistics.refusedForMemory + statistics.refusedForCount))
         for (name, help) in Aliases.retiredCounters { text.counter(name, help: help, 0) }
     }
@@ -176,7 +176,7 @@ struct MetricsPage: Sendable {
                 UInt64(loop.slowReplies))
             text.gauge(
                 "discovery_loop_lag_microseconds",
-                help: "Longest turn of the last one to two minutes, which requests waited for.",
+                help: "Longest turn of the event loop in the last one to two minutes.",
                 labels: label, Int(clamping: loop.turnNanosecondsMax / 1000))
             text.counter(
                 "discovery_accept_pauses_total",
@@ -195,7 +195,7 @@ struct MetricsPage: Sendable {
             ] {
                 text.counter(
                     "discovery_connections_given_up_total",
-                    help: "Connections closed because their address used most of what ran out.",
+                    help: "Connections closed because one address used most connections or memory.",
                     labels: ["loop": "\(index)", "reason": reason], UInt64(count))
             }
         }
@@ -215,7 +215,7 @@ struct MetricsPage: Sendable {
             "discovery_schedules", help: "Scheduler files in effect.", figures.schedules)
         text.gauge(
             "discovery_schedules_digest",
-            help: "Checksum of the scheduler files in effect: equal on nodes with the same ones.",
+            help: "Checksum of the scheduler files in effect: equal on nodes with equal files.",
             Int(figures.digest))
         text.gauge(
             "discovery_scheduler_problems",
@@ -249,7 +249,7 @@ struct MetricsPage: Sendable {
             figures.refused)
         text.gauge(
             "discovery_auth_problem",
-            help: "1 while the file of auth.file cannot be read or has a mistake.",
+            help: "1 while the ACL file (auth.file) cannot be read or has a mistake.",
             figures.hasProblem ? 1 : 0)
         guard let end = figures.nextEnd else { return }
         text.gauge(
@@ -262,7 +262,7 @@ struct MetricsPage: Sendable {
         guard let tls = services.tls else { return }
         text.gauge(
             "discovery_certificate_expires_seconds",
-            help: "When the certificate for TLS ends, in seconds since 1970.",
+            help: "When the TLS certificate expires, in seconds since 1970.",
             tls.status.value.certificate.validity.end)
         text.gauge(
             "discovery_certificate_problem",

@@ -45,7 +45,8 @@ const exceptions = (counts) =>
     troubles.filter((state) => counts[state])
         .map((state) => badge(state, `${number(counts[state])} ${state}`));
 
-const failingOpen = "Too few instances are known to be healthy, so unreachable ones stay listed. ";
+const failingOpen =
+    "Too few instances are known to be healthy, so unreachable instances stay listed. ";
 const livenessMeanings = {
     unknown: "no node can tell whether the instance is alive",
     unreachable: "it times out at every reachable node of its zone",
@@ -86,7 +87,8 @@ function overview(answer) {
     return [
         headline(answer, all),
         answer.conditions.empty.total > 0 && h("p", { class: "lead" },
-            "Without an instance since today or yesterday, and not read at this node: ",
+            "Apps that lost their last instance today or yesterday, ",
+            "and are not read at this node: ",
             names(answer.conditions.empty)),
         h("div", { class: "facts" },
             fact(to("/apps"), number(answer.apps), answer.apps === 1 ? "app" : "apps"),
@@ -274,7 +276,7 @@ const drainForm = (one) =>
             h("input", { name: "reason", required: "", maxlength: 60, placeholder: "because of …",
                 "aria-label": "Reason" }),
             h("label", null, h("input", { type: "checkbox", name: "force", value: "true" }),
-                " even if it is the last one"),
+                " even if it is the app's last instance"),
         ],
         answer.needsToken && h("input", { type: "password", name: "token", autocomplete: "off",
             required: token ? null : "", "aria-label": "Operator's token",
@@ -347,7 +349,7 @@ function nodes(answer) {
         : bad.length ? `This node does not reach ${and(bad.map((peer) => peer.address))}`
         : differing.length
             ? `Out of sync with ${and(differing.map((peer) => peer.address))} when last compared`
-        : answer.peers.some((peer) => peer.divergent === null) ? "This node reaches all others"
+        : answer.peers.some((peer) => peer.divergent === null) ? "This node reaches all peers"
             : "All nodes are in sync";
     return [
         h("h1", null, (bad.length > 0 || differing.length > 0) && mark("overdue"), title),
@@ -356,7 +358,7 @@ function nodes(answer) {
             answer.drains > 0 && `${many(answer.drains, "instance")} drained. `,
             answer.unsaved > 0 && `Its store is ${many(answer.unsaved, "record")} behind. `,
             answer.peers.length > 0
-                && "Below is what it knows of the others. They have this page too."),
+                && "Below is what this node knows of its peers. Each peer has this page too."),
         answer.peers.length > 0 && table("Nodes",
             [["Node"], ["Zone"], ["Reached"], ["Writes behind", "n"],
                 ["Instances that differ", "n"], ["Kind", "wide"]],
@@ -378,7 +380,7 @@ function nodes(answer) {
 function events(answer) {
     return [
         h("h1", null, place.query.get("app") ? `History of ${place.query.get("app")}` : "History"),
-        h("p", { class: "lead" }, "The latest events of all nodes. For all of them: ",
+        h("p", { class: "lead" }, "The latest events of all nodes. For the full list: ",
             h("code", null, "discovery events --since 1h"), ". ",
             answer.unheard.length > 0 && h("span", { class: "warning" },
                 `Events and authors of ${and(answer.unheard)} may be missing.`)),

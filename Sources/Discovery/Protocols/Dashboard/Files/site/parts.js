@@ -92,14 +92,14 @@ export function story(event) {
     case "registered": return `registered${by}`;
     case "moved": return `registered again with other addresses${by}${detail}`;
     case "changed": return `changed${by}${detail}`;
-    case "cancelled": return `cancelled${by}${detail}`;
+    case "cancelled": return `deregistered${by}${detail}`;
     case "evicted": return `evicted: no renewal for ${duration(event.silence)}`;
     case "drained": return `drained${by}: ${event.text}`;
     case "undrained": return `back in traffic${by}`;
     case "drain_ended": return "back in traffic: the drain expired";
     case "refused": return `refused${by}: ${event.text}`;
     case "critical": return `out of traffic: ${event.text}`;
-    case "recovered": return "no longer critical: its client was heard again";
+    case "recovered": return "no longer critical: its client renewed or registered";
     case "warning": return `warning: ${event.text}`;
     case "passing": return "its checks pass";
     case "rule_set": return `set${by}${detail}`;
