@@ -17,19 +17,29 @@ def split(session):
     return "sleep 0.5\n".join(command.findall(session)), timeless(command.sub("", session))
 
 
+def blocks(page, heading):
+    """The fenced blocks of a section."""
+    section = re.search(rf"^## {heading}\n(.*?)^## ", page, re.S | re.M)[1]
+    return re.findall(r"^```\w*\n(.*?)^```", section, re.S | re.M)
+
+
+def test_the_chinese_readme_has_the_same_examples():
+    english, chinese = ((ROOT / name).read_text() for name in ("README.md", "README.zh.md"))
+    assert blocks(chinese, "快速开始") == blocks(english, "Quick start")
+
+
 def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
     readme = (ROOT / "README.md").read_text()
-    section = re.search(r"^## Quick start\n(.*?)^## ", readme, re.S | re.M)[1]
-    watch, register, changes, crash = re.findall(r"^```\w*\n(.*?)^```", section, re.S | re.M)
+    watch, register, changes, crash = blocks(readme, "Quick start")
     (tmp_path / ".build/trial/release").mkdir(parents=True)
     (tmp_path / ".build/trial/release/discovery").symlink_to(DISCOVERY)
 
     def terminal(name, commands):
-        """Has job control and aliases. Its namespace ends all jobs when the shell is killed."""
+        """Has job control. Its namespace ends all jobs when the shell is killed."""
         with open(tmp_path / name, "w") as screen:
             shell = programs.start(
                 "unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-c",
-                f"set -em; shopt -s expand_aliases\n{commands}", cwd=tmp_path,
+                f"set -em\n{commands}", cwd=tmp_path,
                 env={"PATH": os.environ["PATH"]}, stdin=subprocess.DEVNULL, stdout=screen,
                 stderr=screen, start_new_session=True)
         return shell, lambda: timeless((tmp_path / name).read_text())
@@ -37,7 +47,7 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
     start = re.search(r"^make run\b", readme, re.M)[0]
     terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
-    assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", section)[1])
+    assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", readme)[1])
 
     commands, greeting = split(watch)
     _, second = terminal("second", commands)
