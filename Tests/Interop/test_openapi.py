@@ -96,11 +96,11 @@ def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
     page = (ROOT / "docs/reference/http-api.md").read_text()
     page = re.sub(r"\(.*?\)|[][]", "", page[:page.index("## Codes")])
     listed = {}
-    for method, routes, required, optional in re.findall(r"\| (GET|POST) (.*)\|(.*)\|(.*)\|", page):
-        for route in set(re.findall(r"`([\w/-]+)`", routes.split(":")[0])):
-            names = {name: cell is required
-                     for cell in (required, optional) for name in re.findall(r"\w+", cell)}
-            listed[route] = (method.lower(), names)
+    row = r"\| (GET|POST) `(.*?)` \|.*\|(.*)\|(.*)\|"
+    for method, route, required, optional in re.findall(row, page):
+        names = {name: True for name in re.findall(r"\w+", required)}
+        names.update((name, False) for name in re.findall(r"\w+", optional))
+        listed[route] = (method.lower(), names)
     described = {path.removeprefix("/discovery/"): each for path, each in api.file["paths"].items()}
     assert listed == {route: (*each, api.parameters(route)) for route, each in described.items()}
 

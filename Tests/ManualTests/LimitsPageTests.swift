@@ -59,14 +59,14 @@ import Testing
         try check(
             "Connections",
             [
-                "request head": [http.headBytesMax >> 10, http.headSecondsMax],
+                "request headers": [http.headBytesMax >> 10, http.headSecondsMax],
                 "request body": [http.bodyBytesMax >> 10, http.bodySecondsMax],
-                "silence": [http.headSecondsMax, http.idleSecondsMax],
+                "idle time": [http.headSecondsMax, http.idleSecondsMax],
                 "connections": [
                     Configuration.filesReserved, Configuration.filesReservedPerLoop,
                     Configuration.filesReservedPerNode,
                 ],
-                "requests of one address": [settings.clients.requestsPerSecond],
+                "requests from": [settings.clients.requestsPerSecond],
             ])
     }
 
@@ -76,7 +76,7 @@ import Testing
             [
                 "drains": [RuleTable.drainsMax / 2, RuleTable.drainsMax],
                 "events": [Event.countMax], "apps that": [EmptiedApps.countMax],
-                "traffic orders": [
+                "traffic rules": [
                     RuleTable.countMax, RuleTable.countMax / 2, RuleTable.perAppMax,
                     RuleTable.countMax, Evacuations.countMax,
                 ],
@@ -98,7 +98,7 @@ import Testing
             "Probes",
             [
                 "connections at once": limits.sockets,
-                "probes a second": limits.budgets.map { $0 * windows }
+                "probes per second": limits.budgets.map { $0 * windows }
                     + limits.sockets.map { $0 * 1_000 / Prober.timeoutMilliseconds },
                 "connections to one": [
                     times(Prober.reuseNanoseconds * TimeSpan.nanosecond, in: TimeSpan.second)
@@ -116,12 +116,12 @@ import Testing
             "Checks",
             [
                 "checks of an instance": [Declarations.checksMax, Check.bytesMax],
-                "bytes of the headers": [CheckHeader.bytesMax >> 10],
+                "HTTP headers": [CheckHeader.bytesMax >> 10],
                 "runs at once": [
                     4_096 / sockets(filesMax: 4_096), sockets(filesMax: 256),
                     settings.node.checkSocketsMax,
                 ],
-                "runs a second": [
+                "runs per second": [
                     ProbeLimits.checks(socketsMax: 1).budgets[0]
                         * times(ProbeLimits.window, in: TimeSpan.second),
                     ProbeLimits.tlsCost,
@@ -134,7 +134,7 @@ import Testing
                     CheckHop.redirectsMax, RedirectBudget.totalMax, RedirectBudget.tlsCost,
                     RedirectBudget.perTargetMax,
                 ],
-                "addresses of a name": [
+                "DNS lookups": [
                     CheckRunner.addressesMax, LookupQueue<Void>.threadsMax,
                     LookupQueue<Void>.threadsPerSourceMax, LookupQueue<Void>.threadsPerPartyMax,
                     CheckRunner.nameSeconds,
@@ -153,7 +153,7 @@ import Testing
                 "seeds": [Configuration.nodesMax, Configuration.zonesMax, Configuration.seedsMax],
                 "writes queued": [settings.node.cluster.outboxMax],
                 "concurrent requests": [settings.goNodes.writesMax],
-                "a Go node's": [PeerReplyReader.bytesPerValue],
+                "`fetch/all`": [PeerReplyReader.bytesPerValue],
             ])
     }
 
@@ -162,8 +162,8 @@ import Testing
         try check(
             "Streams",
             [
-                "streams": [StreamServer.streamsMax], "names": [DiscoveryRequest.namesMax],
-                "a head": [http.headBytesMax >> 10, HTTP2Session.fieldBytesMax >> 20],
+                "streams": [StreamServer.streamsMax], "resource names": [DiscoveryRequest.namesMax],
+                "headers": [http.headBytesMax >> 10, HTTP2Session.fieldBytesMax >> 20],
                 "clusters": [ClusterQuota().clustersMax],
                 "a message": [GRPCStream.messageBytesMax >> 20, http.bodySecondsMax],
                 "time": [http.writeSecondsMax, http.idleSecondsMax],
@@ -178,13 +178,13 @@ import Testing
                     ConsulObject.valuesMax, EurekaRegistration.valuesMax, EnvoyProtocol.valuesMax,
                 ],
                 "tags": [ConsulRead.tagsMax], "depth": [XMLReader.depthMax],
-                "DNS: a datagram": [DNSSettings().datagramBytesMax],
-                "DNS over TCP": [
+                "UDP response": [DNSSettings().datagramBytesMax],
+                "TCP connections": [
                     MessagePort.connectionsMax, MessageConnection.secondsMax,
                     MessageConnection.messageBytesMax >> 10,
                 ],
-                "DNS: records": [DNSCache.turnBytesMax >> 20],
-                "DNS: host names": [
+                "instance data": [DNSCache.turnBytesMax >> 20],
+                "host names": [
                     DNSHosts.namesMax, DNSHosts.aliasesMax, HostAddresses.namesMax,
                     MessageGateway.parkedMax,
                 ],
@@ -197,7 +197,7 @@ import Testing
             [
                 "`set`": [WaitingRoom.defaultSize],
                 "distinct catalogs": [LargeResponses.catalogJobsMax],
-                "responses encoded": [
+                "small responses": [
                     LargeResponses.lightJobsMax, ResponseBody.smallBytesMax >> 10,
                 ],
             ])
