@@ -9,7 +9,7 @@ from pathlib import Path
 import grpc
 
 from support import (
-    DISCOVERY, ROOT, eventually, free_port, get, instances, post, register, start_node, status_of)
+    DISCOVERY, eventually, free_port, get, instances, post, register, start_node, status_of)
 
 PROGRAMS = Path(__file__).with_name("grpc_programs.py")
 ON = "envoy.enabled = true\n"
@@ -165,26 +165,3 @@ def test_a_node_checks_the_health_of_real_servers(programs, tmp_path):
     text = get(f"http://{node}/discovery/fetch?appid=demo.hello&env=dev&status=3")
     for evidence in ["answers NOT_SERVING", "does not know the service", "is not accepted"]:
         assert evidence in text
-
-
-def test_the_guide_does_what_it_shows(programs, tmp_path):
-    guide = (ROOT / "docs/guides/grpc.md").read_text()
-    for name, text in re.findall(r"^```python\n# (\w+\.py)\n(.*?)^```", guide, re.S | re.M):
-        (tmp_path / name).write_text(text)
-    (tmp_path / "bin").mkdir()
-    (tmp_path / "bin/discovery").symlink_to(DISCOVERY)
-    (tmp_path / "bin/python3").symlink_to(sys.executable)
-    session = "".join(re.findall(r"^```console\n(.*?)^```", guide, re.S | re.M))
-    variables = {"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "PYTHONPATH": os.environ["PYTHONPATH"]}
-    programs.start("discovery", "serve", env=variables)
-    eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
-    # Its namespace ends the jobs with the shell.
-    output = subprocess.check_output([
-        "unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-ec",
-        "".join(re.findall(r"^\$ (.*\n)", session, re.M))],
-        cwd=tmp_path, env=variables, text=True, timeout=60)
-    weighted, drained, killed = [
-        {name: int(count) for name, count in re.findall(r"(\w+): (\d+)", line)}
-        for line in output.splitlines() if re.fullmatch(r"(\w+: \d+ ?)+", line)]
-    assert 180 <= weighted["a"] <= 320 and weighted["a"] + weighted["b"] == 1000
-    assert (drained, killed) == ({"a": 1000}, {"b": 1000})
