@@ -14,20 +14,20 @@ from support import DISCOVERY, ROOT, eventually, get, instances, needs, post, re
 HERE = "/api/v1/namespaces/discovery"
 
 
-def build_overlay(folder, blocks):
-    """The objects of the guide's first `blocks` examples, by their kind."""
+def build_overlay(folder, *blocks):
+    """The objects, by their kind, of the guide's YAML examples at these positions, as one file."""
     guide = (ROOT / "docs/guides/importing-pods.md").read_text()
     shutil.copytree(ROOT / "config/kubernetes", folder / "kubernetes")
     (folder / "east").mkdir()
     (folder / "east/token").write_text("secret\n")
     examples = re.findall(r"```yaml(.*?)```", guide, re.S)
-    (folder / "east/kustomization.yaml").write_text("".join(examples[:blocks]))
+    (folder / "east/kustomization.yaml").write_text("".join(examples[each] for each in blocks))
     built = subprocess.check_output(["kustomize", "build", folder / "east"])
     return {item["kind"]: item for item in yaml.safe_load_all(built)}
 
 
 def apply_overlay(api, folder):
-    items = build_overlay(folder, 1)
+    items = build_overlay(folder, 0)
     for kind, item in items.items():
         assert api.create(item).headers["Warning"] is None, kind
     return items
@@ -72,6 +72,12 @@ def create_service(api):
         "spec": {"selector": {"run": "hello"}, "ipFamilyPolicy": "RequireDualStack", "ports": [
             {"name": "admin", "port": 70},
             {"name": "web", "port": 80, "targetPort": 8080, "appProtocol": "http"}]}})
+
+
+@needs("kustomize")
+def test_a_namespace_has_its_own_env(tmp_path):
+    pod = build_overlay(tmp_path, 0, 1)["Deployment"]["spec"]["template"]["spec"]
+    assert pod["containers"][0]["args"][-1] == "--env-map=staging=test"
 
 
 @needs("kustomize")
