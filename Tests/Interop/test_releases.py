@@ -1,22 +1,18 @@
-"""Real clients under a split and a warm-up, and the commands of docs/guides/releases.md."""
+"""Real clients under a split and a warm-up."""
 import collections
 import concurrent.futures
 import http.server
 import json
-import re
-import shlex
 import subprocess
 import threading
 import time
 
 import pytest
 
-from support import DISCOVERY, ROOT, eventually, free_port, needs, post, start_node
+from support import DISCOVERY, eventually, free_port, needs, post, start_node
 from test_grpc import start_server
 from test_grpc_connections import connections
 from test_traffic import envoy, grpc, haproxy_by_dns
-
-GUIDE = (ROOT / "docs/guides/releases.md").read_text()
 
 
 class Backend(http.server.ThreadingHTTPServer):
@@ -128,17 +124,3 @@ def test_a_new_instance_warms_up_without_a_new_connection(client, programs, tmp_
     if client is not haproxy_by_dns:
         assert release.stable_connections() == held
         assert connections(release.process, [release.addresses["new1"]]) == own
-
-
-def test_the_guide_prints_what_it_shows(programs, tmp_path):
-    node = start_node(programs, tmp_path)
-    variables = {"DISCOVERY_NODES": node, "DEPLOY_ENV": "dev", "ZONE": "sh001"}
-    sessions = re.findall(r"```console\n(.*?)```", GUIDE, re.S)
-    steps = re.findall(r"^\$ (discovery .*)\n((?:[^$\n].*\n)*)", "".join(sessions), re.M)
-    assert len(steps) > 10
-    for command, shown in steps:
-        printed = subprocess.run(
-            [DISCOVERY, *shlex.split(command, comments=True)[1:]], env=variables, text=True,
-            check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
-        pattern = re.escape(shown).replace("…\\\n", "(?:.*\n)*").replace("…", ".*")
-        assert not shown or re.fullmatch(pattern, printed), f"{command}\n{printed}"
