@@ -1,5 +1,6 @@
 """config/kubernetes: its pods as network namespaces, and its objects at a real API server."""
 import re
+import shutil
 import subprocess
 import urllib.error
 
@@ -10,6 +11,7 @@ from control_plane import ControlPlane
 from support import DISCOVERY, ROOT, Host, eventually, get, instances, needs, register
 
 BASE = ROOT / "config/kubernetes"
+GUIDE = (ROOT / "docs/guides/kubernetes.md").read_text()
 
 
 def load(name):
@@ -38,7 +40,7 @@ class Pod:
         words = [
             re.sub(r"\$\((\w+)\)", lambda name: env[name[1]], word)
             .replace(mount, str(folder / self.name)) for word in CONTAINER["args"]]
-        self.process = self.host.start(DISCOVERY, *words, env=env)
+        self.process, self.env = self.host.start(DISCOVERY, *words, env=env), env
 
     def probe(self, kind):
         request = CONTAINER[kind]["httpGet"]
@@ -88,6 +90,8 @@ def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
         settle()
 
     create(range(STATEFUL_SET["replicas"]))
+    check = re.search(r"exec discovery-0 -- discovery (.*)", GUIDE)[1].split()
+    eventually(lambda: pods[0].host.start(DISCOVERY, *check, env=pods[0].env).wait() == 0)
     for ordinal in [2, 1, 0]:
         pods[ordinal].delete()
         create([ordinal])
@@ -100,7 +104,7 @@ def test_cold_start_rolling_restart_and_scaling(programs, dns, tmp_path):
 def test_scaling_keeps_the_stores_and_the_guide_names_their_claims():
     assert set(STATEFUL_SET["persistentVolumeClaimRetentionPolicy"].values()) == {"Retain"}
     claim = STATEFUL_SET["volumeClaimTemplates"][0]["metadata"]["name"]
-    assert f"delete pvc {claim}-discovery-" in (ROOT / "docs/guides/kubernetes.md").read_text()
+    assert f"delete pvc {claim}-discovery-" in GUIDE
 
 
 def test_every_port_for_clients_is_served_admitted_and_documented():
@@ -112,8 +116,29 @@ def test_every_port_for_clients_is_served_admitted_and_documented():
     assert ports(load("services.yaml")[1]["spec"]["ports"], "targetPort", "port") == opened
     admitted = load("network-policy.yaml")[0]["spec"]["ingress"][0]["ports"]
     assert ports(admitted, "port", None) == {(name, kind, None) for name, kind, _ in opened}
-    documented = re.findall(r"`0\.0\.0\.0:(\d+)`", (ROOT / "docs/guides/kubernetes.md").read_text())
+    documented = re.findall(r"`0\.0\.0\.0:(\d+)`", GUIDE)
     assert {7171, *map(int, documented)} == {number for _, _, number in opened}
+
+
+@needs("kustomize")
+def test_the_overlay_of_the_guide_gives_the_nodes_its_file(tmp_path):
+    shutil.copytree(BASE, tmp_path / "kubernetes")
+    overlay = tmp_path / "shop"
+    overlay.mkdir()
+    for language, name in [("yaml", "kustomization.yaml"), ("toml", "node.toml")]:
+        (overlay / name).write_text("".join(re.findall(f"```{language}\n(.*?)```", GUIDE, re.S)))
+    built = subprocess.run(["kustomize", "build", overlay], check=True, capture_output=True).stdout
+    items = list(yaml.safe_load_all(built))
+    maps = {each["metadata"]["name"]: each["data"] for each in items if "data" in each}
+    pod = next(each for each in items if each["kind"] == "StatefulSet")["spec"]["template"]["spec"]
+    container, (volume,) = pod["containers"][0], pod["volumes"]
+    mount = next(each for each in container["volumeMounts"] if each["name"] == volume["name"])
+    (file,) = maps[volume["configMap"]["name"]]
+    assert container["args"] == [*CONTAINER["args"], f"--config={mount['mountPath']}/{file}"]
+    assert container["image"].startswith("REGISTRY/discovery:")
+    variables = maps[container["envFrom"][0]["configMapRef"]["name"]]
+    assert variables == {**CONFIG_MAP, "ZONE": "sh001"}
+    subprocess.run([DISCOVERY, "check-config", overlay / file], env=variables, check=True)
 
 
 @needs("kube-apiserver", "kustomize", "etcd")

@@ -6,7 +6,7 @@ import Testing
 @testable import DiscoveryServer
 @testable import DiscoveryShared
 
-/// `ConfigurationTests` check config/discovery.toml, which has the keys and their defaults.
+/// `ConfigurationTests` check the keys and their defaults in config/discovery.toml.
 @Suite struct ConfigurationPageTests {
     private let page: ManualPage
     private let defaults: Configuration.Loaded
@@ -18,6 +18,24 @@ import Testing
 
     private func changedKeys(_ loaded: Configuration.Loaded) -> [String] {
         loaded.effective.filter { !defaults.effective.contains($0) }.map(\.key)
+    }
+
+    @Test func `the page lists every key once, with its default`() throws {
+        let rows = try page.rows(under: "Keys")
+        let listed: [String] = rows.flatMap { $0[0].codeSpans }.sorted()
+        let known: [String] = Set(defaults.knownKeys).sorted()
+        #expect(listed == known)
+
+        // These keys have no default, or one that depends on the machine. Their rows use words.
+        let described: Set<String> = [
+            "zones", "env.zone", "env.DeployEnv", "env.host", "httpServer.loops",
+            "cluster.advertise", "limits.connections_max", "limits.memory_megabytes",
+        ]
+        for setting in defaults.effective where !described.contains(setting.key) {
+            let cells: [String] = rows.filter { $0[0].codeSpans == [setting.key] }.map { $0[1] }
+            let expected: [String] = ["`\(setting.value)`"]
+            #expect(cells == expected, "\(setting.key)")
+        }
     }
 
     @Test func `every key that the manual names exists`() throws {
@@ -37,6 +55,8 @@ import Testing
     }
 
     @Test func `every TOML example in the manual loads`() throws {
+        // Enforced ACLs need a cluster token, which the manual keeps out of the file.
+        let token = ["DISCOVERY_TOKEN": "0123456789abcdef"]
         var count = 0
         for page in try ManualPage.all() {
             for block in page.blocks where block.language == "toml" {
@@ -46,7 +66,8 @@ import Testing
                         let text = block.text.replacing("…", with: hash)
                         _ = try Principals(try ConfigurationFile(path: "auth.toml", text: text))
                     } else {
-                        #expect(try Defaults.load(block.text).deprecations == [])
+                        let loaded = try Defaults.load(block.text, environment: token)
+                        #expect(loaded.deprecations == [])
                     }
                 }
                 count += 1
