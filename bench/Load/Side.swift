@@ -7,6 +7,8 @@ struct Side {
     private static let pauseMicroseconds: UInt32 = 200
     /// Longer than a tick, so a server that works meanwhile shows in its CPU time.
     private static let settleMicroseconds: UInt32 = 5_000
+    /// A server that uses less CPU time than this between two readings is idle.
+    private static let idleNanoseconds: Int64 = 100_000
 
     let server: Server
     /// Keeps the server busy for one slice, and takes the responses that are then under way.
@@ -25,13 +27,20 @@ struct Side {
             usleep(Self.pauseMicroseconds)
             return server.cpuNanoseconds()
         }
-        var cpu = server.cpuNanoseconds()
+        var (cpu, asked) = (server.cpuNanoseconds(), Int64(0))
         try Waiters.wait("\(server.name) to finish its work") {
             let before = cpu
             usleep(Self.settleMicroseconds)
             cpu = server.cpuNanoseconds()
-            // Asking costs the server something, so the question comes after the reading.
-            return try cpu - before < 100_000 && isSettled()
+            // A question costs the server as much as dozens of requests. So it comes after the
+            // reading, and is repeated only when the server has worked again.
+            guard cpu - before < Self.idleNanoseconds, cpu - asked > Self.idleNanoseconds else {
+                return false
+            }
+            if try isSettled() { return true }
+            usleep(Self.settleMicroseconds)
+            asked = server.cpuNanoseconds()
+            return false
         }
         return cpu
     }

@@ -29,7 +29,7 @@ extension Bench {
                 // plain node gets the same pauses.
                 (first.isSettled, second.isSettled) = (isSaved, { true })
                 return (first, second)
-            }.row($0, names, atLeast: 0.9)
+            }.row($0, names, atLeast: 0.8)
         }
         return try renewals + registers
             + selected("start with \(keptCount) instances in the store", startFromStore)

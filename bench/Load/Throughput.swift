@@ -20,11 +20,11 @@ extension Bench {
     private func compareWithNginx(_ what: String) throws -> Row {
         guard Launcher.hasNginx else {
             return Row(
-                what: what, reach: ">= 0.90", measured: "nginx is not installed",
+                what: what, reach: ">= 0.95", measured: "nginx is not installed",
                 verdict: .notMeasured)
         }
         return try compare(Self.usual.renew, count: options.instances, with: launcher.nginx)
-            .row(what, ("node", "nginx"), atLeast: 0.9)
+            .row(what, ("node", "nginx"), atLeast: 0.95)
     }
 
     /// Reads of one app of 20 instances.
