@@ -100,6 +100,17 @@ internal import Glibc
         }
     }
 
+    /// Binds the bytes without a copy, for as long as `body` runs.
+    func lend(
+        _ value: [UInt8], at index: Int32, to body: () throws(StoreError) -> Void
+    ) throws(StoreError) {
+        try unsafe value.span.withUnsafeBytes { bytes throws(StoreError) in
+            unsafe sqlite3_bind_blob(handle, index, bytes.baseAddress, Int32(bytes.count), nil)
+            defer { unsafe sqlite3_bind_null(handle, index) }
+            try body()
+        }
+    }
+
     /// Returns whether there is a row.
     func step() throws(StoreError) -> Bool {
         switch unsafe sqlite3_step(handle) {

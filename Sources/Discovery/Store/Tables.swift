@@ -176,11 +176,12 @@ struct Tables {
                 try deletion.run()
                 continue
             }
-            insertion.bind(row.key.packed, at: 1)
             insertion.bind(row.heard?.nanoseconds, at: 2)
-            insertion.bind(StoredRecord.bytes(of: record, in: format), at: 3)
             if format != .v1 { insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4) }
-            try insertion.run()
+            let bytes = StoredRecord.bytes(of: record, in: format)
+            try insertion.lend(row.key.packed, at: 1) { () throws(StoreError) in
+                try insertion.lend(bytes, at: 3, to: insertion.run)
+            }
         }
     }
 
@@ -191,8 +192,7 @@ struct Tables {
         if events.isEmpty { return }
         let insertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
         for event in events where format != .v1 || event.kind.isInVersion1 {
-            insertion.bind(StoredEvent.bytes(of: event, in: format), at: 1)
-            try insertion.run()
+            try insertion.lend(StoredEvent.bytes(of: event, in: format), at: 1, to: insertion.run)
         }
         let surplus = "(SELECT max(id) FROM events) - \(Event.countMax)"
         try database.run("DELETE FROM events WHERE id <= \(surplus)")

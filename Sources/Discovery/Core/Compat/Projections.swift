@@ -41,7 +41,8 @@ extension [InstanceContent.Entry] {
 extension Record {
     /// For the store, which release 1.0 may read without knowing the mark.
     var unmarked: Record {
-        guard var state, state.removeHealthMark() != nil else { return self }
+        guard state?.content.markedState != nil, var state else { return self }
+        _ = state.removeHealthMark()
         var record = self
         record.kind = .instance(state)
         return record

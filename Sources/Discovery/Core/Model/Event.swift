@@ -117,6 +117,8 @@ package struct Event: Equatable, Sendable {
 
     /// The text as peers and the store take it: without control characters, and cut to a field.
     package static func text(_ text: String) -> [UInt8] {
+        let isPlain = text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
+        if isPlain, text.utf8.count <= PackedKey.fieldBytesMax { return Array(text.utf8) }
         let ellipsis = text.utf8.count > PackedKey.fieldBytesMax ? Array("…".utf8) : []
         var bytes: [UInt8] = []
         for scalar in text.unicodeScalars {

@@ -4,7 +4,9 @@
 /// Records may arrive late, twice and in any order: `Node+Merge.swift` says why nodes converge.
 package struct Record: Equatable, Sendable {
     package enum Kind: Equatable, Sendable {
-        case instance(State)
+        /// Indirect, because a state has some 400 bytes and a dozen references, and a record is
+        /// copied many times on its way to a peer or the store.
+        indirect case instance(State)
         case cancelled
         /// The instance did not renew for a whole lease, as far as the sender knows.
         case evicted
@@ -60,6 +62,12 @@ package struct Record: Equatable, Sendable {
             self.status = status
             self.registered = registered
             self.upSince = upSince
+        }
+
+        fileprivate var sizeEstimate: Int {
+            content.packed.count + checkHeaders.byteCount + (openPort?.source.count ?? 0)
+                + (health?.sizeEstimate ?? 0) + (silenceReport?.health.sizeEstimate ?? 0)
+                + (amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
         }
     }
 
@@ -131,10 +139,7 @@ package struct Record: Equatable, Sendable {
 
     /// Roughly the bytes that the record takes in a message.
     var sizeEstimate: Int {
-        key.packed.count + (state?.content.packed.count ?? 0) + 48
-            + (state?.health?.sizeEstimate ?? 0) + (state?.silenceReport?.health.sizeEstimate ?? 0)
-            + (state?.checkHeaders.byteCount ?? 0) + (state?.openPort?.source.count ?? 0)
-            + (state?.amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
+        key.packed.count + 48 + (state?.sizeEstimate ?? 0)
             + (last?.state.content.packed.count ?? 0) + (rule?.sizeEstimate ?? 0)
     }
 }

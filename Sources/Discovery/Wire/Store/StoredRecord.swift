@@ -3,17 +3,21 @@ package import DiscoveryCore
 /// A record as the bytes of a file: a checksum, then the record.
 package enum StoredRecord {
     package static func bytes(of record: Record, in format: StoreFormat) -> [UInt8] {
-        var content: [UInt8] = []
-        content.reserveCapacity(256)
+        let checksumCount = MemoryLayout<UInt64>.size
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(256)
+        bytes.append(fixed64: 0)
         switch format {
         case .v1:
-            content.append(1)
-            Version1Writer.append(record, &content)
-        case .v2: RecordWriter.append(record, to: &content)
+            bytes.append(1)
+            Version1Writer.append(record, &bytes)
+        case .v2: RecordWriter.append(record, to: &bytes)
         }
-        var bytes: [UInt8] = []
-        bytes.append(bigEndian: ByteHash.common.wide(content.span))
-        return bytes + content
+        let checksum = ByteHash.common.wide(bytes.span.extracting(checksumCount...))
+        for index in 0..<checksumCount {
+            bytes[index] = UInt8(truncatingIfNeeded: checksum >> (56 - 8 * index))
+        }
+        return bytes
     }
 
     /// Throws if the bytes are not what `bytes(of:in:)` has written, or if the record breaks the
@@ -38,6 +42,7 @@ package enum StoredRecord {
 package enum StoredEvent {
     package static func bytes(of event: Event, in format: StoreFormat) -> [UInt8] {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(256)
         switch format {
         case .v1: Version1Writer.append(event, &bytes)
         case .v2: RecordWriter.append(event, to: &bytes)
