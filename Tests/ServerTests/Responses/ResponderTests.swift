@@ -96,10 +96,7 @@ import Testing
     @Test mutating func `only a small response is copied from the buffer`() {
         let nodes = (0..<10_000).map { NodeEntry(address: "10.0.0.\($0):1", status: 0, zone: "z") }
         #expect(kind(.nodes(nodes)) == "shared" && kind(.done) == "buffer")
-        responder.withBuffer { body in
-            let copied = body.copied
-            #expect(copied == bytes(#"{"code":0,"message":"0","ttl":1}"#))
-        }
+        #expect(responder.buffer == bytes(#"{"code":0,"message":"0","ttl":1}"#))
     }
 
     @Test mutating func `equal encoders share head and body, and the least recently used go`()

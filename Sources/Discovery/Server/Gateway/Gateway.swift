@@ -323,7 +323,8 @@ final class Gateway {
         switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
         case .inBuffer(let own):
             guard let head = head(endingWith: own, request) else { return }
-            responder.withBuffer { loop.reply(request.ticket, head.http, $0) }
+            let body = responder.buffer
+            loop.reply(request.ticket, head.http, body.span)
             count(head, for: request)
         case .shared(let response): send(response, to: request)
         case .outOfMemory: finish(request, with: Responder.outOfMemory)

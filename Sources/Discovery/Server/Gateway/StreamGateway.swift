@@ -235,9 +235,8 @@ final class StreamGateway {
         switch responder.respond(to: outcome, with: encoder) {
         case .shared(let response): deliver(response, to: wait)
         case .inBuffer(let head):
-            var body: [UInt8] = []
-            responder.withBuffer { body = $0.copied }
-            deliver(Response(head, SharedBody(body, in: loop.memory)), to: wait)
+            let buffer = responder.buffer
+            deliver(Response(head, SharedBody(buffer.span.copied, in: loop.memory)), to: wait)
         case .outOfMemory: refuse(wait, Rejection(MemoryShortage.message, refusal: .overloaded))
         case .tooLargeForTurn:
             do throws(Rejection) {

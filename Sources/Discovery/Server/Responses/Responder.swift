@@ -86,7 +86,8 @@ struct Responder {
         }
     }
 
-    func withBuffer(_ read: (Span<UInt8>) -> Void) { read(body.bytes.span) }
+    /// The body of the last `Result.inBuffer`.
+    var buffer: [UInt8] { body.bytes }
 
     mutating func turnEnded() { turnBytes = 0 }
 
