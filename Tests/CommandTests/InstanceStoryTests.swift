@@ -39,7 +39,7 @@ struct InstanceStoryTests {
     @Test(arguments: [
         (#""status":1,"drained":false,"silent_milliseconds":9"#, "h1 is registered and takes"),
         (#""status":2,"drained":false,"silent_milliseconds":9"#, "its status is waiting"),
-        (#""status":2,"drained":true,"silent_milliseconds":9"#, "an operator keeps it out"),
+        (#""status":2,"drained":true,"silent_milliseconds":9"#, "is drained: it is kept out"),
         (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and will be evicted soon"),
         (#""status":1,"liveness":"healthy""#, "takes traffic. Its liveness is healthy."),
         (#""status":1,"liveness":"unknown""#, "so it counts for no traffic decision."),

@@ -50,6 +50,10 @@ extension SideBySideTests {
             let node = try start().node
             let team = try evacuate(node, [remote, "Discovery-Token: \(GuardedNode.token)"])
             #expect(try team.code == -403 && team.message.contains("shop lacks that right"))
+            #expect(try team.message.hasPrefix("only operators may evacuate"))
+            let form = Form.key("h1", [("seconds", "60"), ("appid", "pay.api")])
+            let drain = try node.post("/discovery/drain", form, [remote])
+            #expect(try drain.message.hasPrefix("only operators and the app's team may drain"))
             let mistyped = [remote, "Discovery-Token: anne"]
             #expect(
                 try evacuate(node, mistyped).message.contains("the token that was sent is unknown"))

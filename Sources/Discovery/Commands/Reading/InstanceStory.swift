@@ -96,7 +96,7 @@ struct InstanceStory {
         }
         if instance["drained"] == .boolean(true) {
             let reason = events.last { $0["kind"].text == "drained" }?["text"].text
-            return "\(hostname) is drained: an operator keeps it out of traffic"
+            return "\(hostname) is drained: it is kept out of traffic on purpose"
                 + (reason.map { ": \($0)." } ?? ".") + " discovery drains shows until when."
         }
         if let order = instance["evacuation"].textIfAny {

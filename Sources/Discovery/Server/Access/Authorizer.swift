@@ -174,8 +174,13 @@ struct Authorizer {
             ? "a drain refused: \(caller.name) may not drain or undrain \(app?.fullName ?? "nodes")"
             : "an order refused: \(caller.name) may not steer \(app?.fullName ?? "many apps")"
         audit.noteRefusal("\(text) (from \(caller.address))", .refusedWrites, from: caller.source)
-        let order = app.map { "steer the traffic of \($0.fullName)" } ?? "steer many apps at once"
-        let action = kind == .drain ? "drain instances" : order
+        let rule =
+            app.map { "steer the traffic of \($0.fullName)" }
+            ?? "evacuate, or steer many apps at once"
+        let hasTeam = rights.isEnforced && app != nil
+        let allowed =
+            "only operators \(hasTeam ? "and the app's team " : "")may "
+            + (kind == .drain ? "drain instances" : rule)
         let cause =
             if !rights.isEnforced {
                 caller.hasToken ? ", and the token that was sent is not that of an operator" : ""
@@ -184,11 +189,12 @@ struct Authorizer {
             } else if let principal = caller.principal {
                 ", and \(principal.name) lacks that right"
             } else { "" }
-        guard needsName else { throw PeerGuard.operatorRejection(to: action, cause) }
-        throw Rejection(
-            "only operators may \(action)\(cause): give the token of a principal with "
-                + "operator = true",
-            refusal: .forbidden)
+        let team = hasTeam ? "the team's token, or " : ""
+        let remedy =
+            needsName
+            ? "give \(team)the token of a principal with operator = true"
+            : "send \(team)\(PeerGuard.operatorAdvice)"
+        throw Rejection("\(allowed)\(cause): \(remedy)", refusal: .forbidden)
     }
 
     /// A wait goes on as long as the caller may read one of its apps. Otherwise one name would cost

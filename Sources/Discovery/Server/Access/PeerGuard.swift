@@ -55,13 +55,9 @@ struct PeerGuard: Sendable {
 
     private static let bearer = Array("Bearer ".utf8)
 
-    /// `cause`: what the caller has shown instead.
-    static func operatorRejection(to action: String, _ cause: String) -> Rejection {
-        Rejection(
-            "only operators may \(action)\(cause): send the token of a principal with operator = "
-                + "true or the cluster.token in the header Discovery-Token, which the commands "
-                + "take from the variable DISCOVERY_TOKEN. Or ask a node at 127.0.0.1 on its own "
-                + "machine, or from an address in its cluster.allow",
-            refusal: .forbidden)
-    }
+    /// The ways to be an operator, for the end of a refusal.
+    static let operatorAdvice =
+        "the token of a principal with operator = true or the cluster.token in the header "
+        + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN. Or ask a "
+        + "node at 127.0.0.1 on its own machine, or from an address in its cluster.allow"
 }

@@ -26,7 +26,8 @@ struct AuthSettings: Sendable, Equatable {
             reader.reject(
                 "auth.mode", found: "\"enforce\"",
                 allowed: "\"off\" or \"report\" while neither cluster.token nor cluster.allow is "
-                    + "set: every caller counts as a node then, and nodes may write everything")
+                    + "set: every caller counts as a node then, and nodes may write everything. "
+                    + "To enforce ACLs, set cluster.token or the variable DISCOVERY_TOKEN")
         }
     }
 }

@@ -51,7 +51,7 @@ final class CheckRunner {
         }
         // Without a source, the name would mean this node's machine.
         if check.host == "localhost" {
-            let obstacle = "this node does not know where the register came from"
+            let obstacle = "this node does not know where the registration came from"
             return finish(flight, flight.hop.result(barredBy: obstacle))
         }
         let registrant = flight.run.registrant

@@ -51,7 +51,7 @@ struct ProbePolicy: Sendable {
             "checks.allow must have \(host), because this node does not know where the "
                 + "register came from"
         case .foreign:
-            "checks.allow must have \(host), because the register did not come from there"
+            "checks.allow must have \(host), because the registration did not come from there"
         }
     }
 

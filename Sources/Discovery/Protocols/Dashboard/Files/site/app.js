@@ -280,7 +280,7 @@ const drainForm = (one) =>
         ],
         answer.needsToken && h("input", { type: "password", name: "token", autocomplete: "off",
             required: token ? null : "", "aria-label": "Operator's token",
-            placeholder: token ? "the same token" : "operator's token" }),
+            placeholder: token ? "the same token" : "your token" }),
         h("button", null, one.drain ? "Undrain" : "Drain"),
         refusal && h("p", { class: "warning", role: "alert" }, refusal));
 
