@@ -240,6 +240,16 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
+        @Test func `a search finds a version as it finds metadata`() throws {
+            let node = try NodeProcess()
+            #expect(try node.register("new", [("version", "1.2")]).code == 0)
+            #expect(try node.register("old", [("version", "1.1")]).code == 0)
+            for search in ["version%3D1.2", "1.2"] {
+                let page = try node.adminPage("/ui/apps?env=dev&app=demo.app&q=\(search)").json
+                #expect(try page["instances"].list.map { try $0["host"].string } == ["new"])
+            }
+        }
+
         @Test func `the page waits for a change in its env, and its requests are counted`() throws {
             let node = try NodeProcess()
             let since = try node.adminPage("/ui/apps?env=uat").json["changes"].string

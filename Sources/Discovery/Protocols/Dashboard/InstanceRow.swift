@@ -118,7 +118,8 @@ extension InstanceRow {
         let metadata = content.metadata.map { entry in
             String(decoding: entry.key + [UInt8(ascii: "=")] + entry.value, as: UTF8.self)
         }
-        let texts = [content.version] + content.addrs
+        let version = content.version.isEmpty ? [] : "version=".utf8 + content.version
+        let texts = [version] + content.addrs
         return
             ([appid, hostname, zone] + texts.map { String(decoding: $0, as: UTF8.self) }
             + metadata).joined(separator: " ")
