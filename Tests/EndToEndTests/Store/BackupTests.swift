@@ -32,7 +32,7 @@ extension SideBySideTests {
             for host in ["h1", "h2", "h3"] { #expect(try source.register(host).code == 0) }
             try source.drain("h2")
             #expect(try source.cancel("h3").code == 0)
-            let summary = "2 instances, 1 drains, 1 tombstones, 5 events"
+            let summary = "2 instances, 1 drain, 1 tombstone, 5 events"
             #expect(try backUp(source).lines == ["\(file): \(summary)"])
 
             let former = try NodeProcess(flags: ["--store", store])
@@ -134,7 +134,7 @@ extension SideBySideTests {
             try node.drain("h1")
             let ended = try backUp(node)
             #expect(ended.code == 0 && ended.errors.contains("not read its store"))
-            #expect(ended.lines.first?.contains("1 instances, 1 drains") == true)
+            #expect(ended.lines.first?.contains("1 instance, 1 drain,") == true)
         }
 
         @Test func `the last backup of a lost drain is kept`() throws {
@@ -146,7 +146,7 @@ extension SideBySideTests {
             #expect(try Backup.write(stored, to: file) == nil, "the drain is known")
 
             let kept = try #require(try Backup.write(Transaction(time: stored.time), to: file))
-            #expect(try restore(kept).lines.first?.contains("1 drains") == true)
+            #expect(try restore(kept).lines.first?.contains("1 drain,") == true)
 
             let later = Transaction(time: stored.time + 3_601_000_000_000)
             #expect(try Backup.write(later, to: kept) == nil, "the drain has ended")

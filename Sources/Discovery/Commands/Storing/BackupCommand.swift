@@ -94,9 +94,10 @@ extension Transaction {
         let instances = rows.count { $0.record?.state != nil }
         let drains = rows.count { $0.record?.drain?.isEnd == false }
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
-        let orders = trafficRuleCount
-        return "\(instances) instances, \(drains) drains, "
-            + (orders > 0 ? "\(orders) traffic rules, " : "") + "\(tombstones) tombstones, "
-            + "\(events.count) events"
+        let rules = trafficRuleCount > 0 ? [(trafficRuleCount, "traffic rule")] : []
+        let counts =
+            [(instances, "instance"), (drains, "drain")] + rules
+            + [(tombstones, "tombstone"), (events.count, "event")]
+        return counts.map { OrderText.many(Int64($0), $1) }.joined(separator: ", ")
     }
 }
