@@ -32,7 +32,10 @@ SECONDS_PER_COMMAND = 40
 PRELUDE = """
 set -m; shopt -s expand_aliases; ip link set lo up
 listens() { until curl -so /dev/null "http://$1/"; do sleep 0.1; done; }
-trial_node() { discovery serve --store .build/store 2>node.log & node_id=$!; listens 127.0.0.1:7171; }
+trial_node() {
+    discovery serve --store .build/store 2>node.log & node_id=$!
+    listens 127.0.0.1:7171
+}
 cluster() {
     config/cluster/run.sh discovery >cluster.log &
     until grep -qs Ctrl-C cluster.log; do sleep 0.1; done
