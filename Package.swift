@@ -18,14 +18,11 @@ let strict: [SwiftSetting] =
         .strictMemorySafety(),
     ] + warnings
 
-/// Optimising a module as a whole takes half the time of optimising its files one by one.
-let optimising = ["-O", "-whole-module-optimization", "-assert-config", "Debug"]
-
 /// For what the simulator runs, which without optimisation takes most of the time of all tests.
 /// Assertions stay on. The Makefile sets the variable.
 let simulated: [SwiftSetting] =
     Context.environment["DISCOVERY_FAST_SIMULATOR"] == "1"
-    ? strict + [.unsafeFlags(optimising, .when(configuration: .debug))]
+    ? strict + [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
     : strict
 
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
