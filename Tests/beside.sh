@@ -12,7 +12,7 @@ set -m
 nice -n 19 "$@" --ignore-lock --filter "$computing" >"$log" 2>&1 </dev/null &
 job=$!
 set +m
-trap 'jobs -r | grep -q . && kill -- "-$job"; rm "$log"' EXIT
+trap 'jobs -r | grep -q . && kill -INT -- "-$job"; rm "$log"' EXIT
 
 "$@" --ignore-lock --filter "$waiting"
 status=$?

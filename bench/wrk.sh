@@ -36,7 +36,10 @@ for program; do
     printf '[registry]\nlease_seconds = 3600\n' >"$folder/node.toml"
     taskset -c 0 "$program" serve --config "$folder/node.toml" --zone sh001 --env dev \
         --listen 127.0.0.1:0 --admin '' --loops 1 2>"$log" &
-    until address=$(grep -osPm 1 'listening on \K[\d.:]+' "$log"); do kill -0 $! && sleep 0.1; done
+    until address=$(grep -osPm 1 'listening on \K[\d.:]+' "$log"); do
+        kill -0 $! || { cat "$log" >&2 && exit 1; }
+        sleep 0.1
+    done
     for ((n = 0; n < instances; n++)); do
         echo "url = http://$address/discovery/register"
         printf 'data = appid=app%05d&hostname=host-%05d&%s\n' \
@@ -58,7 +61,10 @@ http {
 }
 NGINX
 taskset -c 0 nginx -e stderr -c "$folder/nginx.conf" &
-until renew_first "${urls[0]}" >/dev/null; do kill -0 $! && sleep 0.1; done
+until renew_first "${urls[0]}" >/dev/null; do
+    kill -0 $! || exit 1
+    sleep 0.1
+done
 
 for ((round = 0; round < rounds; round++)); do
     for turn in "${!urls[@]}"; do

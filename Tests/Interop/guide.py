@@ -27,7 +27,7 @@ COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
 READS = re.compile(
     r"(discovery (apps|balance|consumers|diff|drains|events|export|fetch|nodes|upgrade-check|why"
     r"|\S+ list)|cat|dig|grep|tail|curl(?!.* (-d|-X|--data|--json)))\b", re.S)
-VARYING = re.compile(r"\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d(\.\d+)?|\d{10,}")
+VARYING = re.compile(r"(\d{4}-\d\d-\d\d[ T])?\d\d:\d\d:\d\d(\.\d+)?|\d{4}-\d\d-\d\d|\d{10,}")
 SECONDS_PER_COMMAND = 40
 PRELUDE = """
 set -m; shopt -s expand_aliases; ip link set lo up
@@ -48,8 +48,12 @@ class Step:
     command: str
     shown: str = ""
 
+    @property
+    def shows_output(self):
+        return bool(self.shown.replace("…", "").strip())
+
     def accepts(self, status, printed):
-        if not self.shown.strip():
+        if not self.shows_output:
             return status == 0
         pattern = re.escape(normalised(self.shown))
         pattern = re.sub(r"(?m)^…\\\n", r"(?:.*\\n)*", pattern).replace("…", ".*")
@@ -118,7 +122,7 @@ def follow(page, folder):
                     f"$ {step.command}\nThe guide shows:\n{step.shown}"
                     f"The command exits with {result[0]}, and prints:\n{result[1]}")
                 time.sleep(0.3)
-            compared += bool(step.shown.strip())
+            compared += step.shows_output
     finally:
         terminal.close()
     return compared

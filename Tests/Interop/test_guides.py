@@ -28,7 +28,8 @@ def test_the_examples_print_what_the_page_shows(runs, page):
     assert runs[page].result() > 0, "the page shows no output"
 
 
-@pytest.mark.parametrize("session", ["$ echo a b\na c\n", "$ false\n", "$ echo a\na\nb\n"])
+@pytest.mark.parametrize(
+    "session", ["$ echo a b\na c\n", "$ false\n", "$ false\n…\n", "$ echo a\na\nb\n"])
 def test_an_example_that_differs_fails(tmp_path, session):
     with pytest.raises(AssertionError, match="The guide shows"):
         follow(f"```console\n{session}```\n", tmp_path)
@@ -36,6 +37,6 @@ def test_an_example_that_differs_fails(tmp_path, session):
 
 def test_dots_times_and_files(tmp_path):
     page = (
-        "<!-- file: a/b -->\n```\n$x   at 01:02:03\ntwo\nthree\n```\n"
+        "<!-- file: a/b -->\n```\n$x   at 2027-01-01 01:02:03\ntwo\nthree\n```\n"
         "```console\n$ cat a/b\n$x at 14:00:00\n…\nth…\n```\n")
     assert follow(page, tmp_path) == 1
