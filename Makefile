@@ -290,8 +290,8 @@ image: package
 	config/oci/image.sh
 
 # Install the package in a bare Debian, and start it and the image. Needs root.
-package-check: deps
-	Tests/package.sh
+package-check: profiled
+	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/package.sh
 
 # Install into an empty folder, and look whether all of it is there and works.
 install-check:
