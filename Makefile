@@ -45,7 +45,9 @@ released_program = .build-released/$(1)/.build/release/discovery
 CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
-TEST_FLAGS ?= --disable-xctest -debug-info-format none --disable-index-store
+# SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
+TEST_FLAGS ?= --disable-xctest -debug-info-format none \
+    -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
 export DISCOVERY_FAST_SIMULATOR ?= $(if $(TEST_FLAGS),1)
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
