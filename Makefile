@@ -62,10 +62,7 @@ TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so several run at the same time.
 WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
-# These only compute, and have no deadlines.
-SIMULATIONS := ^ClusterTests\.
-UNIT_TESTS = $(RUN_TESTS) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '$(SIMULATIONS)'
-# The arguments of Tests/quietly.sh that run all tests with the command $(1), for the sanitizers.
+# The arguments of Tests/quietly.sh that run all tests that are built, with the command $(1).
 all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
     "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \
     "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
@@ -130,10 +127,7 @@ cluster: trial
 # Build the examples, and run all tests of this package.
 test: deps
 	@[ -e .build/debug/discovery ] || echo "On two cores the first run takes 15 to 35 minutes."
-	@Tests/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(UNIT_TESTS)" \
-	    "End-to-end tests and simulations" \
-	    "Tests/beside.sh '$(WAITING_TESTS)' '$(SIMULATIONS)' $(RUN_TESTS)" \
-	    "Timing tests" "$(RUN_TESTS) --filter '$(TIMED_TESTS)'"
+	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
 
 # Upgrade three real nodes from each release and go back, under load. Needs git history.
 test-upgrade: deps $(foreach commit,$(RELEASED),$(call released_program,$(commit)))
@@ -179,7 +173,8 @@ test-example: deps
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
-	@Tests/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(UNIT_TESTS)"
+	@Tests/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(RUN_TESTS) \
+	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
 # Run one suite or test, such as NAME=CoreTests.PollTests.
 test-only: deps

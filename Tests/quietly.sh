@@ -6,7 +6,7 @@ shopt -s lastpipe
 
 declare -ri progress_seconds=20
 declare -i passed=0 failed=0 skipped=0
-# Of the present command: how many runs of tests it has begun, and how many it has finished.
+# Of the present command: whether it has begun to run tests, and whether it has finished them.
 declare -i began finished
 # What the tests of the present command have printed themselves. A backtrace is among that.
 declare -a printed
@@ -18,12 +18,12 @@ condense() {
     local line progress=''
     while IFS= read -r line || [ -n "$line" ]; do
         case $line in
-        '◇ Test run started'*) began+=1 is_shown=0 ;;
+        '◇ Test run started'*) began=1 is_shown=0 ;;
         # What a test prints can cut another's line in two, so the run's own count decides.
         *'✔ Test run with '* | *'✘ Test run with '* | *'━ Test run with '*)
             [[ $line =~ with\ ([0-9]+) ]] && counted+=${BASH_REMATCH[1]}
             passed=$((counted - failed - skipped))
-            finished+=1 is_shown=0
+            finished=1 is_shown=0
             ;;
         '✘ Test '*' failed after '*) failed+=1 is_shown=1 && printf '%s\n' "$line" ;;
         '✘ Suite '*' failed after '*) is_shown=0 ;;
@@ -50,7 +50,7 @@ while (($# >= 2)); do
     # Swift Testing colours its output also in a pipe.
     bash -c "$2" 2>&1 | sed --unbuffered 's/\x1b\[[0-9;]*m//g' | condense
     status=${PIPESTATUS[0]}
-    if ((began > finished || status != 0 && failed == failed_before)); then
+    if ((began && !finished || status != 0 && failed == failed_before)); then
         printf '%s\n' "${printed[@]}"
         echo "✘ $1: crashed or failed outside a test, with status $status"
         failed+=1

@@ -35,7 +35,7 @@ extension SideBySideTests {
                 balance.contains("from sh001: sh001=3,sh002=1; by 127.0.0.1, with no end: canary")
             )
 
-            #expect(try run(Self.evacuation + " --dry-run", group[1]).contains(/lonely .*spared/))
+            #expect(try run(Self.evacuation + " --dry-run", group[1]).contains(/lonely .*exempt/))
             try run(Self.evacuation + " --zone sh002", group[1], code: 64)
             #expect(try group[1].upHosts == ["a", "b"])
             let evacuated = try run(Self.evacuation, group[1])
