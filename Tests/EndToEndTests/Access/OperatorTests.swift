@@ -51,7 +51,7 @@ extension SideBySideTests {
             let team = try evacuate(node, [remote, "Discovery-Token: \(GuardedNode.token)"])
             #expect(try team.code == -403 && team.message.contains("shop lacks that right"))
             #expect(try team.message.hasPrefix("only operators may evacuate"))
-            let form = Form.key("h1", [("seconds", "60"), ("appid", "pay.api")])
+            let form = Form.key("h1", [("seconds", "60"), ("reason", "disk")])
             let drain = try node.post("/discovery/drain", form, [remote])
             #expect(try drain.message.hasPrefix("only operators and the app's team may drain"))
             let mistyped = [remote, "Discovery-Token: anne"]
