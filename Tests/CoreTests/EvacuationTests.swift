@@ -193,7 +193,14 @@ struct EvacuationTests {
     }
 
     @Test func `an app that loses its last other instance just after the end is not empty`() {
-        for number in 0..<4_000 { _ = node.register("h", app: "first.\(number)", zone: "z") }
+        // In one step, because each step is followed by a walk over all apps.
+        var batch = Batch()
+        for number in 0..<4_000 as Range<UInt64> {
+            let registration = Registration(
+                key: key("h", app: "first.\(number)", zone: "z"), content: content(), status: .up)
+            batch.inputs.append(.requested(RequestID(10_000 + number), .register(registration)))
+        }
+        node.step(batch)
         node.fill(["x": 1, "y": 1])
         node.steer(.zone("x"), .forAnHour)
         #expect(node.hostsInTraffic() == ["y0"])
