@@ -68,10 +68,8 @@ extension Bench {
     /// Registers of hosts never seen before, in the apps of `fleet`. A slice has a fixed number of
     /// them, so that the apps of both sides grow alike. `holds`: what the first app has without
     /// them; nil for the baseline, which has nothing to check or cancel.
-    func registering(
-        _ count: Int? = nil, at server: Server, _ fleet: Fleet, holds: Int?
-    ) throws -> Side {
-        let count = count ?? options.registers
+    func registering(at server: Server, _ fleet: Fleet, holds: Int?) throws -> Side {
+        let count = options.registers
         let generator = try Generator(
             server, connections: options.connections, Numbers(count: count))
         var (added, slices) = (fleet, 0)

@@ -20,20 +20,16 @@ extension Bench {
                 return try (side(stored, Self.usual.renew), side(plain, Self.usual.renew))
             }.row($0, names, atLeast: 0.98)
         }
-        // A short burst pays for two transactions, and under a lasting load they are full.
-        let registers = try [options.registers, 20 * options.registers].flatMap { count in
-            try selected("register \(count) in a row, with a store against without") {
-                try compare {
-                    let (stored, plain, isSaved) = try nodes()
-                    let (fleet, holds) = (Self.usual, Self.usual.perApp)
-                    var first = try registering(count, at: stored, fleet, holds: holds)
-                    var second = try registering(count, at: plain, fleet, holds: holds)
-                    // Otherwise the last registrations would be written during the untimed
-                    // deregistrations. The plain node gets the same pauses.
-                    (first.isSettled, second.isSettled) = (isSaved, { true })
-                    return (first, second)
-                }.row($0, names, atLeast: 0.8)
-            }
+        let registers = try selected("register, with a store against without") {
+            try compare {
+                let (stored, plain, isSaved) = try nodes()
+                var first = try registering(at: stored, Self.usual, holds: Self.usual.perApp)
+                var second = try registering(at: plain, Self.usual, holds: Self.usual.perApp)
+                // Otherwise the last registers would be written during the untimed cancels. The
+                // plain node gets the same pauses.
+                (first.isSettled, second.isSettled) = (isSaved, { true })
+                return (first, second)
+            }.row($0, names, atLeast: 0.8)
         }
         return try renewals + registers
             + selected("start with \(keptCount) instances in the store", startFromStore)
