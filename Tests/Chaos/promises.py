@@ -30,11 +30,11 @@ AFTERMATH = 15
 
 class Guarantee(enum.Enum):
     NO_LOSS = "no loss"
-    HEALING = "healing does no harm"
+    HEALING = "the end of a partition does no harm"
     BAD_LINK = "one bad link"
     UNEARNED = "no unearned traffic"
     NEWEST = "newest write wins"
-    ORDERS = "orders hold"
+    ORDERS = "operator actions hold"
     DEAD = "dead instances attract no traffic"
 
 
