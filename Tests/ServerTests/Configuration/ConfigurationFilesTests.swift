@@ -45,6 +45,16 @@ import Testing
         #expect(loaded.ignoredKeys.isEmpty)
     }
 
+    /// If the packaged file changes by a byte, dpkg asks whether to replace an operator's copy, and
+    /// an unattended upgrade fails at that question.
+    @Test func `the package ships the configuration file of every release`() throws {
+        let shipped = try String(
+            contentsOfFile: "\(Self.root)/debian/discovery.toml", encoding: .utf8)
+        for path in try Released.paths("package.toml") {
+            #expect(try String(contentsOfFile: path, encoding: .utf8) == shipped)
+        }
+    }
+
     @Test func `the five nodes of the cluster know each other and nobody else`() throws {
         let files = Self.files.filter { $0.hasPrefix("cluster/") }
         let nodes = try files.map { try load($0).configuration }
