@@ -30,7 +30,7 @@ struct EvacuateCommand: ClientCommand {
         help: ArgumentHelp(
             """
             Machine to evacuate: the host in its instances' addresses, their hostname, or the name \
-            of their machine in Consul.
+            of their Consul or Kubernetes node.
             """, valueName: "host"))
     var machine: String?
 

@@ -49,7 +49,7 @@ struct ProbePolicy: Sendable {
             "checks.allow must have \(host), because it is a loopback or link-local address"
         case .foreign where source.isEmpty:
             "checks.allow must have \(host), because this node does not know where the "
-                + "register came from"
+                + "registration came from"
         case .foreign:
             "checks.allow must have \(host), because the registration did not come from there"
         }
