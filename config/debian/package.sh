@@ -9,7 +9,8 @@ chmod 0755 "$root"
 trap 'rm -rf "$root"' EXIT
 files=$PWD/config/debian
 
-make install DESTDIR="$root" PREFIX=/usr
+# As an argument, the flags win over those that an outer make was given.
+make install DESTDIR="$root" PREFIX=/usr ${BUILD_FLAGS:+"BUILD_FLAGS=$BUILD_FLAGS"}
 strip --strip-unneeded "$root/usr/bin/discovery"
 version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
