@@ -4,8 +4,8 @@ import Testing
 @testable import DiscoveryCommands
 
 @Suite struct RepeatedOptionsTests {
-    private func problem(_ line: String) -> String? {
-        RepeatedOptions.problem(
+    private func repeated(_ line: String) -> [String] {
+        RepeatedOptions.names(
             in: line.split(separator: " ").map(String.init), of: DiscoveryCommand.self)
     }
 
@@ -15,8 +15,8 @@ import Testing
         ("schedule set app --from a --from b", "--from"), ("serve --store a --store b", "--store"),
         ("token new team --expires a --expires b", "--expires"),
     ])
-    func `an option with one value is not given two`(line: String, option: String) {
-        #expect(problem(line) == "\(option) takes one value, but is given twice.")
+    func `an option with one value is found if it is given two`(line: String, option: String) {
+        #expect(repeated(line).map { "--" + $0 } == [option])
     }
 
     @Test(arguments: [
@@ -24,6 +24,6 @@ import Testing
         "evacuate --force --zone a --force", "run app --env a -- ls --env b", "unknown --a b --a c",
     ])
     func `lists, flags, equal values and the words of another program may repeat`(line: String) {
-        #expect(problem(line) == nil)
+        #expect(repeated(line).isEmpty)
     }
 }

@@ -26,15 +26,16 @@ struct DiscoveryCommand: ParsableCommand {
         ],
         groupedSubcommands: ClientCommands.groups)
 
-    /// A unit file may override a flag of these commands, and an upgrade must not stop them.
-    private static let services = ["serve", "run", "watch", "forward", "kubernetes"]
-
     static func main() {
         let (arguments, warnings) = DeprecatedUsage.rewrite(
             Array(CommandLine.arguments.dropFirst()))
         for warning in warnings { DeprecatedUsage.warn(warning) }
-        if let problem = RepeatedOptions.problem(in: arguments, of: self) {
-            guard services.contains(arguments[0]) else { exit(withError: ValidationError(problem)) }
+        for option in RepeatedOptions.names(in: arguments, of: self) {
+            let problem = "--\(option) takes one value, but is given twice."
+            // A script may override a default. But a dropped target would keep its traffic.
+            if arguments[0] == "evacuate", ["machine", "zone"].contains(option) {
+                exit(withError: ValidationError(problem))
+            }
             DeprecatedUsage.warn("\(problem) The last value counts.")
         }
         main(arguments)

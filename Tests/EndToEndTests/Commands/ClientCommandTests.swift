@@ -37,6 +37,14 @@ extension SideBySideTests {
             return Ended(code: code, output: child.output.text, errors: child.errors.text)
         }
 
+        @Test func `a script may override an option that it has given`() throws {
+            let node = try NodeProcess()
+            try register(node, "h1", env: "uat")
+            let ended = try Self.run(["fetch", "demo.app", "--env", "dev", "--env", "uat"], node)
+            #expect(ended.code == 0 && ended.output.contains("h1"))
+            #expect(ended.errors.contains("--env takes one value, but is given twice. The last"))
+        }
+
         private func register(
             _ node: NodeProcess, _ host: String, _ more: [String] = [],
             env: String = NodeProcess.env

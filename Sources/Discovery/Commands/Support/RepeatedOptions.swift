@@ -1,12 +1,11 @@
 package import ArgumentParser
 internal import DiscoveryWire
 
-/// Finds an option that takes one value and is given two. The parser would drop the first.
+/// Finds the options that take one value and are given two. The parser drops the first value.
 package enum RepeatedOptions {
-    /// What is wrong with the first such option; nil if there is none. What follows `--` belongs to
-    /// another program.
-    package static func problem(in arguments: [String], of root: (some ParsableCommand).Type)
-        -> String?
+    /// The options' names, each once. What follows `--` belongs to another program.
+    package static func names(in arguments: [String], of root: (some ParsableCommand).Type)
+        -> [String]
     {
         var (values, repeated): ([Substring: Substring], [Substring]) = ([:], [])
         let words = arguments.prefix { $0 != "--" }
@@ -15,11 +14,8 @@ package enum RepeatedOptions {
             let value = word.contains("=") ? word.dropFirst(name.count + 3) : next[...]
             if values.updateValue(value, forKey: name) ?? value != value { repeated.append(name) }
         }
-        if repeated.isEmpty { return nil }
-        let single = singleValued(of: root, words)
-        return repeated.first { single.contains(String($0)) }.map {
-            "--\($0) takes one value, but is given twice."
-        }
+        if repeated.isEmpty { return [] }
+        return singleValued(of: root, words).filter { repeated.contains($0[...]) }
     }
 
     /// The options of the subcommand that the words name, from the parser's own description.
