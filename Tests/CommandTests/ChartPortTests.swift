@@ -74,11 +74,12 @@ struct ChartPortTests {
         Chart("a low gRPC port", "http:8080 grpc-api:7000", main: 8080, grpc: 7000),
         Chart("only metrics", "http-metrics:9100", main: 9100, http: 9100),
         Chart("a number as label", "http:80 web:81", main: 81, http: 81, label: "81"),
+        Chart("gRPC as label", "web:80 grpc-api:90", main: 90, http: 80, label: "grpc-api"),
+        Chart("gRPC as HTTP", "grpc:90=http http:91", main: 90, grpc: 90, http: 91),
     ]
 
-    @Test(arguments: charts + conventions)
-    func `each caller gets the port that it can use`(chart: Chart) throws {
-        let ports = chart.ports.split(separator: " ").map { text in
+    private func pod(_ ports: String, label: String? = nil) throws -> Pod {
+        let ports = ports.split(separator: " ").map { text in
             let parts = text.split { ":/=".contains($0) }
             let declared = text.split(separator: "=").dropFirst().first ?? ""
             return #"{"name":"\#(parts[0])","port":\#(parts[1]),"appProtocol":"\#(declared)","#
@@ -87,8 +88,41 @@ struct ChartPortTests {
         let slice = try ImportRig.slice(
             SliceText.slice(
                 "s", [SliceText.pod("a")], ports: "[\(ports.joined(separator: ","))]",
-                mainPort: chart.label))
-        let pod = Pod(merging: slice.members.map(\.member))
+                mainPort: label))
+        return Pod(merging: slice.members.map(\.member))
+    }
+
+    @Test(arguments: [
+        ("http-web:80 grpc-api:90", "http:80 grpc:90 http-web:80 grpc-api:90"),
+        ("grpc:90=kubernetes.io/h2c", "grpc:90 h2c:90"),
+        ("grpc:90=http http:91", "grpc:90 http:91 http:90"),
+        ("http-metrics:70", "http:70 http-metrics:70"),
+        ("http-web:80=https http-admin:81", "https:80 http-admin:81"),
+        ("grpc:90 metrics:70=https", "grpc:90 metrics+https:70"),
+    ])
+    func `a port keeps the scheme by which consumers of 1.2 find it`(ports: String, ends: String)
+        throws
+    {
+        #expect(
+            try pod(ports).addresses.map { $0.replacing(/\/\/.*:/, with: "") }
+                .joined(separator: " ") == ends)
+    }
+
+    @Test func `aliases leave a pod within the limit of addresses`() throws {
+        let members = try ["10.0.0.1", "10.0.0.2"].flatMap { ip in
+            let ports = (1...20).map { #"{"name":"http-\#($0)","port":\#($0)}"# }
+            return try ImportRig.slice(
+                SliceText.slice(
+                    "s", [SliceText.pod("a", ip)], ports: "[\(ports.joined(separator: ","))]")
+            ).members.map(\.member)
+        }
+        let addresses = Pod(merging: members).addresses
+        #expect(addresses.count == 64 && addresses.count { $0.hasPrefix("http://") } == 40)
+    }
+
+    @Test(arguments: charts + conventions)
+    func `each caller gets the port that it can use`(chart: Chart) throws {
+        let pod = try pod(chart.ports, label: chart.label)
         let key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
         let content = try #require(
             InstanceContent(

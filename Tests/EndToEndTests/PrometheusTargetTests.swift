@@ -14,6 +14,22 @@ extension SideBySideTests {
                 try young.get(path + "?env=" + String(repeating: "e", count: 300)).status == 400)
         }
 
+        @Test func `a port for metrics is the target, with its own scheme`() throws {
+            let node = try NodeProcess()
+            let addresses = ["http://10.0.0.1:80", "metrics+https://10.0.0.1:70"]
+            let form =
+                "env=dev&zone=z&appid=a&hostname=h&status=1"
+                + addresses.map { "&addrs=" + $0.replacing("+", with: "%2B") }.joined()
+            #expect(try node.post("/discovery/register", form).code == 0)
+            for (query, port, scheme) in [
+                ("", 70, "https"), ("?scheme=https", 70, "https"), ("?scheme=http", 80, "http"),
+            ] {
+                let text = try node.get(path + query).text
+                #expect(text.contains(#"["10.0.0.1:\#(port)"]"#), "\(query)")
+                #expect(text.contains(#""__scheme__":"\#(scheme)""#), "\(query)")
+            }
+        }
+
         @Test func `one app needs only its own ACL, and has the targets of the whole list`() throws
         {
             let guarded = try GuardedNode(rights: "[others]\nread = [\"dev/demo.*\"]\n")

@@ -29,6 +29,13 @@ extension InstanceFacts {
     /// The names for which `AddressUse.named` finds an address.
     package var addressNames: Set<String> { Set(addresses.flatMap { $0.portNames + [$0.scheme] }) }
 
+    /// Whether any address shows that the port takes gRPC, HTTP/2 or TLS.
+    private func hasOtherProtocol(at port: UInt16) -> Bool {
+        addresses.contains {
+            $0.port == port && ["grpc", "grpcs", "https", "h2c"].contains($0.scheme)
+        }
+    }
+
     /// The lowest rank is the best.
     private func rank(of address: Address, for use: AddressUse) -> (Int, Int, Int, PortRole, Int) {
         let (scheme, names) = (address.scheme, address.portNames)
@@ -40,7 +47,7 @@ extension InstanceFacts {
             case .grpc: isGRPC || scheme == "h2c"
             case .plainHTTP:
                 role == .service && ["http", "web"].contains(scheme)
-                    || isMain && !isGRPC && !["https", "h2c"].contains(scheme)
+                    || isMain && !hasOtherProtocol(at: address.port)
             case .any, .named: true
             }
         return (

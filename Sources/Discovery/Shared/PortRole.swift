@@ -10,6 +10,8 @@ package enum PortRole: Comparable, Sendable {
     package static let mainKey = "discovery.port"
     /// Begins the metadata keys that name ports, as in `port.admin=9090`.
     package static let namePrefix = "port."
+    /// Begins the scheme of a port that serves only metrics, as in `metrics+http`.
+    package static let metricsPrefix = "metrics+"
 
     private static let metricsWords: Set<Substring> = [
         "metrics", "metric", "prometheus", "prom", "exporter", "telemetry", "monitoring", "monitor",

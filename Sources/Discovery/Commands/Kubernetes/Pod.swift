@@ -15,6 +15,8 @@ struct Pod: Equatable {
     /// The entries that follow from the slices: named ports, the main port and the machine.
     let metadata: [String: String]
 
+    /// The default of `registry.addrs_max`.
+    private static let addressesMax = 2 * EndpointSlice.portsMax
     /// Release 1.2 marked pods with this key. A registration removes the mark.
     private static let retiredKey = "discovery.spared"
 
@@ -27,8 +29,14 @@ struct Pod: Equatable {
         let ends = members.flatMap { member in member.ports.map { (ip: member.ip, port: $0) } }
             .sorted { ($0.ip.width, $0.port, $0.ip.bits) < ($1.ip.width, $1.port, $1.ip.bits) }
         var seen = Set<String>()
-        addresses = ends.map { "\($1.scheme)://\(Endpoint(host: "\($0)", port: $1.number))" }
-            .filter { seen.insert($0).inserted }
+        func urls(with scheme: (ServicePort) -> String?) -> [String] {
+            ends.compactMap { ip, port in
+                scheme(port).map { "\($0)://\(Endpoint(host: "\(ip)", port: port.number))" }
+            }.filter { seen.insert($0).inserted }
+        }
+        let main = urls(with: \.scheme)
+        // Aliases take only the room that is left, so that they get no pod refused.
+        addresses = main + urls(with: \.alias).prefix(max(0, Self.addressesMax - main.count))
         var metadata: [String: String] = [:]
         for (_, port) in ends.reversed() {
             if !port.name.isEmpty { metadata[PortRole.namePrefix + port.name] = "\(port.number)" }

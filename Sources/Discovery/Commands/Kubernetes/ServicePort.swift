@@ -7,6 +7,8 @@ struct ServicePort: Comparable {
     let name: String
     let number: UInt16
     let scheme: String
+    /// A second scheme, by which consumers of release 1.2 look for the port; nil if there is none.
+    let alias: String?
     /// Whether the Service names it as its main port.
     let isNamedMain: Bool
     private let role: PortRole
@@ -26,19 +28,25 @@ struct ServicePort: Comparable {
         role = transport == "tcp" ? PortRole(name: name.lowercased()) : .udp
         // As in `kubernetes.io/h2c`.
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
-        var candidates = [declared.lowercased(), name.lowercased(), transport]
+        let candidates = [declared.lowercased(), name.lowercased(), transport]
         isWeb = candidates.contains(where: Self.webSchemes.contains)
-        if role == .udp || role == .metrics && !isNamedMain && !isOnly {
-            // A client that looks for `http://` must not find this port.
-            candidates.removeAll(where: Self.webSchemes.contains)
-        } else if role == .service || isNamedMain || isOnly,
-            let named = Self.webScheme(in: name.lowercased())
-        {
+        let plain = candidates.first(where: Self.isScheme) ?? "tcp"
+        let isOrdinary = role == .service || isNamedMain || isOnly
+        // A client that looks for `http://` must not find a port over UDP or for metrics.
+        if role == .udp {
+            let other = candidates.first { Self.isScheme($0) && !Self.webSchemes.contains($0) }
+            (scheme, alias) = (other ?? "tcp", nil)
+        } else if role == .metrics, !isOrdinary, Self.webSchemes.contains(plain) {
+            (scheme, alias) = (PortRole.metricsPrefix + plain, nil)
+        } else if isOrdinary, let named = Self.webScheme(in: name.lowercased()), named != plain,
             // gRPC runs over HTTP/2, so charts declare it as HTTP too.
-            let isGRPC = named == "grpc" && ["http", "http2", "h2c"].contains(candidates[0])
-            candidates.insert(named, at: isGRPC ? 0 : 1)
+            !Self.isScheme(candidates[0])
+                || named == "grpc" && ["http", "http2", "h2c"].contains(plain)
+        {
+            (scheme, alias) = (named, plain)
+        } else {
+            (scheme, alias) = (plain, nil)
         }
-        scheme = candidates.first(where: Self.isScheme) ?? "tcp"
     }
 
     /// Istio's convention is `grpc-api`, and many charts write `otlp-grpc`.

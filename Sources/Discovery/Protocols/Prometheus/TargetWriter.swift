@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes instances as targets for Prometheus, which finds them by its `http_sd_configs`.
@@ -83,7 +84,9 @@ enum TargetWriter {
     private struct Place {
         static let schemes = ["http", "https"].map { Array($0.utf8) }
 
+        /// Without the prefix that marks a port for metrics.
         var scheme: [UInt8]
+        var isForMetrics: Bool
         /// host:port.
         var host: [UInt8]
         /// Decoded, because Prometheus encodes it. Nil: the path of the scrape configuration.
@@ -101,7 +104,8 @@ enum TargetWriter {
             }
             let wanted = scheme.isEmpty ? Self.schemes : [scheme]
             let places = addrs.lazy.compactMap { Place($0) }
-            guard var place = places.first(where: { wanted.contains($0.scheme) }) else {
+            let fitting = places.filter { wanted.contains($0.scheme) }
+            guard var place = fitting.first(where: \.isForMetrics) ?? fitting.first else {
                 return nil
             }
             (place.path, place.parameters) = (nil, [:])
@@ -113,7 +117,9 @@ enum TargetWriter {
             guard let colon = address.firstIndex(of: UInt8(ascii: ":")),
                 address[colon...].starts(with: "://".utf8)
             else { return nil }
-            scheme = Array(address[..<colon])
+            let prefix = PortRole.metricsPrefix.utf8
+            isForMetrics = address.starts(with: prefix)
+            scheme = Array(address[..<colon].dropFirst(isForMetrics ? prefix.count : 0))
             let rest = address[(colon + 3)...].prefix { $0 != UInt8(ascii: "#") }
             let location = rest.prefix { $0 != UInt8(ascii: "?") }
             host = Array(location.prefix { $0 != UInt8(ascii: "/") })
