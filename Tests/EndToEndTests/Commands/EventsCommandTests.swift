@@ -64,6 +64,8 @@ extension SideBySideTests {
             #expect(try group[1].register("h2").code == 0)
             #expect(eventually { follower.output.text.contains(#""h2""#) })
             #expect(follower.output.text.contains(#"{"gap":true}"#))
+            // The second node gives the registration of h1 again.
+            #expect(follower.output.text.ranges(of: #""h1""#).count == 1)
             #expect(follower.errors.text.contains("events may be missing"))
         }
 

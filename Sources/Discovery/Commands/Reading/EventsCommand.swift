@@ -132,6 +132,7 @@ struct EventsCommand: ClientCommand {
 struct EventPrinter {
     private let isJSON: Bool
     private var unheard: [String] = []
+    private var printed = PrintedEvents()
 
     init(isJSON: Bool) { self.isJSON = isJSON }
 
@@ -151,7 +152,7 @@ struct EventPrinter {
             (time: $0["time"].integer, event: $0)
         }
         .sorted { $0.time < $1.time }.map(\.event)
-        for event in events {
+        for event in events where printed.insert(event) {
             try CommandOutput.write(
                 line: isJSON ? event.json : Message.shown(EventText(event).line))
         }
