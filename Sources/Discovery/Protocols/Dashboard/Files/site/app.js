@@ -279,7 +279,7 @@ const drainForm = (one) =>
                 " even if it is the app's last instance"),
         ],
         answer.needsToken && h("input", { type: "password", name: "token", autocomplete: "off",
-            required: token ? null : "", "aria-label": "Operator's token",
+            required: token ? null : "", "aria-label": "Token",
             placeholder: token ? "the same token" : "your token" }),
         h("button", null, one.drain ? "Undrain" : "Drain"),
         refusal && h("p", { class: "warning", role: "alert" }, refusal));
