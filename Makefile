@@ -235,10 +235,11 @@ tsan: deps
 	$(SWIFT) build --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
+	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
 	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
-	        --skip '^ClusterTests\.|a key of any depth'); \
+	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
