@@ -76,7 +76,7 @@ final class ChildProcess {
         ending = signal == 0 ? .exited(status >> 8 & 0xff) : .killed(signal: signal)
     }
 
-    private static func makePipe() throws -> (end: Int32, start: Int32) {
+    static func makePipe() throws -> (end: Int32, start: Int32) {
         var ends: [Int32] = [-1, -1]
         // Sockets, because Glibc's pipe2 is not visible to Swift: closed in other children from the
         // first moment on, so that each output ends with its own child.

@@ -7,19 +7,26 @@ final class OutputReader: Sendable {
     private struct State {
         var bytes: [UInt8] = []
         var isEnded = false
-        var isStopped = false
     }
 
+    private let descriptor: Int32
     private let state = Mutex(State())
     /// Signalled with every piece and at the end.
     private let changed = DispatchSemaphore(value: 0)
 
-    /// Takes the descriptor over.
+    /// Takes the socket over.
     init(_ descriptor: Int32) {
-        Thread.detachNewThread { [self] in readAll(descriptor) }
+        self.descriptor = descriptor
+        Thread.detachNewThread { [self] in readAll() }
     }
 
-    var text: String { String(decoding: state.withLock { $0.bytes }, as: UTF8.self) }
+    deinit { close(descriptor) }
+
+    /// All that the child has written so far, even if the reading thread is behind.
+    var text: String {
+        readAvailable()
+        return String(decoding: state.withLock { $0.bytes }, as: UTF8.self)
+    }
 
     var lines: [String] { text.split(separator: "\n").map(String.init) }
 
@@ -34,8 +41,8 @@ final class OutputReader: Sendable {
         }
     }
 
-    /// Reads one piece more at the most, and leaves the pipe open: a collector that hangs.
-    func stopReading() { state.withLock { $0.isStopped = true } }
+    /// Reads no more, and leaves the pipe open: a collector that hangs.
+    func stopReading() { state.withLock { $0.isEnded = true } }
 
     /// False when the time ran out before the child closed its output.
     func waitForEnd(within seconds: Double) -> Bool {
@@ -46,19 +53,24 @@ final class OutputReader: Sendable {
         return true
     }
 
-    private func readAll(_ descriptor: Int32) {
-        var piece = [UInt8](repeating: 0, count: 65_536)
-        while !state.withLock({ $0.isStopped }) {
-            let count = unsafe read(descriptor, &piece, piece.count)
-            if count < 0, errno == EINTR { continue }
-            if count <= 0 {
-                close(descriptor)
-                break
-            }
-            state.withLock { $0.bytes += piece[..<count] }
-            changed.signal()
+    private func readAll() {
+        var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        while !state.withLock({ $0.isEnded }) {
+            _ = unsafe poll(&watched, 1, -1)
+            readAvailable()
         }
-        state.withLock { $0.isEnded = true }
-        changed.signal()
+    }
+
+    /// Reads under the lock, so that each byte is either in the socket or in `bytes`.
+    private func readAvailable() {
+        var piece = [UInt8](repeating: 0, count: 65_536)
+        state.withLock { state in
+            while !state.isEnded {
+                let count = unsafe recv(descriptor, &piece, piece.count, Int32(MSG_DONTWAIT))
+                if count < 0, errno == EAGAIN { return }
+                if count > 0 { state.bytes += piece[..<count] } else { state.isEnded = true }
+                changed.signal()
+            }
+        }
     }
 }
