@@ -213,6 +213,7 @@ extension SideBySideTests {
         }
 
         @Test func `one of twenty thousand instances is found`() throws {
+            let patience = 6 * patienceSeconds
             let node = try NodeProcess("[registry]\nlease_seconds = 3600\n")
             let client = try node.connect()
             for first in stride(from: 0, to: 20_000, by: 20) {
@@ -225,18 +226,18 @@ extension SideBySideTests {
             // Defect: the node copies so many instances in several turns, and then forgot that
             // Prometheus had asked.
             try client.send(HTTPRequest.get("/prometheus/targets?env=dev&appid=demo.app"))
-            let targets = try client.reply(within: 60)
+            let targets = try client.reply(within: patience)
             #expect(try targets.json.list.count == 20_000)
             let browser = try Browser()
             try browser.open(address(node, "apps/demo.app"))
             #expect(
-                try eventually(within: 60) {
+                try eventually(within: patience) {
                     try browser.text.contains("19,800 more. Search to see them.")
                 })
             try browser.open(address(node, "apps/demo.app?q=h5000"))
             let rows =
                 "[...document.querySelectorAll('tbody th')].map((th) => th.innerText.trim()).join()"
-            #expect(try eventually(within: 60) { try browser.value(rows) == "h5000" })
+            #expect(try eventually(within: patience) { try browser.value(rows) == "h5000" })
             #expect(try browser.takeLog() == [])
         }
 
