@@ -50,12 +50,16 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
 export DISCOVERY_FAST_SIMULATOR ?= $(if $(TEST_FLAGS),1)
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
-BUILD_TESTS = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build $(TEST_FLAGS) --build-tests
+STABLE_BUILD = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build
+BUILD_TESTS = $(STABLE_BUILD) $(TEST_FLAGS) --build-tests
 # `BUILD_PROGRAM=` takes the program that `make test` has built.
 BUILD_PROGRAM = $(SWIFT) build $(TEST_FLAGS) --product discovery
 RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
-ASAN := --sanitize=address --scratch-path .build-asan
-TSAN := --sanitize=thread --scratch-path .build-tsan
+# A sanitizer's report needs line numbers, and no other debug information.
+SANITIZED_FLAGS = $(if $(TEST_FLAGS),$(TEST_FLAGS) \
+    -Xswiftc -gline-tables-only -Xcc -gline-tables-only)
+ASAN = $(SANITIZED_FLAGS) --sanitize=address --scratch-path .build-asan
+TSAN = $(SANITIZED_FLAGS) --sanitize=thread --scratch-path .build-tsan
 TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 
 # These tell "at once" from "late", so they run apart from the others.
@@ -223,7 +227,7 @@ asan tsan: export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH = 3
 
 # Run all tests under AddressSanitizer.
 asan: deps
-	$(SWIFT) build --build-tests $(ASAN)
+	$(STABLE_BUILD) --build-tests $(ASAN)
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
 	export ASAN_OPTIONS=detect_leaks=0; \
 	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(ASAN))
@@ -232,7 +236,7 @@ asan: deps
 tsan: deps
 	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
 	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/tsan-mutex.c -o .build-tsan/mutex.o
-	$(SWIFT) build --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
+	$(STABLE_BUILD) --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
