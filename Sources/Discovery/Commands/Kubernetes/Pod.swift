@@ -16,13 +16,14 @@ struct Pod: Equatable {
     let metadata: [String: String]
 
     /// The default of `registry.addrs_max`.
-    private static let addressesMax = 2 * EndpointSlice.portsMax
+    private static let addressesMax = WireLimits().addrsMax
     /// Release 1.2 marked pods with this key. A registration removes the mark.
     private static let retiredKey = "discovery.spared"
 
     /// A pod is in a slice for each Service and IP family, and may be in a further one while it
-    /// moves. If it serves in some of them, only those count.
-    init(merging all: [EndpointSlice.Member]) {
+    /// moves. If it serves in some of them, only those count. `isCompact`: an alias replaces its
+    /// port's scheme, so the pod has no more addresses than in release 1.2.
+    init(merging all: [EndpointSlice.Member], isCompact: Bool = false) {
         let serving = all.filter(\.isUp)
         let members = serving.isEmpty ? all : serving
         // Clients without a scheme take the first address.
@@ -34,8 +35,8 @@ struct Pod: Equatable {
                 scheme(port).map { "\($0)://\(Endpoint(host: "\(ip)", port: port.number))" }
             }.filter { seen.insert($0).inserted }
         }
-        let main = urls(with: \.scheme)
-        // Aliases take only the room that is left, so that they get no pod refused.
+        let main = urls { isCompact ? $0.alias ?? $0.scheme : $0.scheme }
+        // Aliases take only the room that the default limit leaves.
         addresses = main + urls(with: \.alias).prefix(max(0, Self.addressesMax - main.count))
         var metadata: [String: String] = [:]
         for (_, port) in ends.reversed() {

@@ -140,17 +140,15 @@ struct Reconciler {
         return needed
     }
 
-    /// Returns the write that is to follow a refused update: the new status with the registered
-    /// addresses. Without it a pod that is not ready would stay up.
+    /// Returns the write that is to follow a refused registration.
     mutating func note(_ write: PodWrite, isDone: Bool) -> PodWrite? {
         disputed.remove(write.key)
         guard isDone else {
             refused.insert(write.key)
-            guard case .register(let key, let wanted) = write, let old = registered[key] else {
-                return nil
-            }
-            let fallback = old.withStatus(of: wanted)
-            if fallback == old || fallback == wanted { return nil }
+            guard case .register(let key, let sent) = write,
+                let fallback = attempts(for: key).drop(while: { $0 != sent }).dropFirst().first,
+                fallback != registered[key]
+            else { return nil }
             disputed.insert(key)
             return .register(key, fallback)
         }
@@ -159,5 +157,16 @@ struct Reconciler {
         }
         registered[write.key] = write.result
         return nil
+    }
+
+    /// The distinct forms in which a pod is offered to a node, the best first. The registered
+    /// addresses let the status follow the pod. The compact form is only for a pod that would
+    /// otherwise get no traffic, because consumers may rely on the schemes that it lacks.
+    private func attempts(for key: Pod.Key) -> [Pod] {
+        guard let all = members[key] else { return [] }
+        let wanted = Pod(merging: all)
+        let kept = registered[key]?.withStatus(of: wanted)
+        let compact = kept?.status == wanted.status ? nil : Pod(merging: all, isCompact: true)
+        return [wanted] + [compact, kept].compactMap(\.self).filter { $0 != wanted }
     }
 }
