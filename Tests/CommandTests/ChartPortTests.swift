@@ -75,6 +75,9 @@ struct ChartPortTests {
         Chart("only metrics", "http-metrics:9100", main: 9100, http: 9100),
         Chart("a number as label", "http:80 web:81", main: 81, http: 81, label: "81"),
         Chart("gRPC as label", "web:80 grpc-api:90", main: 90, http: 80, label: "grpc-api"),
+        Chart("telemetry over gRPC", "http:80 telemetry:70=grpc", main: 80, grpc: 70, http: 80),
+        Chart("two gRPC ports", "grpc:90 telemetry:70=grpc", main: 90, grpc: 90),
+        Chart("metrics over h2c", "api:90 metrics:70=kubernetes.io/h2c", main: 90, grpc: 90),
         Chart("gRPC as HTTP", "grpc:90=http http:91", main: 90, grpc: 90, http: 91),
     ]
 
@@ -99,6 +102,7 @@ struct ChartPortTests {
         ("http-metrics:70", "http:70 http-metrics:70"),
         ("http-web:80=https http-admin:81", "https:80 http-admin:81"),
         ("grpc:90 metrics:70=https", "grpc:90 metrics+https:70"),
+        ("http:80 telemetry:70=grpc", "http:80 grpc:70"),
     ])
     func `a port keeps the scheme by which consumers of 1.2 find it`(ports: String, ends: String)
         throws

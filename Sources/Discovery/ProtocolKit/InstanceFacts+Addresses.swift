@@ -37,22 +37,19 @@ extension InstanceFacts {
     }
 
     /// The lowest rank is the best.
-    private func rank(of address: Address, for use: AddressUse) -> (Int, Int, Int, PortRole, Int) {
+    private func rank(of address: Address, for use: AddressUse) -> (Int, Int, PortRole, Int) {
         let (scheme, names) = (address.scheme, address.portNames)
         let isMain = mainPort.map { (names + [scheme, "\(address.port)"]).contains($0) } == true
         let role = isMain ? .service : (names + [scheme]).map(PortRole.init).max() ?? .service
         let isGRPC = ["grpc", "grpcs"].contains(scheme)
         let fits =
             switch use {
-            case .grpc: isGRPC || scheme == "h2c"
+            case .grpc: isGRPC || scheme == "h2c" && role < .metrics
             case .plainHTTP:
                 role == .service && ["http", "web"].contains(scheme)
                     || isMain && !hasOtherProtocol(at: address.port)
             case .any, .named: true
             }
-        return (
-            role >= .metrics ? 1 : 0, fits ? 0 : 1, isMain ? 0 : 1, role,
-            use == .grpc && !isGRPC ? 1 : 0
-        )
+        return (fits ? 0 : 1, isMain ? 0 : 1, role, use == .grpc && !isGRPC ? 1 : 0)
     }
 }

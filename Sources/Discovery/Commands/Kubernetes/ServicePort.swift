@@ -30,13 +30,14 @@ struct ServicePort: Comparable {
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
         let candidates = [declared.lowercased(), name.lowercased(), transport]
         isWeb = candidates.contains(where: Self.webSchemes.contains)
+        // The scheme that release 1.2 gave the port.
         let plain = candidates.first(where: Self.isScheme) ?? "tcp"
         let isOrdinary = role == .service || isNamedMain || isOnly
         // A client that looks for `http://` must not find a port over UDP or for metrics.
         if role == .udp {
             let other = candidates.first { Self.isScheme($0) && !Self.webSchemes.contains($0) }
             (scheme, alias) = (other ?? "tcp", nil)
-        } else if role == .metrics, !isOrdinary, Self.webSchemes.contains(plain) {
+        } else if role == .metrics, !isOrdinary, ["http", "https"].contains(plain) {
             (scheme, alias) = (PortRole.metricsPrefix + plain, nil)
         } else if isOrdinary, let named = Self.webScheme(in: name.lowercased()), named != plain,
             // gRPC runs over HTTP/2, so charts declare it as HTTP too.
