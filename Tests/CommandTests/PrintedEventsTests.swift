@@ -1,9 +1,16 @@
+import DiscoveryCore
 import DiscoveryWire
 import Testing
 
 @testable import DiscoveryCommands
 
 struct PrintedEventsTests {
+    private func page(_ events: [String], gap: Bool = false, more: Bool = false) throws -> JSONTree
+    {
+        let text = #"{"gap":\#(gap),"more":\#(more),"events":[\#(events.joined(separator: ","))]}"#
+        return try JSONTree.read(text.utf8.span, "the page")
+    }
+
     @Test func `only the same change at the same time is a repeat`() throws {
         var printed = PrintedEvents()
         let events = [
@@ -12,10 +19,27 @@ struct PrintedEventsTests {
             #"{"time":2,"kind":"critical","hostname":"a"}"#,
             #"{"time":1,"kind":"critical","hostname":"b"}"#,
         ]
-        var areNew: [Bool] = []
-        for text in events {
-            areNew.append(printed.insert(try JSONTree.read(text.utf8.span, "the event")))
+        let taken = printed.take([try page(events)])
+        #expect(taken.map { "\($0["hostname"].text)\($0["time"].integer)" } == ["a1", "b1", "a2"])
+    }
+
+    @Test func `an equal event is skipped only while the node gives past events`() throws {
+        var printed = PrintedEvents()
+        let events = [#"{"time":1,"kind":"registered","hostname":"a"}"#]
+        let pages = try [
+            page(events), page(events, gap: true, more: true), page(events), page(events),
+        ]
+        let counts = pages.map { printed.take([$0]).count }
+        #expect(counts == [1, 0, 0, 1])
+    }
+
+    @Test func `only events that no node remembers are forgotten`() throws {
+        var printed = PrintedEvents()
+        func event(_ time: Int) -> String { #"{"time":\#(time)}"# }
+        for first in stride(from: 0, to: 2 * Event.countMax, by: 1_000) {
+            _ = printed.take([try page((first..<first + 1_000).map(event))])
         }
-        #expect(areNew == [true, false, true, true])
+        let again = printed.take([try page([0, Event.countMax].map(event), gap: true)])
+        #expect(again.map { $0["time"].integer } == [0])
     }
 }

@@ -147,12 +147,7 @@ struct EventPrinter {
             warn("events may be missing or repeated here")
             if isJSON { try CommandOutput.write(line: #"{"gap":true}"#) }
         }
-        // A node gives the events that it has learned of late on a later page.
-        let events = pages.flatMap { $0["events"].items }.map {
-            (time: $0["time"].integer, event: $0)
-        }
-        .sorted { $0.time < $1.time }.map(\.event)
-        for event in events where printed.insert(event) {
+        for event in printed.take(pages) {
             try CommandOutput.write(
                 line: isJSON ? event.json : Message.shown(EventText(event).line))
         }
