@@ -180,7 +180,9 @@ extension EndToEndTests.UnderLoad {
             }
             // Behind all of them, the renewal would take 500 times as long as one.
             #expect(code == 0 && took < max(0.5, 50 * alone), "\(took) s, one alone \(alone) s")
-            for client in clients { #expect(try client.reply().code == 0) }
+            // The node closes a connection that is unread for 30 s, so the parsing comes last.
+            let replies = try clients.map { try $0.reply() }
+            for reply in replies { #expect(try reply.code == 0) }
         }
     }
 }
