@@ -248,7 +248,7 @@ tsan: deps
 
 # Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
 fuzz: deps
-	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) WIRE_FUZZ_SECONDS=$(FUZZ_SECONDS) \
+	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
 	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
 	    $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'

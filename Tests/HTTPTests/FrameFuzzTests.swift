@@ -1,28 +1,8 @@
 import DiscoveryCore
-import Glibc
 import TestSupport
 import Testing
 
 @testable import DiscoveryHTTP
-
-/// How long a fuzz test goes on: so many rounds, and FUZZ_SECONDS.
-struct FuzzBudget: Sequence, IteratorProtocol {
-    private let rounds: Int
-    private let end: ContinuousClock.Instant
-    private var round = 0
-
-    init(rounds: Int) {
-        let text = unsafe getenv("FUZZ_SECONDS").map { unsafe String(cString: $0) } ?? ""
-        self.rounds = rounds
-        end = .now + .seconds(Int(text) ?? 0)
-    }
-
-    mutating func next() -> Int? {
-        if round >= rounds, .now >= end { return nil }
-        defer { round += 1 }
-        return round
-    }
-}
 
 /// Streams of requests: sound ones, and ones with a few bytes changed.
 struct RequestStreams {

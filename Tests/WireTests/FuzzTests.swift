@@ -6,10 +6,9 @@ import Testing
 @testable import DiscoveryWire
 
 /// No input traps, and what is accepted holds what Core relies on. `WIRE_FUZZ_SEED` chooses the
-/// cases, `WIRE_FUZZ_SECONDS` the length of a run.
+/// cases.
 @Suite struct FuzzTests {
     static let seed = environment("WIRE_FUZZ_SEED") ?? 1
-    static let seconds = environment("WIRE_FUZZ_SECONDS") ?? 2
 
     private static func environment(_ name: String) -> UInt64? {
         ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) }
@@ -68,8 +67,7 @@ import Testing
         var reader = RequestReader()
         var batch = Batch()
         var accepted = 0
-        let end = ContinuousClock.now + .seconds(Int64(Self.seconds))
-        while ContinuousClock.now < end {
+        for _ in FuzzBudget(rounds: 5_000) {
             let form = Self.mutated(Self.forms.randomElement(using: &random) ?? "", &random)
             let query = Bool.random(using: &random) ? form : Self.mutated(bytes("zone=q"), &random)
             let isJSON =
@@ -219,8 +217,7 @@ import Testing
     @Test func `the form reader reads what the plain one reads`() throws {
         Self.tellSeed()
         var random = SplitMix64(seed: Self.seed)
-        let end = ContinuousClock.now + .seconds(Int64(Self.seconds)) / 2
-        while ContinuousClock.now < end {
+        for _ in FuzzBudget(rounds: 5_000) {
             let form = Self.mutated(Self.forms.randomElement(using: &random) ?? "", &random)
             #expect(try formPairs(form) == naivePairs(form))
         }

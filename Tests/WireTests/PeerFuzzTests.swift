@@ -1,17 +1,17 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
 @testable import DiscoveryGoNodes
 @testable import DiscoveryWire
 
-/// No bytes of another node trap or keep a reader busy, and what is accepted is sound. Seed and
-/// time as in `FuzzTests`.
+/// No bytes of another node trap or keep a reader busy, and what is accepted is sound. The seed
+/// is that of `FuzzTests`.
 @Suite struct PeerFuzzTests {
-    private static func untilEnd(_ body: (inout RandomValues) throws -> Void) rethrows {
+    private static func fuzz(_ body: (inout RandomValues) throws -> Void) rethrows {
         FuzzTests.tellSeed()
         var values = RandomValues(seed: FuzzTests.seed)
-        let end = ContinuousClock.now + .seconds(Int64(FuzzTests.seconds))
-        while ContinuousClock.now < end { try body(&values) }
+        for _ in FuzzBudget(rounds: 5_000) { try body(&values) }
     }
 
     private func exchange(_ bytes: [UInt8]) -> Exchange? {
@@ -67,7 +67,7 @@ import Testing
     @Test(arguments: ExchangeVersion.allCases)
     func `no exchange traps, and what is accepted is sound`(version: ExchangeVersion) throws {
         var accepted = 0
-        Self.untilEnd { values in
+        Self.fuzz { values in
             let question = mutated(ExchangeTests.written(values.exchange(), in: version), &values)
             if let read = exchange(question).map(Self.written) {
                 accepted += 1
@@ -96,7 +96,7 @@ import Testing
 
     @Test func `no answer traps, and what is accepted is sound`() {
         var accepted = 0
-        Self.untilEnd { values in
+        Self.fuzz { values in
             let source = Self.replies.randomElement(using: &values.random) ?? ""
             let body = mutated(bytes(source), &values)
             let type = mutated(bytes("application/octet-stream"), &values)
@@ -126,7 +126,7 @@ import Testing
     }
 
     @Test func `no header traps`() {
-        Self.untilEnd { values in
+        Self.fuzz { values in
             let value = mutated(bytes("1 0000000000c0ffee"), &values)
             if let node = NodeHeader.read(value.span) {
                 #expect(NodeHeader.value(node).dropFirst() == text(value).lowercased().dropFirst())

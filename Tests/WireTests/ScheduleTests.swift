@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -184,8 +185,7 @@ import Testing
         var random = SplitMix64(seed: FuzzTests.seed)
         let list = #"{"app_id":"a","env":"e","zones":[{"src":"x","dst":{"y":1,"z":20}}]}"#
         var taken = 0
-        let end = ContinuousClock.now + .seconds(Int64(FuzzTests.seconds))
-        while ContinuousClock.now < end {
+        for _ in FuzzBudget(rounds: 5_000) {
             let source = bytes(Bool.random(using: &random) ? ScheduleTests.file : list)
             let file = FuzzTests.mutated(source, &random)
             do throws(Rejection) {

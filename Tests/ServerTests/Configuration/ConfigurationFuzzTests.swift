@@ -7,7 +7,7 @@ import Testing
 
 /// Mutated configuration files: the reader takes them or names what is wrong, and never crashes.
 ///
-/// CONFIG_FUZZ_SEED repeats a run, FUZZ_SECONDS makes it longer than two seconds.
+/// CONFIG_FUZZ_SEED repeats a run, FUZZ_SECONDS makes it longer.
 @Suite struct ConfigurationFuzzTests {
     private static let tokens = [
         "[", "]", "[[", "]]", "\"", "'''", "\"\"\"", "=", ".", ",", "{", "}", "\n", "#", "\\u0000",
@@ -18,7 +18,6 @@ import Testing
     @Test func `a mutated file never crashes the reader`() throws {
         let variables = ProcessInfo.processInfo.environment
         let seed = variables["CONFIG_FUZZ_SEED"].flatMap { UInt64($0) } ?? 20_260_102
-        let seconds = variables["FUZZ_SECONDS"].flatMap { Int($0) } ?? 2
         print("CONFIG_FUZZ_SEED=\(seed)")
         var generator = SplitMix64(seed: seed)
 
@@ -29,11 +28,9 @@ import Testing
             return try Array(String(contentsOf: url, encoding: .utf8).utf8)
         }
 
-        let end = ContinuousClock.now + .seconds(seconds)
-        var runs = 0
         var taken = 0
-        while ContinuousClock.now < end {
-            var bytes = originals[runs % originals.count]
+        for round in FuzzBudget(rounds: 500) {
+            var bytes = originals[round % originals.count]
             // Comments hide most mutations: half of the runs go without.
             if Bool.random(using: &generator) { bytes = Self.withoutComments(bytes) }
             for _ in 0..<Int.random(in: 1...8, using: &generator) {
@@ -41,9 +38,7 @@ import Testing
             }
             let text = String(decoding: bytes, as: UTF8.self)
             if Samples.complaint(about: text).isEmpty { taken += 1 }
-            runs += 1
         }
-        #expect(runs > 100)
         #expect(taken > 0, "no mutation left a file intact: the mutations are too coarse")
     }
 

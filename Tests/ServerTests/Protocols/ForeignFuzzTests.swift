@@ -23,12 +23,11 @@ import Testing
         "0s",
     ].map(bytes)
 
-    /// 1,500 rounds, and then for FUZZ_SECONDS. `take` returns whether the input was accepted.
+    /// `take` returns whether the input was accepted.
     private func fuzz(_ samples: [[UInt8]], _ take: ([UInt8]) throws -> Bool) throws {
-        let end = Date() + (Double(ProcessInfo.processInfo.environment["FUZZ_SECONDS"] ?? "") ?? 0)
         for sample in samples { #expect(try take(sample)) }
         var (random, rounds, accepted) = (seed.generator, 0, 0)
-        while rounds < 1_500 || Date() < end {
+        for _ in FuzzBudget(rounds: 1_500) {
             var input = samples[rounds % samples.count]
             for _ in 0..<Int.random(in: 1...3, using: &random) {
                 let start = Int.random(in: 0...input.count, using: &random)
