@@ -25,6 +25,8 @@ final class Soak {
     /// When the last consumer sent its first poll. Its first list has `grace` too.
     private var connected: Int64 = 0
     private var lastAudit: Int64 = 0
+    /// The longest time for which a consumer kept a cancelled host, until `takeDelays`.
+    private var delays: [SoakConsumer.Kind: Int64] = [:]
     private(set) var renewals = 0
     private(set) var replacements = 0
     private(set) var lists = 0
@@ -126,7 +128,25 @@ final class Soak {
         let part = Int(lastAudit / 500_000_000) % 10
         for index in stride(from: part, to: consumers.count, by: 10) {
             let consumer = consumers[index]
-            try apps[consumer.app].verify(consumer.list, "is kept from node \(consumer.node + 1)")
+            try apps[consumer.app].verify(consumer.list, "is kept by \(consumer)")
+            noteDelay(of: consumer)
+        }
+    }
+
+    private func noteDelay(of consumer: SoakConsumer) {
+        let missed = unsettled.first {
+            $0.app == consumer.app && consumer.list.contains($0.hosts.lowerBound - 1)
+        }
+        guard let missed else { return }
+        let delay = now() - (missed.due - Self.grace)
+        delays[consumer.kind] = max(delay, delays[consumer.kind] ?? 0)
+    }
+
+    /// The longest delay in seconds that an audit has found since the last call, for each kind.
+    func takeDelays() -> [(kind: SoakConsumer.Kind, seconds: Double)] {
+        defer { delays = [:] }
+        return SoakConsumer.Kind.allCases.map {
+            ($0, Double(delays[$0] ?? 0) / nanosecondsPerSecond)
         }
     }
 
@@ -180,7 +200,7 @@ final class Soak {
     private func judgeList(at index: Int) throws {
         let consumer = consumers[index]
         lists += 1
-        try apps[consumer.app].verify(consumer.list, "came from node \(consumer.node + 1)")
+        try apps[consumer.app].verify(consumer.list, "came to \(consumer)")
     }
 
     /// Like the Go SDK, a consumer forgets its timestamp when it moves. It keeps its cursor, which
@@ -228,6 +248,7 @@ extension Bench {
         let (period, periods) = options.smoke ? (1, 3) : (Double(options.minutes) * 60 / 9, 9)
         let (start, cpu) = (now(), cluster.nodes[0].cpuNanoseconds())
         var samples: [SoakCluster.Sample] = []
+        var delayMax = 0.0
         for round in 0..<periods {
             let victim = 1 + round % 2
             try soak.run(seconds: period / 10)
@@ -243,6 +264,10 @@ extension Bench {
             guard cluster.isUp[victim] else { throw BenchError("a node did not come back") }
             samples.append(try cluster.sample())
             Console.progress("  period \(round + 1) of \(periods): \(samples[round])")
+            let delays = soak.takeDelays()
+            delayMax = delays.map(\.seconds).reduce(delayMax, max)
+            let texts = delays.map { "\($0.kind) \(decimal($0.seconds)) s" }
+            Console.progress("    longest delays: \(texts.joined(separator: ", "))")
         }
         let share = 100 * Double(cluster.nodes[0].cpuNanoseconds() - cpu) / Double(now() - start)
         let runs = try Gauge.sum(of: "discovery_check_runs_total", cluster.nodes[0].admin)
@@ -253,7 +278,8 @@ extension Bench {
             reach: "no wrong list",
             measured: "\(soak.lists) responses, \(soak.streamedLists) of them on streams, "
                 + "\(soak.replacements) hosts replaced, \(soak.renewals) renewals, "
-                + "\(periods) kills; the first node ran \(runs) checks, and used "
+                + "\(periods) kills, longest delay \(decimal(delayMax)) s; "
+                + "the first node ran \(runs) checks, and used "
                 + "\(decimal(share, places: 1)) % of a core", verdict: .reached)
         return [
             work, growth(of: "memory, MB", samples.map { Double($0.memory) / 1e6 }),

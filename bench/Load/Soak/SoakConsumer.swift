@@ -1,6 +1,6 @@
 /// A consumer of one app.
-struct SoakConsumer {
-    enum Kind { case gzip, deltas, stream }
+struct SoakConsumer: CustomStringConvertible {
+    enum Kind: CaseIterable { case gzip, deltas, stream }
 
     let app: Int
     let kind: Kind
@@ -12,6 +12,12 @@ struct SoakConsumer {
     var list: Set<Int> = []
     /// What a stream has of its next frame, and of its next message.
     var unread: (frame: [UInt8], message: [UInt8]) = ([], [])
+
+    /// Unread bytes show that the generator is late, rather than the node.
+    var description: String {
+        let bytes = control?.isReadable() == true ? "unread bytes" : "nothing to read"
+        return "a consumer of node \(node + 1) (\(kind), \(bytes))"
+    }
 
     func poll(_ name: String) -> RequestTemplate {
         SDK.get(
