@@ -10,22 +10,15 @@ internal import Synchronization
 /// A job begins in the quick lane. If the line has a limit for that, a job that would pass it
 /// moves to the slow lane, which has a thread of its own.
 final class EncodingLine: Sendable {
-    /// Identifies the bytes that a job writes. The job keeps its views alive, so no other object
-    /// can have their identities.
+    /// Identifies the bytes that a job writes.
     private struct Subject: Hashable {
         enum Content: Hashable {
             /// Whichever view is the latest when the job begins.
             case latest(SharedView.Scope)
-            /// An empty list is a view of its own for each client.
-            case apps([ObjectIdentifier], empty: [EmptyList], missing: [MissingApp])
+            case apps([ListIdentity], missing: [MissingApp])
             /// Clients that renew the same instance at once may get the same.
             case instance(InstanceKey, version: RecordVersion, status: Int)
             case unshared(Ticket)
-        }
-
-        struct EmptyList: Hashable {
-            let app: AppKey
-            let latest: Int64
         }
 
         let content: Content
@@ -42,11 +35,7 @@ final class EncodingLine: Sendable {
                 switch outcome {
                 case .inspection, .consumers: .unshared(ticket)
                 case .apps(let views, let missing):
-                    .apps(
-                        views.filter { $0.byteCount > 0 }.map { ObjectIdentifier($0) },
-                        empty: views.filter { $0.byteCount == 0 }.map {
-                            EmptyList(app: $0.app, latest: $0.latest)
-                        }, missing: missing)
+                    .apps(views.map(ListIdentity.init), missing: missing)
                 case .renewed(let instance, _), .senderIsOlder(let instance, _),
                     .senderIsNewer(let instance, _):
                     .instance(instance.key, version: instance.version, status: outcome.httpStatus)
@@ -59,7 +48,7 @@ final class EncodingLine: Sendable {
 
     private struct Job {
         /// Without its shared view: the job takes the latest one of `scope` when it begins.
-        let outcome: Outcome
+        var outcome: Outcome
         let scope: SharedView.Scope?
         /// The job waits once for each, and is done in the first of their turns.
         var sources: Set<SourceAddress>
@@ -112,6 +101,7 @@ final class EncodingLine: Sendable {
         try state.withLock { [rest] state throws(Rejection) in
             if var job = state.jobs.removeValue(forKey: subject) {
                 if let view { keepLatest(view, forJobs: 0, in: &state) }
+                job.outcome.takeLaterLists(from: rest)
                 job.tickets.append(ticket)
                 if job.sources.insert(source).inserted {
                     enqueue(subject, job.lane, for: [source], in: &state)
