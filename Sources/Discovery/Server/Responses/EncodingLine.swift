@@ -78,13 +78,11 @@ final class EncodingLine: Sendable {
     private let sink: LargeResponses.Sink
 
     init(
-        _ label: String, _ target: DispatchQueue?, _ memory: MemoryBudget,
+        _ label: String, _ qos: DispatchQoS, _ target: DispatchQueue?, _ memory: MemoryBudget,
         _ sink: @escaping LargeResponses.Sink, quickBytesMax: Int? = nil
     ) {
-        // Dispatch gives its threads for such work a low priority, so the loops come first on a
-        // machine with few cores.
         queues = [label, "\(label).slow"].map {
-            DispatchQueue(label: $0, qos: .background, target: target)
+            DispatchQueue(label: $0, qos: qos, target: target)
         }
         (self.memory, self.sink, self.quickBytesMax) = (memory, sink, quickBytesMax)
     }

@@ -42,11 +42,13 @@ final class LargeResponses: Sendable {
     init(memory: MemoryBudget, target: DispatchQueue? = nil, sink: @escaping Sink) {
         heavyJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         renewalJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
-        apps = EncodingLine("discovery.applications", target, memory, sink)
+        // Beside a busy thread, `background` gets a tenth of the core and `utility` four tenths.
+        // Consumers route by lists and catalogs: while those wait, removed instances get calls.
+        apps = EncodingLine("discovery.applications", .utility, target, memory, sink)
         catalogs = EncodingLine(
-            "discovery.catalogs", target, memory, sink, quickBytesMax: Self.quickBytesMax)
-        everything = EncodingLine("discovery.everything", target, memory, sink)
-        inspections = EncodingLine("discovery.inspections", target, memory, sink)
+            "discovery.catalogs", .utility, target, memory, sink, quickBytesMax: Self.quickBytesMax)
+        everything = EncodingLine("discovery.everything", .background, target, memory, sink)
+        inspections = EncodingLine("discovery.inspections", .background, target, memory, sink)
     }
 
     /// Throws if there is no room for the job. Callable from any thread.
