@@ -46,7 +46,12 @@ final class EncodingLine: Sendable {
 
     private enum Lane: Int { case quick, slow }
 
+    /// A turn is valid only for the job with its number. The unused turns of a job that many
+    /// sources shared would otherwise put the later jobs of that subject before all others.
+    private typealias Turn = (subject: Subject, number: Int)
+
     private struct Job {
+        let number: Int
         /// Without its shared view: the job takes the latest one of `scope` when it begins.
         var outcome: Outcome
         let scope: SharedView.Scope?
@@ -60,8 +65,9 @@ final class EncodingLine: Sendable {
 
     private struct State {
         /// By lane.
-        var orders = [FairQueue<Subject>(), FairQueue<Subject>()]
+        var orders = [FairQueue<Turn>(), FairQueue<Turn>()]
         var isWorking = [false, false]
+        var lastNumber = 0
         /// Those that wait. Requests that come while a job runs share the next one.
         var jobs: [Subject: Job] = [:]
         /// Those that have moved to the slow lane for the first time, since its last job ended.
@@ -102,24 +108,25 @@ final class EncodingLine: Sendable {
                 job.outcome.takeLaterLists(from: rest)
                 job.tickets.append(ticket)
                 if job.sources.insert(source).inserted {
-                    enqueue(subject, job.lane, for: [source], in: &state)
+                    enqueue((subject, job.number), job.lane, for: [source], in: &state)
                 }
                 state.jobs[subject] = job
                 return
             }
+            state.lastNumber += 1
             state.jobs[subject] = Job(
-                outcome: rest, scope: view?.scope, sources: [source], place: try enter(),
-                tickets: [ticket])
+                number: state.lastNumber, outcome: rest, scope: view?.scope, sources: [source],
+                place: try enter(), tickets: [ticket])
             if let view { keepLatest(view, forJobs: 1, in: &state) }
-            enqueue(subject, .quick, for: [source], in: &state)
+            enqueue((subject, state.lastNumber), .quick, for: [source], in: &state)
         }
     }
 
     private func enqueue(
-        _ subject: Subject, _ lane: Lane, for sources: Set<SourceAddress>, in state: inout State
+        _ turn: Turn, _ lane: Lane, for sources: Set<SourceAddress>, in state: inout State
     ) {
         for source in sources {
-            state.orders[lane.rawValue].add(subject, from: source, byteCount: 1)
+            state.orders[lane.rawValue].add(turn, from: source, byteCount: 1)
         }
         if exchange(&state.isWorking[lane.rawValue], with: true) { return }
         queues[lane.rawValue].async { [self] in work(in: lane) }
@@ -156,9 +163,10 @@ final class EncodingLine: Sendable {
 
     private func next(in lane: Lane) -> (Subject, Job, Outcome)? {
         state.withLock { state in
-            while let subject = state.orders[lane.rawValue].next() {
+            while let (subject, number) = state.orders[lane.rawValue].next() {
                 // The job may be done already, in the turn of another source, or have moved.
-                guard let job = state.jobs[subject], job.lane == lane else { continue }
+                guard let job = state.jobs[subject], job.number == number, job.lane == lane
+                else { continue }
                 state.jobs[subject] = nil
                 let view = job.scope.flatMap { state.views[$0]?.view }
                 return (subject, job, view?.outcome(from: job.outcome) ?? job.outcome)
@@ -180,7 +188,7 @@ final class EncodingLine: Sendable {
             if !job.wasDeferred { state.deferred.append(subject) }
             (job.lane, job.wasDeferred) = (.slow, true)
             state.jobs[subject] = job
-            enqueue(subject, .slow, for: job.sources, in: &state)
+            enqueue((subject, job.number), .slow, for: job.sources, in: &state)
         }
     }
 
@@ -192,7 +200,7 @@ final class EncodingLine: Sendable {
             for other in job.lane == .slow ? [subject] + exchange(&state.deferred, with: []) : [] {
                 guard let waiting = state.jobs[other], waiting.lane == .slow else { continue }
                 state.jobs[other]?.lane = .quick
-                enqueue(other, .quick, for: waiting.sources, in: &state)
+                enqueue((other, waiting.number), .quick, for: waiting.sources, in: &state)
             }
             return releaseView(of: job, in: &state)
         }
