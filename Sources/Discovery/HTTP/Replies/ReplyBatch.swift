@@ -25,7 +25,10 @@ extension EventLoop {
 
     func batch(_ ticket: Ticket, _ head: ReplyHead, _ bytes: Span<UInt8>) {
         let start = replyBatch.bytes.count
-        replyBatch.bytes.append(addingCapacity: bytes.count) { $0.write(bytes) }
+        // With a capacity of 0, `append` writes to the storage that all empty arrays share.
+        if !bytes.isEmpty {
+            replyBatch.bytes.append(addingCapacity: bytes.count) { $0.write(bytes) }
+        }
         batch(ticket, head, .own(start..<start + bytes.count))
     }
 
