@@ -137,6 +137,35 @@ import Testing
         #expect(sent.bodies.withLock { [$0[3], $0[4]] } == [[9], [2]])
     }
 
+    /// Sources 1 and 2 keep the line busy with one app each. Source 3, a proxy, follows both.
+    @Test func `an address that has shared many jobs does not wait longer for its own`() throws {
+        let (sent, queue) = (Sent(), DispatchQueue(label: "encoding"))
+        let (hasEncoded, mayGoOn) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        let large = LargeResponses(memory: MemoryBudget(bytesMax: 32_000_000), target: queue) {
+            response, ticket in
+            sent.bodies.withLock { $0[ticket.rawValue] = response?.body.bytes ?? [] }
+            guard ticket.rawValue == 0 else { return }
+            hasEncoded.signal()
+            mayGoOn.wait()
+        }
+        func ask(for app: UInt8, from source: UInt8, ticket: UInt64) throws {
+            try large.add(
+                .apps([view(Int64(app), list: UInt64(app))]), with: AnyEncoder(VersionEncoder()),
+                for: Ticket(rawValue: ticket), from: .local(source), percentMax: 25)
+        }
+        defer { for _ in 0..<2 { mayGoOn.signal() } }
+        for app: UInt8 in 1...2 { try ask(for: app, from: app, ticket: 0) }
+        for round in 0..<110 {
+            hasEncoded.wait()
+            let app = try #require(sent.bodies.withLock { $0[0]?.first })
+            try ask(for: app, from: app, ticket: 0)
+            try ask(for: app, from: 3, ticket: 1)
+            if round == 100 { try ask(for: 9, from: 3, ticket: 2) }
+            mayGoOn.signal()
+        }
+        #expect(sent.bodies.withLock { $0[2] } == [9])
+    }
+
     /// At a nice value of 10, a thread gets a tenth of the time of a busy neighbour.
     @Test func `lists and catalogs keep their share of a busy core`() throws {
         let catalog = CatalogView([], env: [], number: 1, latest: 1, attachment: nil)

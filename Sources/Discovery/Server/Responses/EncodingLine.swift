@@ -65,7 +65,7 @@ final class EncodingLine: Sendable {
 
     private struct State {
         /// By lane.
-        var orders = [FairQueue<Turn>(), FairQueue<Turn>()]
+        var orders = [RoundRobin<Turn>(), RoundRobin<Turn>()]
         var isWorking = [false, false]
         var lastNumber = 0
         /// Those that wait. Requests that come while a job runs share the next one.
@@ -126,7 +126,7 @@ final class EncodingLine: Sendable {
         _ turn: Turn, _ lane: Lane, for sources: Set<SourceAddress>, in state: inout State
     ) {
         for source in sources {
-            state.orders[lane.rawValue].add(turn, from: source, byteCount: 1)
+            state.orders[lane.rawValue].add(turn, from: source)
         }
         if exchange(&state.isWorking[lane.rawValue], with: true) { return }
         queues[lane.rawValue].async { [self] in work(in: lane) }
@@ -163,16 +163,19 @@ final class EncodingLine: Sendable {
 
     private func next(in lane: Lane) -> (Subject, Job, Outcome)? {
         state.withLock { state in
-            while let (subject, number) = state.orders[lane.rawValue].next() {
-                // The job may be done already, in the turn of another source, or have moved.
-                guard let job = state.jobs[subject], job.number == number, job.lane == lane
-                else { continue }
-                state.jobs[subject] = nil
-                let view = job.scope.flatMap { state.views[$0]?.view }
-                return (subject, job, view?.outcome(from: job.outcome) ?? job.outcome)
+            // A job may be done already, in the turn of another source, or have moved.
+            var order = exchange(&state.orders[lane.rawValue], with: RoundRobin())
+            let turn = order.next { subject, number in
+                state.jobs[subject].map { $0.number == number && $0.lane == lane } ?? false
             }
-            state.isWorking[lane.rawValue] = false
-            return nil
+            state.orders[lane.rawValue] = order
+            guard let subject = turn?.subject, let job = state.jobs.removeValue(forKey: subject)
+            else {
+                state.isWorking[lane.rawValue] = false
+                return nil
+            }
+            let view = job.scope.flatMap { state.views[$0]?.view }
+            return (subject, job, view?.outcome(from: job.outcome) ?? job.outcome)
         }
     }
 
@@ -181,6 +184,7 @@ final class EncodingLine: Sendable {
         state.withLock { state in
             var job = job
             if let later = state.jobs[subject] {
+                job.outcome.takeLaterLists(from: later.outcome)
                 job.tickets += later.tickets
                 job.sources.formUnion(later.sources)
                 _ = releaseView(of: later, in: &state)
