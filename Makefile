@@ -18,7 +18,7 @@ APT_INSTALL := $(SUDO) apt-get update && \
     $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # The linters cover all scripts but those that release 1.0.0 had already.
-OLD_SCRIPTS := Tests/install.sh Tests/Mutations/mutate.sh config/cluster/run.sh \
+OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
     config/oci/image.sh %/site/app.js %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
     $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
@@ -66,7 +66,7 @@ TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so several run at the same time.
 WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
-# The arguments of Tests/quietly.sh that run all tests that are built, with the command $(1).
+# The arguments of quietly.sh that run all tests that are built, with the command $(1).
 all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
     "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \
     "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
@@ -131,11 +131,11 @@ cluster: trial
 # Build the examples, and run all tests of this package.
 test: deps
 	@[ -e .build/debug/discovery ] || echo "On two cores the first run takes 15 to 35 minutes."
-	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
+	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
 
 # Upgrade three real nodes from each release and go back, under load. Needs git history.
 test-upgrade: deps $(foreach commit,$(RELEASED),$(call released_program,$(commit)))
-	@Tests/quietly.sh Building "$(BUILD_TESTS)" $(foreach commit,$(RELEASED),"From $(commit)" \
+	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" $(foreach commit,$(RELEASED),"From $(commit)" \
 	    "DISCOVERY_RELEASED='$(abspath $(call released_program,$(commit)))' \
 	    $(RUN_TESTS) --filter RollingUpgradeTests")
 
@@ -150,19 +150,19 @@ $(call released_program,%): | deps
 test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
-	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/Interop/run.sh $(INTEROP)
+	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 	$(BUILD_PROGRAM)
 	DISCOVERY_PROGRAM=.build/debug/discovery INTEROP_TOOLS=.build-interop \
 	    DISCOVERY_RELEASED=$(CHAOS_RELEASED) \
-	    Tests/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
+	    Tests/System/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
-.build-interop/installed: Tests/Interop/install.sh
+.build-interop/installed: Tests/System/Interop/install.sh
 	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 luajit nftables \
 	    python3-dnspython python3-pip python3-pytest python3-yaml unbound
-	Tests/Interop/install.sh '$(abspath .build-interop)'
+	Tests/System/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
@@ -173,11 +173,11 @@ test-bench: deps
 # Test a web service that uses the libraries, in a package of its own.
 test-example: deps
 	DISCOVERY_STRICT= DISCOVERY_FAST_SIMULATOR= SWIFT_DETERMINISTIC_HASHING=1 \
-	    $(SWIFT) test $(TEST_FLAGS) --package-path Tests/WebExample --scratch-path $(EXAMPLE_BUILD)
+	    $(SWIFT) test $(TEST_FLAGS) --package-path Tests/Examples/Web --scratch-path $(EXAMPLE_BUILD)
 
 # Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
 test-fast: deps
-	@Tests/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(RUN_TESTS) \
+	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(RUN_TESTS) \
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
 # Run one suite or test, such as NAME=CoreTests.PollTests.
@@ -190,12 +190,12 @@ lint:
 	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null && \
 	    command -v mypy >/dev/null && [ -d /usr/lib/python3/dist-packages/dns ] || \
 	    { $(APT_INSTALL) flake8 shellcheck mypy python3-dnspython; }
-	flake8 --max-line-length 100 Tests/Interop Tests/Chaos
-	mypy --strict --cache-dir=/dev/null Tests/Chaos
+	flake8 --max-line-length 100 Tests/System/Interop Tests/System/Chaos
+	mypy --strict --cache-dir=/dev/null Tests/System/Chaos
 	shellcheck $(call scripts,sh)
 	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
 	    command -v eslint >/dev/null || { $(APT_INSTALL) eslint; }; \
-	    NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/eslint.json -f unix $$files
+	    NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/Scripts/eslint.json -f unix $$files
 	$(SWIFT) format lint --strict --recursive $(SWIFT_SOURCES)
 
 # Format the sources.
@@ -230,19 +230,19 @@ asan: deps
 	$(STABLE_BUILD) --build-tests $(ASAN)
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
 	export ASAN_OPTIONS=detect_leaks=0; \
-	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(ASAN))
+	    Tests/Scripts/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(ASAN))
 
 # Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
 	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
-	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/tsan-mutex.c -o .build-tsan/mutex.o
+	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/Scripts/tsan-mutex.c -o .build-tsan/mutex.o
 	$(STABLE_BUILD) --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
-	    Tests/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
+	    Tests/Scripts/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
 	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
@@ -255,7 +255,7 @@ fuzz: deps
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
 fuzz-files: deps
-	SWIFT=$(SWIFT) Tests/fuzz.sh $(FUZZ_SECONDS)
+	SWIFT=$(SWIFT) Tests/Scripts/fuzz.sh $(FUZZ_SECONDS)
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
@@ -264,7 +264,7 @@ simulate: deps
 
 # Break the core on purpose in many ways, and see that the simulator finds each.
 mutations: deps
-	Tests/Mutations/mutate.sh
+	Tests/Simulation/Mutations/mutate.sh
 
 # Install program, man page and shell completions under PREFIX (default /usr/local).
 install: build
@@ -293,11 +293,11 @@ image: package
 
 # Install the package in a bare Debian, and start it and the image. Needs root.
 package-check: profiled
-	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/package.sh
+	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh
 
 # Install into an empty folder, and look whether all of it is there and works.
 install-check:
-	Tests/install.sh
+	Tests/System/install.sh
 
 # Remove everything that was built.
 clean:

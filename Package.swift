@@ -183,13 +183,13 @@ let package = Package(
         .target(
             name: "Simulator",
             dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire"],
-            path: "Tests/Simulator", exclude: ["README.md"], swiftSettings: simulated),
+            path: "Tests/Simulation/Simulator", exclude: ["README.md"], swiftSettings: simulated),
         .executableTarget(
             name: "simulate",
             dependencies: [
                 "Simulator", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
-            path: "Tests/Simulate", swiftSettings: strict),
+            path: "Tests/Simulation/Simulate", swiftSettings: strict),
 
         // What several test targets need.
         .target(
@@ -260,7 +260,7 @@ let package = Package(
                 "DiscoveryServer", "DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP",
                 "DiscoveryWire", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
-            path: "Tests/ExampleProtocol", swiftSettings: strict),
+            path: "Tests/Examples/Protocol", swiftSettings: strict),
         // The programs of docs/guides/swift.md, compiled as a user would.
         .executableTarget(
             name: "client-example",
@@ -268,17 +268,17 @@ let package = Package(
                 "DiscoveryClient", .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            path: "Tests/ClientExample", swiftSettings: warnings),
+            path: "Tests/Examples/Client", swiftSettings: warnings),
         .executableTarget(
             name: "hummingbird-example",
             dependencies: [
                 "DiscoveryClient", .product(name: "Hummingbird", package: "hummingbird"),
             ],
-            path: "Tests/WebExample/Sources", swiftSettings: warnings),
+            path: "Tests/Examples/Web/Sources", swiftSettings: warnings),
 
         // The reference pages, against the code.
         .testTarget(
-            name: "ManualTests",
+            name: "DocumentationTests",
             dependencies: [
                 "Discovery", "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared",
                 "DiscoveryProtocolKit", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryGoNodes",
@@ -292,7 +292,7 @@ let package = Package(
 
 package.targets += protocols
 
-// libFuzzer brings the `main` of this program, so only Tests/fuzz.sh can build it.
+// libFuzzer brings the `main` of this program, so only Tests/Scripts/fuzz.sh can build it.
 if Context.environment["DISCOVERY_FUZZ"] == "1" {
     package.targets.append(
         .executableTarget(

@@ -38,7 +38,7 @@ import Testing
 
     @Test func `the program in the documents is the one that is compiled`() throws {
         let files = try SourceTree.files()
-        let program = try #require(files.first { $0.path == "Tests/ClientExample/Shop.swift" })
+        let program = try #require(files.first { $0.path == "Tests/Examples/Client/Shop.swift" })
         let block = ["```swift"] + program.lines + ["```"]
         for path in ["docs/guides/swift.md", "docs/zh/clients.md"] {
             let document = try #require(files.first { $0.path == path })

@@ -44,11 +44,10 @@ enum TreeRules {
         }
     }
 
-    /// Descriptions of faults in Tests/Mutations: one line, the file, perhaps arguments of the
-    /// simulator, what is there, what becomes of it. `make mutations` takes half an hour; that they
-    /// still fit is seen at once.
+    /// A mutation has one line, the file, perhaps arguments of the simulator, what is there, and
+    /// what becomes of it. `make mutations` takes half an hour; that they fit is seen at once.
     static func mutations(_ files: [SourceFile]) -> [Violation] {
-        files.filter { $0.isUnder("Tests/Mutations") && $0.path.hasSuffix(".txt") }
+        files.filter { $0.isUnder("Tests/Simulation/Mutations") && $0.path.hasSuffix(".txt") }
             .compactMap { mutation in
                 let parts = mutation.lines.split { $0.hasPrefix("=== ") }
                 let heads = mutation.lines.filter { $0.hasPrefix("=== ") }

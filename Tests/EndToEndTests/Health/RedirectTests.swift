@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 extension SideBySideTests {
-    /// Redirects, and what a check may send. Tests/Interop compares the rest with real Consul.
+    /// Redirects, and what a check may send. The interop tests compare the rest with real Consul.
     @Suite(.serialized) struct RedirectTests {
         private let settings = NodeProcess.foreignProtocols + NodeProcess.allowsLoopback
 

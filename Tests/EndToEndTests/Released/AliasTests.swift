@@ -61,7 +61,7 @@ extension SideBySideTests {
         }
 
         @Test func `the file of c898805 starts a node, and each reader of it warns`() throws {
-            let path = Released.path("discovery.toml", of: "c898805")
+            let path = Released.path("discovery.toml", of: "preview")
             let warning = "cluster.digest_seconds is deprecated; use cluster.compare_seconds"
             let node = try NodeProcess(flags: ["--config", path])
             #expect(try node.register("a").code == 0)

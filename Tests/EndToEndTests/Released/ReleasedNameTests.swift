@@ -42,7 +42,7 @@ extension SideBySideTests {
         @Test func `every released metric is shown, with its type`() throws {
             // Some metrics need a peer, a certificate, or rights that end.
             let certificate = try TestCertificate("node")
-            let rights = Released.path("auth.toml", of: "b72df83")
+            let rights = Released.path("auth.toml", of: "1.0.0")
             let group = try NodeGroup(
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(rights)\"")

@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test func `the printed settings of an old file are a file with the same effect`() throws {
-        let path = Released.path("discovery.toml", of: "c898805")
+        let path = Released.path("discovery.toml", of: "preview")
         let old = try Samples.load(try ConfigurationFile.text(path: path))
         let printed = try Samples.load(old.effective.map(\.description).joined(separator: "\n"))
         #expect(printed.configuration == old.configuration)

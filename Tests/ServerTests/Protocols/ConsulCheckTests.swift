@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryConsul
 
-/// The definitions of Consul's checks. Tests/Interop runs them.
+/// The definitions of Consul's checks. Tests/System/Interop runs them.
 @Suite struct ConsulCheckTests {
     private func check(_ members: String) throws -> ConsulCheck {
         let body = Array("{\(members)}".utf8)

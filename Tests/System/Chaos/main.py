@@ -118,7 +118,7 @@ def repetition(seed: int, seconds: int) -> str:
     variables = [f"{name}={shlex.quote(os.environ[name])}"
                  for name in ("DISCOVERY_PROGRAM", "DISCOVERY_RELEASED", "INTEROP_TOOLS")
                  if os.environ.get(name)]
-    return f"{' '.join(variables)} Tests/Chaos/run.sh --seed {seed} --seconds {seconds}"
+    return f"{' '.join(variables)} Tests/System/Chaos/run.sh --seed {seed} --seconds {seconds}"
 
 
 def main() -> int:

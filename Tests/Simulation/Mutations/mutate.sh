@@ -9,7 +9,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd -P)
-root=$(cd "$here/../.." && pwd -P)
+root=$(cd "$here/../../.." && pwd -P)
 seeds=${SEEDS:-20000}
 jobs_max=${JOBS:-$(nproc)}
 scratch=${SCRATCH:-$root/.build-mutations}

@@ -2,14 +2,14 @@
 # Fuzzes the parsers of files, filters and the exchange with libFuzzer and AddressSanitizer, for $1
 # seconds. The corpus and any input that has failed stay in .build-fuzz.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 scratch=.build-fuzz
 
 DISCOVERY_FUZZ=1 "${SWIFT:-swift}" build --scratch-path $scratch --product fuzz-files \
     --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
 
 mkdir -p $scratch/corpus
-cp config/schedulers/example.json Tests/Released/b72df83/auth.toml $scratch/corpus
+cp config/schedulers/example.json Tests/Released/1.0.0/auth.toml $scratch/corpus
 grep -v '^#' config/discovery.toml >$scratch/corpus/discovery.toml
 printf '{{each a}}\n{{host}}:{{port}} {{meta x}}\n{{end}}\n' >$scratch/corpus/template
 printf %s 'not (a in Tags or "/Meta/a" != "\x61") and Port == 80 or Checks.Up == true' \

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension SideBySideTests {
-    /// What the gateway gives the protocol of Tests/ExampleProtocol, which asks for none of it.
+    /// What the gateway gives the protocol of Tests/Examples/Protocol, which asks for none of it.
     @Suite(.serialized) struct AddedProtocolTests {
         private let program: String
 

@@ -20,7 +20,7 @@ import dns.rdatatype
 import dns.rrset
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 DISCOVERY = os.environ["DISCOVERY_PROGRAM"]
 # This process's address on the bridge that all hosts are attached to.
 GATEWAY = "10.77.0.1"

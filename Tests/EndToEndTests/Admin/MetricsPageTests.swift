@@ -14,7 +14,7 @@ extension SideBySideTests {
         @Test func `the page lists every metric, and no file names another`() throws {
             // Some metrics need a peer, a certificate, or an ACL that expires.
             let certificate = try TestCertificate("node")
-            let acl = Released.path("auth.toml", of: "b72df83")
+            let acl = Released.path("auth.toml", of: "1.0.0")
             let group = try NodeGroup(
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(acl)\"")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs into an empty folder, and looks whether program, man page and completions are whole.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 make install DESTDIR="$folder" PREFIX=/usr

@@ -2,7 +2,7 @@
 # Builds the Debian package, and installs and starts it in a bare Debian 12. Does the same with the
 # tarball and the container image. Needs root, debootstrap, mmdebstrap and lintian.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 for tool in debootstrap mmdebstrap lintian; do
     command -v $tool >/dev/null || { echo "$tool is missing: apt install $tool" >&2; exit 1; }
 done
