@@ -79,15 +79,22 @@ let package = Package(
         .systemLibrary(
             name: "CLibevent", pkgConfig: "libevent_extra", providers: [.apt(["libevent-dev"])]),
 
-        // The domain: pure, deterministic, no imports.
-        .target(name: "DiscoveryCore", path: "Sources/Discovery/Core", swiftSettings: simulated),
+        .target(name: "DiscoveryModel", path: "Sources/Discovery/Model", swiftSettings: simulated),
+        .target(
+            name: "DiscoveryText", dependencies: ["DiscoveryModel"],
+            path: "Sources/Discovery/Text", swiftSettings: simulated),
+        // The domain: pure and deterministic.
+        .target(
+            name: "DiscoveryCore", dependencies: ["DiscoveryModel"],
+            path: "Sources/Discovery/Core", swiftSettings: simulated),
         // Go nodes (bilibili/discovery) in the words of Core: pure too.
         .target(
             name: "DiscoveryGoNodes", dependencies: ["DiscoveryCore"],
             path: "Sources/Discovery/GoNodes", swiftSettings: strict),
         // Bytes <-> values of Core and GoNodes.
         .target(
-            name: "DiscoveryWire", dependencies: ["DiscoveryCore", "DiscoveryGoNodes"],
+            name: "DiscoveryWire",
+            dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"],
             path: "Sources/Discovery/Wire", swiftSettings: simulated),
         // The language of Consul's `?filter=`: pure, no imports.
         .target(name: "DiscoveryFilter", path: "Sources/Discovery/Filter", swiftSettings: strict),
@@ -162,7 +169,7 @@ let package = Package(
         .target(
             name: "DiscoveryClient",
             dependencies: [
-                "DiscoveryCore", "DiscoveryWire",
+                "DiscoveryModel", "DiscoveryText",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

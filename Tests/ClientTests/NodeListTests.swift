@@ -1,4 +1,4 @@
-import DiscoveryWire
+import DiscoveryText
 import Testing
 
 @testable import DiscoveryClient

@@ -2,6 +2,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryCore
+@testable import DiscoveryModel
 
 /// The sentences and annotations that released nodes exchange. None may change.
 @Suite struct WireFormTests {

@@ -9,6 +9,7 @@ import Testing
 @testable import DiscoveryEureka
 @testable import DiscoveryGoNodes
 @testable import DiscoveryHTTP
+@testable import DiscoveryModel
 @testable import DiscoveryServer
 @testable import DiscoveryWire
 

@@ -7,7 +7,7 @@ import Testing
 
     @Test func `a folder may name the types of earlier ones only`() {
         let files = [
-            file("Model/A.swift", "struct A {\n    var b: B\n    // B\n    var c: A.B\n}"),
+            file("State/A.swift", "struct A {\n    var b: B\n    // B\n    var c: A.B\n}"),
             file("Watch/B.swift", "package struct B {\n    var a: A\n}"),
             file("C.swift", "struct C {}"),
         ]

@@ -20,6 +20,11 @@ enum Rules {
         "unsafe", "Hasher", "Float", "Double",
     ]
 
+    /// All that each of these folders may import.
+    static let pureFolders = [
+        "Model": [], "Text": ["DiscoveryModel"], "Core": ["DiscoveryModel"], "Filter": [],
+    ]
+
     static let protocols = [
         "Bilibili", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "Prometheus",
     ]
@@ -52,11 +57,14 @@ enum Rules {
         guard file.isSwift, file.isUnder("Sources") else { return [] }
         return matches(file) { code in
             guard let module = importedModule(code) else { return nil }
-            if file.isUnder("Sources/Discovery/Core") {
-                return "Core imports nothing: pass in what \(module) would give"
+            for (folder, allowed) in pureFolders
+            where file.isUnder("Sources/Discovery/\(folder)") && !allowed.contains(module) {
+                return "\(folder) is pure: pass in what \(module) would give"
             }
-            if file.isUnder("Sources/Discovery/Filter") {
-                return "Filter imports nothing: pass in what \(module) would give"
+            if file.isUnder("Sources/Discovery/Client"), module.hasPrefix("Discovery"),
+                !["DiscoveryModel", "DiscoveryText"].contains(module)
+            {
+                return "the library compiles no server: move what it needs to Model or Text"
             }
             if module == "CLibevent", !file.isUnder("Sources/Discovery/HTTP") {
                 return "only Sources/Discovery/HTTP may import CLibevent: ask HTTP for it"
@@ -79,7 +87,8 @@ enum Rules {
     }
 
     static func purity(_ file: SourceFile) -> [Violation] {
-        guard file.isSwift, file.isUnder("Sources/Discovery/Core") else { return [] }
+        let folders = ["Sources/Discovery/Core", "Sources/Discovery/Model"]
+        guard file.isSwift, folders.contains(where: file.isUnder) else { return [] }
         return matches(file) { line in
             // `hash(into:)` is given a hasher, and draws no seed. A step is given its time.
             let code = line.replacing("hasher: inout Hasher", with: "").replacing(

@@ -1,4 +1,4 @@
-internal import DiscoveryWire
+internal import DiscoveryModel
 
 /// The settings of a client: who this program is, and where the registry is.
 public struct ClientConfiguration: Sendable {

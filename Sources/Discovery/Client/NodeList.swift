@@ -1,4 +1,4 @@
-internal import DiscoveryWire
+internal import DiscoveryText
 
 /// The nodes of the registry that a client knows, and the one that it uses.
 ///

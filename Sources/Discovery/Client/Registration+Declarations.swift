@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+internal import DiscoveryModel
 
 extension Registration {
     /// `metadata` with the entries that declare `checks` and `lease`.

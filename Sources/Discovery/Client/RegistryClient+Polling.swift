@@ -1,4 +1,4 @@
-internal import DiscoveryWire
+internal import DiscoveryText
 internal import Logging
 
 /// Follows apps. Each poll asks for up to `appsPerPoll` of them.

@@ -1,4 +1,4 @@
-internal import DiscoveryWire
+internal import DiscoveryText
 internal import Logging
 
 /// Registers this program, renews its instances, and cancels them at the end.

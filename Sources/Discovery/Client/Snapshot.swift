@@ -1,4 +1,4 @@
-internal import DiscoveryCore
+internal import DiscoveryModel
 
 /// The instances of an app at one moment.
 public struct Snapshot: Sendable, Equatable {

@@ -61,9 +61,9 @@ package struct Parameters: Sendable {
     }
 
     private static func checked(_ name: [UInt8], _ key: String) throws(Rejection) -> [UInt8] {
-        guard name.count <= PackedKey.fieldBytesMax else {
+        guard name.count <= KeyField.bytesMax else {
             throw Rejection(
-                "\(key) may have at most \(PackedKey.fieldBytesMax) bytes, got \(name.count)")
+                "\(key) may have at most \(KeyField.bytesMax) bytes, got \(name.count)")
         }
         guard name.isEmpty || KeyField.isSound(name.span) else {
             throw Rejection("\(key) must not contain control characters")

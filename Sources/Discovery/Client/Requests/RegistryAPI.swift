@@ -1,5 +1,5 @@
-internal import DiscoveryCore
-internal import DiscoveryWire
+internal import DiscoveryModel
+internal import DiscoveryText
 
 /// The requests of the registry's API. Each goes to one node.
 package struct RegistryAPI: Sendable {
@@ -93,7 +93,7 @@ package struct RegistryAPI: Sendable {
     /// Whether every node accepts this name of an app. Lists of names are joined with commas, so a
     /// name has none.
     static func isUsable(_ appID: String) -> Bool {
-        appID.utf8.count <= PackedKey.fieldBytesMax && KeyField.isSound(appID.utf8.span)
+        appID.utf8.count <= KeyField.bytesMax && KeyField.isSound(appID.utf8.span)
             && !appID.utf8.contains(UInt8(ascii: ","))
     }
 

@@ -1,4 +1,4 @@
-package import DiscoveryWire
+package import DiscoveryText
 
 /// The code and the message of an answer.
 package struct RegistryAnswer: JSONReadable {

@@ -1,4 +1,4 @@
-internal import DiscoveryWire
+internal import DiscoveryText
 
 /// One request to a node of the registry.
 package struct RegistryRequest: Sendable, Equatable {

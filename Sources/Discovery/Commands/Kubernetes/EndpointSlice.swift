@@ -105,7 +105,7 @@ struct PodNaming {
 
     func hostname(of pod: String, in namespace: String) -> String {
         let suffix = ".\(namespace).\(cluster).k8s"
-        if pod.utf8.count + suffix.utf8.count <= PackedKey.fieldBytesMax { return pod + suffix }
+        if pod.utf8.count + suffix.utf8.count <= KeyField.bytesMax { return pod + suffix }
         return
             "\(pod.prefix(63))-\(String(ByteHash.common.wide(pod.utf8.span), radix: 16))\(suffix)"
     }

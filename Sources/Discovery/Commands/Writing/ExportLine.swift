@@ -34,7 +34,7 @@ enum ExportLine {
             return wrong("addrs[\(index)]", address, mustBe: "an address as a string")
         }
         for name in ["env", "appid", "zone", "hostname"] {
-            let (text, limit) = (instance[name].text, PackedKey.fieldBytesMax)
+            let (text, limit) = (instance[name].text, KeyField.bytesMax)
             if KeyField.isSound(text.utf8.span), text.utf8.count <= limit { continue }
             return wrong(
                 name, instance[name],

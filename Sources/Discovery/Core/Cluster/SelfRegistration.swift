@@ -21,7 +21,7 @@ struct SelfRegistration {
             hostname: Array(settings.hostname.utf8))
         guard let key else {
             preconditionFailure(
-                "names are at most \(PackedKey.fieldBytesMax) bytes, checked at the start")
+                "names are at most \(KeyField.bytesMax) bytes, checked at the start")
         }
         (self.key, self.settings) = (key, settings)
     }

@@ -68,7 +68,7 @@ package enum IDTombstone {
     private static func hostname(_ machine: ArraySlice<UInt8>, _ id: ArraySlice<UInt8>) -> [UInt8] {
         let text = Array(machine) + [space] + id
         let fits =
-            text.count <= PackedKey.fieldBytesMax && text.allSatisfy { $0 >= 0x20 && $0 < 0x7F }
+            text.count <= KeyField.bytesMax && text.allSatisfy { $0 >= 0x20 && $0 < 0x7F }
         return fits ? text : Array(String(ByteHash.common.wide(text.span), radix: 16).utf8)
     }
 }

@@ -31,19 +31,6 @@ package enum Outcome: Sendable {
     case refused(Refusal, String)
 }
 
-package enum Refusal: Sendable, CaseIterable {
-    /// The request cannot be right.
-    case invalid
-    /// The caller may not ask for this.
-    case forbidden
-    /// The node started a moment ago and serves no reads yet.
-    case notReady
-    /// A limit is reached.
-    case overloaded
-    /// The node is about to stop, and holds no more queries.
-    case stopping
-}
-
 /// An app of a query that has no instance in the zone asked for, or is hidden.
 package struct MissingApp: Hashable, Sendable {
     package let key: AppKey

@@ -66,7 +66,7 @@ struct ConsulObject {
     /// A text that becomes part of a key or an ID.
     func name(_ key: String) throws(Rejection) -> String? {
         guard let text = try text(key) else { return nil }
-        guard text.utf8.count <= PackedKey.fieldBytesMax, KeyField.isSound(text.utf8.span) else {
+        guard text.utf8.count <= KeyField.bytesMax, KeyField.isSound(text.utf8.span) else {
             throw Self.wrong(
                 path(of: key), "at most 255 bytes, without control characters", .text(text))
         }

@@ -192,7 +192,7 @@ struct ConsulService {
     /// Replicas may have one ID, as each has its own agent in Consul. The place tells them apart.
     static func hostname(id: String, at place: String) -> [UInt8] {
         let whole = Array("\(id)@\(place)".utf8)
-        if whole.count <= PackedKey.fieldBytesMax { return whole }
+        if whole.count <= KeyField.bytesMax { return whole }
         let start = String(id.unicodeScalars.prefix(50))
         return Array("\(start)@\(String(ByteHash.common.wide(whole.span), radix: 16))".utf8)
     }

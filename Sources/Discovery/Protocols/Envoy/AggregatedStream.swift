@@ -141,7 +141,7 @@ final class AggregatedStream: StreamExchange {
         where !value.isEmpty && (!KeyField.isSound(value.span) || value.count > 255) {
             throw Rejection("\(name) must be a text of up to 255 bytes, without control characters")
         }
-        let id = String(decoding: node.id.prefix(PackedKey.fieldBytesMax), as: UTF8.self)
+        let id = String(decoding: node.id.prefix(KeyField.bytesMax), as: UTF8.self)
         (changes.token, changes.consumer) = (node.token, Array(Message.shown(id).utf8))
         let introduced = Client(
             zone: node.zone.isEmpty ? settings.zone : settings.shared(node.zone),

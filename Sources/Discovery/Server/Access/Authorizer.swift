@@ -138,7 +138,7 @@ struct Authorizer {
         }
         for (app, metadata) in written {
             for alias in Protocols.aliases(in: metadata, of: app) {
-                let name = Array(alias.utf8.prefix(PackedKey.fieldBytesMax))
+                let name = Array(alias.utf8.prefix(KeyField.bytesMax))
                 guard let other = AppKey(env: Array(app.packed[app.env.range]), appid: name)
                 else { continue }
                 try authorizeWrite(to: other, caller)

@@ -130,7 +130,7 @@ enum RecordReader {
     }
 
     /// An IPv6 address, and perhaps that of a node.
-    private static let sourceSizes = 16...16 + PackedKey.fieldBytesMax
+    private static let sourceSizes = 16...16 + KeyField.bytesMax
 
     private static func openPort(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
@@ -343,7 +343,7 @@ enum RecordReader {
     /// A short text, which may be empty.
     static func text(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> [UInt8] {
         if range.isEmpty { return [] }
-        guard range.count <= PackedKey.fieldBytesMax, KeyField.isSound(bytes.extracting(range))
+        guard range.count <= KeyField.bytesMax, KeyField.isSound(bytes.extracting(range))
         else { throw Rejection("a text in a record is too long, not UTF-8 or not printable") }
         return bytes.copy(range)
     }

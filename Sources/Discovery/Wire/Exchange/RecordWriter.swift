@@ -146,7 +146,7 @@ extension [UInt8] {
 
     /// The text as far as it fits into 255 bytes, without a part of a character at its end.
     var shortText: ArraySlice<UInt8> {
-        var end = Swift.min(count, PackedKey.fieldBytesMax)
+        var end = Swift.min(count, KeyField.bytesMax)
         while end > 0, end < count, self[end] & 0xC0 == 0x80 { end -= 1 }
         return self[..<end]
     }

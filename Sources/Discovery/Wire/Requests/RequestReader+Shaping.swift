@@ -70,7 +70,7 @@ extension RequestReader {
         let value = Self.trimmed(text[..<mark])
         var number = Self.trimmed(text[mark...].dropFirst())
         if number.last == UInt8(ascii: "%") { number = Self.trimmed(number.dropLast()) }
-        guard value.count <= PackedKey.fieldBytesMax, KeyField.isSound(value.span), !number.isEmpty,
+        guard value.count <= KeyField.bytesMax, KeyField.isSound(value.span), !number.isEmpty,
             case .value(let percent) = WholeNumber.read(number.span), (0...100).contains(percent)
         else {
             throw Rejection(

@@ -152,7 +152,7 @@ package struct RequestReader: ~Copyable {
     ) -> ByteRange {
         let start = batch.bytes.count
         let source = fields.bytes.span
-        batch.bytes.append(addingCapacity: count &* (1 + PackedKey.fieldBytesMax)) { out in
+        batch.bytes.append(addingCapacity: count &* (1 + KeyField.bytesMax)) { out in
             for index in 0..<count {
                 let field = source.extracting(ranges[index].range)
                 out.append(UInt8(truncatingIfNeeded: field.count))

@@ -7,7 +7,7 @@ package struct WireLimits: Sendable, Equatable {
     /// count.
     package var pairsMax = 10_000
     /// Bytes of zone, env, appid and hostname. In a packed key each has one length byte.
-    package var keyBytesMax = PackedKey.fieldBytesMax
+    package var keyBytesMax = KeyField.bytesMax
     /// Bytes of region, version, color and each address. The longest one seen in production is an
     /// address with a query, of some 200 bytes.
     package var fieldBytesMax = 1024

@@ -81,7 +81,7 @@ package enum ScheduleReader {
         // MARK: Values
 
         private static let nameRule =
-            "a name of at most \(PackedKey.fieldBytesMax) bytes without control characters"
+            "a name of at most \(KeyField.bytesMax) bytes without control characters"
         private static let clientsRule =
             "an object like {\"sh001\": {\"zones\": {\"sh001\": {\"weight\": 3}}}}"
         private static let zonesRule =
@@ -104,7 +104,7 @@ package enum ScheduleReader {
 
         private static func name(_ text: String, _ key: String) throws(Rejection) -> [UInt8] {
             let bytes = Array(text.utf8)
-            guard KeyField.isSound(bytes.span), bytes.count <= PackedKey.fieldBytesMax else {
+            guard KeyField.isSound(bytes.span), bytes.count <= KeyField.bytesMax else {
                 throw wrong(key, JSONTree.quoted(text), allowed: nameRule)
             }
             if KeyField.isPadded(text) {

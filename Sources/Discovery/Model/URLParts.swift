@@ -10,16 +10,16 @@ package struct URLParts {
     package let path: ArraySlice<UInt8>
 
     /// Where the parts lie.
-    struct Layout {
+    package struct Layout {
         fileprivate private(set) var schemeEnd = 0
         fileprivate private(set) var hasUser = false
-        let host: Range<Int>
+        package let host: Range<Int>
         /// With its colon.
         fileprivate let port: Range<Int>
         fileprivate let path: Range<Int>
 
         @inline(__always)
-        init(_ text: Span<UInt8>) {
+        package init(_ text: Span<UInt8>) {
             let end = text.first("#", in: 0..<text.count)
             var start = 0
             let colon = text.first(":", in: 0..<end)

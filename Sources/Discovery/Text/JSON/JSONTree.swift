@@ -127,7 +127,7 @@ package indirect enum JSONTree: Equatable, Sendable {
         }
     }
 
-    static func quoted(_ text: String) -> String {
+    package static func quoted(_ text: String) -> String {
         text.isEmpty ? "\"\"" : "\"\(Message.quote(text))\""
     }
 }

@@ -80,7 +80,7 @@ package struct InstanceContent: Equatable, Sendable {
         }
     }
 
-    var addresses: [[UInt8]] {
+    package var addresses: [[UInt8]] {
         let span = packed.span
         var reader = self.reader
         for _ in 0..<2 { _ = reader.field(of: span) }
@@ -95,11 +95,11 @@ package struct InstanceContent: Equatable, Sendable {
     }
 
     /// Whether both have the same version and addresses.
-    func isOfSameProcess(as other: InstanceContent) -> Bool {
+    package func isOfSameProcess(as other: InstanceContent) -> Bool {
         programVersion == other.programVersion && hasSameAddresses(as: other)
     }
 
-    func hasSameAddresses(as other: InstanceContent) -> Bool {
+    package func hasSameAddresses(as other: InstanceContent) -> Bool {
         let (one, two) = (packed.span, other.packed.span)
         var (left, right) = (reader, other.reader)
         for _ in 0..<2 { _ = (left.field(of: one), right.field(of: two)) }
@@ -116,7 +116,7 @@ package struct InstanceContent: Equatable, Sendable {
     package func value(for key: String) -> ArraySlice<UInt8>? { value(forKey: key.utf8.span) }
 
     @inline(__always)
-    func value(forKey wanted: Span<UInt8>) -> ArraySlice<UInt8>? {
+    package func value(forKey wanted: Span<UInt8>) -> ArraySlice<UInt8>? {
         let span = packed.span
         var reader = self.reader
         for _ in 0..<2 { _ = reader.field(of: span) }

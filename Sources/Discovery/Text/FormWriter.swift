@@ -1,23 +1,25 @@
-import DiscoveryCore
+import DiscoveryModel
 
 /// Writes an urlencoded form as Go's `url.Values` does: letters, digits and `-_.~` as they are, a
 /// space as `+`, every other byte as `%XX`. The caller appends in alphabetical order.
-struct FormWriter {
-    private(set) var bytes: [UInt8] = []
+package struct FormWriter {
+    package private(set) var bytes: [UInt8] = []
 
-    mutating func append(_ name: String, _ value: Span<UInt8>) {
+    package init() {}
+
+    package mutating func append(_ name: String, _ value: Span<UInt8>) {
         begin(name)
         bytes.append(addingCapacity: 3 * value.count) { out in
             for index in 0..<value.count { FormWriter.write(value[index], to: &out) }
         }
     }
 
-    mutating func append(_ name: String, _ number: Int64) {
+    package mutating func append(_ name: String, _ number: Int64) {
         begin(name)
         bytes.append(number: number)
     }
 
-    mutating func append(_ name: String, _ flag: Bool) {
+    package mutating func append(_ name: String, _ flag: Bool) {
         begin(name)
         bytes.append(flag ? "true" : "false")
     }

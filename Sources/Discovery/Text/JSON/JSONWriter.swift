@@ -1,11 +1,11 @@
-package import DiscoveryCore
+package import DiscoveryModel
 
 /// Writes JSON as Go's `encoding/json` does. The caller must have reserved the room: each writer
 /// has a bound beside it.
 extension OutputSpan<UInt8> {
     /// Copies all bytes at once. `append` would check the room and store the count for each.
-    @inline(__always)
-    mutating func write(_ bytes: Span<UInt8>) {
+    @inlinable @inline(__always)
+    package mutating func write(_ bytes: Span<UInt8>) {
         precondition(bytes.count <= freeCapacity, "too little room was reserved")
         unsafe withUnsafeMutableBufferPointer { room, count in
             unsafe bytes.withUnsafeBufferPointer {
@@ -16,15 +16,15 @@ extension OutputSpan<UInt8> {
         }
     }
 
-    @inline(__always)
-    mutating func write(_ text: StaticString) {
+    @inlinable @inline(__always)
+    package mutating func write(_ text: StaticString) {
         let bytes = unsafe UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
         unsafe write(bytes.span)
     }
 
     /// Writes at most `JSONBound.integer` bytes.
-    @inline(__always)
-    mutating func write(_ value: Int64) {
+    @inlinable @inline(__always)
+    package mutating func write(_ value: Int64) {
         if value >= 10_000_000_000_000_000 {
             writeTimestamp(UInt64(value))
         } else {
@@ -33,8 +33,8 @@ extension OutputSpan<UInt8> {
     }
 
     /// Wall times in nanoseconds have 19 digits. The last 16 are written in two groups of eight.
-    @inline(__always)
-    private mutating func writeTimestamp(_ value: UInt64) {
+    @inlinable @inline(__always)
+    mutating func writeTimestamp(_ value: UInt64) {
         let upper = value / 100_000_000
         let top = upper / 100_000_000
         if top >= 100 {
@@ -50,8 +50,8 @@ extension OutputSpan<UInt8> {
 
     /// Writes the eight digits of a value below 10^8. Splits the value into halves, then pairs,
     /// then digits. These lie side by side in one word, so one multiplication splits all of them.
-    @inline(__always)
-    private mutating func writeEight(_ value: UInt64) {
+    @inlinable @inline(__always)
+    mutating func writeEight(_ value: UInt64) {
         let high = value / 10_000
         let halves = high | (value &- high &* 10_000) &<< 32
         let hundreds = (halves &* 10_486) &>> 20 & 0x7F_0000_007F
@@ -64,7 +64,8 @@ extension OutputSpan<UInt8> {
         }
     }
 
-    private mutating func writeSmall(_ value: Int64) {
+    @usableFromInline
+    mutating func writeSmall(_ value: Int64) {
         var rest = value.magnitude
         if value < 0 { append(UInt8(ascii: "-")) }
         var digits = 1
@@ -87,7 +88,7 @@ extension OutputSpan<UInt8> {
 
     /// Writes a string without its quotes, escaped as Go nodes do, with at most `JSONBound.escaped`
     /// bytes for each byte. `bytes` must be UTF-8, as everything is that this module has read.
-    mutating func writeEscaped(_ bytes: Span<UInt8>) {
+    package mutating func writeEscaped(_ bytes: Span<UInt8>) {
         var copied = 0
         var index = 0
         while index < bytes.count {
@@ -139,11 +140,11 @@ extension OutputSpan<UInt8> {
 }
 
 /// How much room the writers need at most.
-enum JSONBound {
+package enum JSONBound {
     /// `-9223372036854775808`.
-    static let integer = 20
+    package static let integer = 20
     /// `\u00XX` for one byte.
-    static let escaped = 6
+    package static let escaped = 6
 }
 
 extension [UInt8] {
@@ -158,12 +159,12 @@ extension [UInt8] {
         }
     }
 
-    mutating func append(quoted range: ByteRange, of packed: [UInt8]) {
+    package mutating func append(quoted range: ByteRange, of packed: [UInt8]) {
         append(quoted: packed.span.extracting(range.range))
     }
 
     /// Writes a list of strings.
-    mutating func append(list texts: [[UInt8]]) {
+    package mutating func append(list texts: [[UInt8]]) {
         append("[")
         for (index, text) in texts.enumerated() {
             if index > 0 { append(",") }
@@ -184,16 +185,16 @@ extension [UInt8] {
         append("}")
     }
 
-    mutating func append(number: Int64) {
+    package mutating func append(number: Int64) {
         append(addingCapacity: JSONBound.integer) { out in out.write(number) }
     }
 }
 
 extension UInt8 {
-    /// 0 if `isPlainInJSON` is true, else 1. Defined in this module, so that it is compiled into
-    /// the loops that ask for each byte, and without a branch, so that they are vectorized.
-    @inline(__always)
-    var escapeMark: UInt8 {
+    /// 0 if `isPlainInJSON` is true, else 1. Inlined, so that it is compiled into the loops that
+    /// ask for each byte, and without a branch, so that they are vectorized.
+    @inlinable @inline(__always)
+    package var escapeMark: UInt8 {
         var mark: UInt8 = self &- 0x20 < 0x5F ? 0 : 1
         mark |= self == UInt8(ascii: "\"") ? 1 : 0
         mark |= self == UInt8(ascii: "\\") ? 1 : 0

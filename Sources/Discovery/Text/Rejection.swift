@@ -1,4 +1,4 @@
-package import DiscoveryCore
+package import DiscoveryModel
 
 /// Why a request, or other input, is refused.
 package struct Rejection: Error, Equatable, Sendable {
@@ -18,6 +18,4 @@ package struct Rejection: Error, Equatable, Sendable {
         rejection.isUnsupported = true
         return rejection
     }
-
-    package var outcome: Outcome { .refused(refusal, message) }
 }

@@ -32,7 +32,7 @@ package struct Declarations: Equatable, Sendable {
     private var indices: UInt32 = 0
     package private(set) var checks: [Check] = []
     /// `checks`, or the implicit one of a permanent instance that has none.
-    private(set) var checksToRun: [Check] = []
+    package private(set) var checksToRun: [Check] = []
     /// How long a permanent instance may fail before it is cancelled, or be silent before it is
     /// hidden.
     package private(set) var removeAfter: TimeSpan?
@@ -40,7 +40,7 @@ package struct Declarations: Equatable, Sendable {
     /// refused, but a Go node takes anything.
     package private(set) var problem: String?
 
-    init() {}
+    package init() {}
 
     package init(_ content: InstanceContent) {
         let parts = content.hasReservedKey ? content.unpacked : nil
@@ -115,10 +115,10 @@ package struct Declarations: Equatable, Sendable {
     private static let endless = 36_500 * TimeSpan.day
 
     /// Two renewals of three were missed then.
-    static func overdueAfter(length: TimeSpan) -> TimeSpan { length / 3 * 2 }
+    package static func overdueAfter(length: TimeSpan) -> TimeSpan { length / 3 * 2 }
 
     /// Nil for the node's lease.
-    var leaseLength: TimeSpan? {
+    package var leaseLength: TimeSpan? {
         switch lifetime {
         case .nodeLease: nil
         case .lease(let length): length

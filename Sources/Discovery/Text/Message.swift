@@ -2,9 +2,9 @@
 /// terminals.
 package enum Message {
     /// How many bytes of input one message may quote.
-    static let quoteBytesMax = 64
+    package static let quoteBytesMax = 64
 
-    static func quote(_ bytes: Span<UInt8>, bytesMax: Int = quoteBytesMax) -> String {
+    package static func quote(_ bytes: Span<UInt8>, bytesMax: Int = quoteBytesMax) -> String {
         if bytes.isEmpty { return "nothing" }
         var end = min(bytes.count, bytesMax)
         // A character is not cut in two.

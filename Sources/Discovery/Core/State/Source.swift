@@ -67,3 +67,13 @@ package struct OpenPort: Equatable, Sendable {
         (self.address, self.source) = (address, source)
     }
 }
+
+extension Check {
+    /// The check of an instance whose heartbeats are overdue: every 10 s with the usual lease.
+    static func ofOverdue(_ port: OpenPort, among addresses: [[UInt8]], lease: TimeSpan) -> Check? {
+        var check = implicit(for: Array(addresses.dropFirst(Int(port.address)).prefix(1)), .lease)
+        check?.interval = min(max(lease / 9, TimeSpan.second), 10 * TimeSpan.second)
+        check?.timeout = TimeSpan.second
+        return check
+    }
+}

@@ -1,8 +1,8 @@
 /// Makes bytes valid UTF-8: each byte that is not part of a well-formed character becomes one
 /// U+FFFD, as in Go.
-enum UTF8Repair {
+package enum UTF8Repair {
     /// Returns nil if the bytes are valid already.
-    static func repaired(_ bytes: Span<UInt8>) -> [UInt8]? {
+    package static func repaired(_ bytes: Span<UInt8>) -> [UInt8]? {
         guard var index = firstInvalid(in: bytes, from: 0) else { return nil }
         var out: [UInt8] = []
         out.reserveCapacity(bytes.count + 16)
@@ -18,7 +18,7 @@ enum UTF8Repair {
         return out
     }
 
-    static func firstInvalid(in bytes: Span<UInt8>, from start: Int) -> Int? {
+    package static func firstInvalid(in bytes: Span<UInt8>, from start: Int) -> Int? {
         var index = start
         while index < bytes.count {
             let length = characterLength(in: bytes, at: index)

@@ -16,7 +16,7 @@ package struct ByteRange: Equatable, Sendable {
 }
 
 extension Span<UInt8> {
-    package func holdsSame(as other: Span<UInt8>) -> Bool {
+    @inlinable package func holdsSame(as other: Span<UInt8>) -> Bool {
         if count != other.count { return false }
         // Without a branch per byte, so that the loop is vectorized.
         var difference: UInt8 = 0
@@ -54,7 +54,7 @@ extension Array<UInt8> {
     /// `Array(buffer[range])` keeps the whole buffer if the range happens to cover its contents.
     package func copy(_ place: ByteRange) -> [UInt8] { span.extracting(place.range).copied }
 
-    package func holdsSame(as other: Span<UInt8>) -> Bool { span.holdsSame(as: other) }
+    @inlinable package func holdsSame(as other: Span<UInt8>) -> Bool { span.holdsSame(as: other) }
 
     /// Like `lexicographicallyPrecedes`, without its generic overhead.
     package func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }

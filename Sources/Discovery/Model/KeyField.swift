@@ -1,5 +1,7 @@
 /// The rules for env, appid, zone and hostname, wherever they come from.
 package enum KeyField {
+    /// A key has one byte for the length of each field. Host names have at most 253 characters.
+    package static let bytesMax = 255
     package static let unpaddedRule = "a name without white space before or behind it"
 
     /// Nodes take such a name, but typed by a person it is a slip that nothing will match.

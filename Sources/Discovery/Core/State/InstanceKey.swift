@@ -34,7 +34,7 @@ package struct InstanceKey: Hashable, Sendable {
         isBeside ? InstanceKey(packed: Array(packed.dropLast())) : self
     }
 
-    /// Fails if a field is longer than `PackedKey.fieldBytesMax`.
+    /// Fails if a field is longer than `KeyField.bytesMax`.
     package init?(env: [UInt8], appid: [UInt8], zone: [UInt8], hostname: [UInt8]) {
         var packed: [UInt8] = []
         for field in [env, appid, zone, hostname] {
@@ -50,7 +50,7 @@ package struct InstanceKey: Hashable, Sendable {
         let fields: [4 of ByteRange] = [env, appid, zone, hostname]
         var size = fields.count
         for index in fields.indices {
-            if fields[index].count > PackedKey.fieldBytesMax { return nil }
+            if fields[index].count > KeyField.bytesMax { return nil }
             size += Int(fields[index].count)
         }
         var packed: [UInt8] = []
@@ -110,7 +110,7 @@ package struct AppKey: Hashable, Sendable {
             "an application key has two fields")
     }
 
-    /// Fails if a field is longer than `PackedKey.fieldBytesMax`.
+    /// Fails if a field is longer than `KeyField.bytesMax`.
     package init?(env: [UInt8], appid: [UInt8]) {
         var packed: [UInt8] = []
         guard PackedKey.append(env.span, to: &packed), PackedKey.append(appid.span, to: &packed)
@@ -126,12 +126,9 @@ package struct AppKey: Hashable, Sendable {
 
 /// The layout shared by both keys: fields of at most 255 bytes, each behind its length.
 package enum PackedKey {
-    /// The largest number that fits into the length byte. Host names have at most 253 characters.
-    package static let fieldBytesMax = 255
-
     /// Appends one field. If it is too long, appends nothing and returns false.
     package static func append(_ field: Span<UInt8>, to packed: inout [UInt8]) -> Bool {
-        if field.count > fieldBytesMax { return false }
+        if field.count > KeyField.bytesMax { return false }
         packed.append(UInt8(field.count))
         for index in 0..<field.count { packed.append(field[index]) }
         return true

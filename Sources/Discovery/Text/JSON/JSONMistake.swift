@@ -1,7 +1,7 @@
-import DiscoveryCore
+import DiscoveryModel
 
 /// Says where a text stops being JSON, and names the mistakes that people make when they type it.
-enum JSONMistake {
+package enum JSONMistake {
     /// Only one word is quoted, because a secret may follow.
     private static let quoteBytesMax = 24
 
@@ -27,7 +27,7 @@ enum JSONMistake {
     }
 
     /// Columns count Unicode scalars.
-    static func place(of offset: Int, in text: Span<UInt8>, firstLine: Int = 1) -> String {
+    package static func place(of offset: Int, in text: Span<UInt8>, firstLine: Int = 1) -> String {
         var (line, column) = (firstLine, 1)
         for index in 0..<offset where text[index] & 0xC0 != 0x80 {
             (line, column) = text[index] == 0x0A ? (line + 1, 1) : (line, column + 1)

@@ -1,4 +1,4 @@
-import DiscoveryCore
+import DiscoveryModel
 
 /// Reads JSON (RFC 8259) value by value, from front to back. The caller passes the same text to
 /// every call. It must be valid UTF-8.
@@ -7,7 +7,7 @@ import DiscoveryCore
 /// its allocations.
 package struct JSONParser {
     /// The kind of a value, as its first byte tells.
-    enum Kind {
+    package enum Kind {
         case null, boolean, number, text, list, object
     }
 
@@ -18,7 +18,7 @@ package struct JSONParser {
     /// How many more values `tree` may read. Each takes some 60 bytes, however short its text is.
     var valuesLeft = Int.max
     /// The first name that `tree` has read twice in one object, and where that object begins.
-    private(set) var duplicate: (name: String, offset: Int)?
+    package private(set) var duplicate: (name: String, offset: Int)?
     /// The number that errors give the first line of the text.
     var firstLine = 1
 
@@ -31,7 +31,7 @@ package struct JSONParser {
 
     // MARK: Values
 
-    mutating func kind(_ text: Span<UInt8>) throws(Rejection) -> Kind {
+    package mutating func kind(_ text: Span<UInt8>) throws(Rejection) -> Kind {
         skipSpace(text)
         guard index < text.count else { throw malformed(text, "a value") }
         switch text[index] {
@@ -52,7 +52,7 @@ package struct JSONParser {
     /// Reads a string, number, boolean or null as text, because clients decode metadata into
     /// strings. A number stays as it is written, and null is empty. Returns nil for a list or an
     /// object, and does not read it.
-    mutating func scalar(_ text: Span<UInt8>) throws(Rejection) -> [UInt8]? {
+    package mutating func scalar(_ text: Span<UInt8>) throws(Rejection) -> [UInt8]? {
         switch try kind(text) {
         case .text: return try string(text)
         case .number: return try number(text)
@@ -65,7 +65,7 @@ package struct JSONParser {
     }
 
     /// Reads an object. Calls `read` after each name, and `read` must read the value.
-    mutating func object(
+    package mutating func object(
         _ text: Span<UInt8>,
         _ read: (inout JSONParser, _ name: [UInt8]) throws(Rejection) -> Void
     ) throws(Rejection) {
@@ -82,7 +82,7 @@ package struct JSONParser {
     }
 
     /// Reads a list. Calls `read` for each item, and `read` must read the item.
-    mutating func list(
+    package mutating func list(
         _ text: Span<UInt8>, _ read: (inout JSONParser) throws(Rejection) -> Void
     ) throws(Rejection) {
         try enter("[", text)
@@ -94,7 +94,7 @@ package struct JSONParser {
     }
 
     /// Recursive; no deeper than `depthMax`.
-    mutating func tree(_ text: Span<UInt8>) throws(Rejection) -> JSONTree {
+    package mutating func tree(_ text: Span<UInt8>) throws(Rejection) -> JSONTree {
         if valuesLeft == 0 { throw Rejection("\(subject) has too many values") }
         valuesLeft -= 1
         switch try kind(text) {
@@ -146,14 +146,14 @@ package struct JSONParser {
     }
 
     /// Throws if anything but white space follows.
-    mutating func end(_ text: Span<UInt8>) throws(Rejection) {
+    package mutating func end(_ text: Span<UInt8>) throws(Rejection) {
         skipSpace(text)
         if index < text.count { throw malformed(text, "the end of the text") }
     }
 
     // MARK: Strings
 
-    mutating func string(_ text: Span<UInt8>) throws(Rejection) -> [UInt8] {
+    package mutating func string(_ text: Span<UInt8>) throws(Rejection) -> [UInt8] {
         try expect("\"", text, "a key in double quotes")
         let start = index
         while index < text.count {

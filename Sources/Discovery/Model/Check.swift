@@ -18,7 +18,7 @@ package struct Check: Equatable, Sendable {
 
     /// Why a check is made. All but the first are *implicit*: TCP checks that the node adds to an
     /// instance without checks, and that count only at a port which once accepted.
-    enum Role {
+    package enum Role: Sendable {
         case declared
         /// No hang-up or late renewal can point to the crash of a permanent instance.
         case permanent
@@ -53,14 +53,14 @@ package struct Check: Equatable, Sendable {
     /// Whether the request has a body; see `CheckHeader.bodyName`.
     package var hasBody = false
     /// Whether release 1.1 cannot make the check, and needs a stand-in; see `Check+Envelope.swift`.
-    var hasStandIn = false
-    var role = Role.declared
+    package var hasStandIn = false
+    package var role = Role.declared
 
     package static let safeMethods = ["GET", "HEAD", "OPTIONS"]
     /// To a program, these addresses are its own machine.
     static let callerAliases = ["127.0.0.1", "::1", "0.0.0.0", "::"]
 
-    var isImplicit: Bool { role != .declared }
+    package var isImplicit: Bool { role != .declared }
     package var isHTTP: Bool { kind == .http || kind == .https }
     package var isGRPC: Bool { kind == .grpc || kind == .grpcs }
     package var usesTLS: Bool { kind == .https || kind == .grpcs || shakesHands }
@@ -69,7 +69,7 @@ package struct Check: Equatable, Sendable {
     /// services. To a server of a protocol with lines, a body is any command.
     package var isUnsafe: Bool { hasBody || !Self.safeMethods.contains(method) }
     /// 0 for a probe.
-    var ttl: TimeSpan { kind == .ttl ? interval : .zero }
+    package var ttl: TimeSpan { kind == .ttl ? interval : .zero }
     /// The host as the client has written it.
     package var writtenHost: String { alias ?? host }
     package var authority: String { authority(of: host) }
@@ -81,7 +81,7 @@ package struct Check: Equatable, Sendable {
             ? name : "\(name):\(port)"
     }
 
-    static func isLoopback(_ host: String) -> Bool {
+    package static func isLoopback(_ host: String) -> Bool {
         host == "localhost" || host == "::1" || host.hasPrefix("127.")
     }
 
@@ -94,7 +94,7 @@ package struct Check: Equatable, Sendable {
 
 extension Check {
     /// The check of a permanent instance that declares none. Nil if no address has a port.
-    static func implicit(for addresses: [[UInt8]], _ role: Role) -> Check? {
+    package static func implicit(for addresses: [[UInt8]], _ role: Role) -> Check? {
         do throws(Malformed) {
             var check = try Check(Array("tcp interval=30s".utf8), addresses: addresses)
             check.role = role
@@ -102,14 +102,6 @@ extension Check {
         } catch {
             return nil
         }
-    }
-
-    /// The check of an instance whose heartbeats are overdue: every 10 s with the usual lease.
-    static func ofOverdue(_ port: OpenPort, among addresses: [[UInt8]], lease: TimeSpan) -> Check? {
-        var check = implicit(for: Array(addresses.dropFirst(Int(port.address)).prefix(1)), .lease)
-        check?.interval = min(max(lease / 9, TimeSpan.second), 10 * TimeSpan.second)
-        check?.timeout = TimeSpan.second
-        return check
     }
 }
 
@@ -282,7 +274,9 @@ extension Check {
     }
 
     /// Percent-encoding. The bytes that stay must be UTF-8.
-    static func escaping(_ text: some Sequence<UInt8>, where escapes: (UInt8) -> Bool) -> String {
+    package static func escaping(_ text: some Sequence<UInt8>, where escapes: (UInt8) -> Bool)
+        -> String
+    {
         let digits = Array("0123456789ABCDEF".utf8)
         let bytes = text.flatMap {
             escapes($0) ? [UInt8(ascii: "%"), digits[Int($0 >> 4)], digits[Int($0 & 15)]] : [$0]

@@ -118,12 +118,12 @@ package struct Event: Equatable, Sendable {
     /// The text as peers and the store take it: without control characters, and cut to a field.
     package static func text(_ text: String) -> [UInt8] {
         let isPlain = text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
-        if isPlain, text.utf8.count <= PackedKey.fieldBytesMax { return Array(text.utf8) }
-        let ellipsis = text.utf8.count > PackedKey.fieldBytesMax ? Array("…".utf8) : []
+        if isPlain, text.utf8.count <= KeyField.bytesMax { return Array(text.utf8) }
+        let ellipsis = text.utf8.count > KeyField.bytesMax ? Array("…".utf8) : []
         var bytes: [UInt8] = []
         for scalar in text.unicodeScalars {
             let shown = scalar.value < 0x20 || scalar.value == 0x7F ? "?" : scalar
-            if bytes.count + shown.utf8.count + ellipsis.count > PackedKey.fieldBytesMax { break }
+            if bytes.count + shown.utf8.count + ellipsis.count > KeyField.bytesMax { break }
             bytes += shown.utf8
         }
         return bytes + ellipsis

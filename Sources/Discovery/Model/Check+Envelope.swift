@@ -53,7 +53,7 @@ extension Check {
 
     /// Stand-ins for the gRPC checks that these entries declare plainly, which release 1.1 cannot
     /// read. A malformed entry stays, so that the client is told what it has written.
-    static func standIns(for entries: [InstanceContent.Entry], addresses: [[UInt8]])
+    package static func standIns(for entries: [InstanceContent.Entry], addresses: [[UInt8]])
         -> [InstanceContent.Entry]
     {
         entries.compactMap { entry in

@@ -1,0 +1,5 @@
+package import DiscoveryCore
+
+extension Rejection {
+    package var outcome: Outcome { .refused(refusal, message) }
+}
