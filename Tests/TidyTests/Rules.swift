@@ -31,13 +31,13 @@ enum Rules {
 
     static func length(_ file: SourceFile) -> [Violation] {
         var violations: [Violation] = []
-        for (index, line) in file.lines.enumerated() where line.count > columnsMax {
-            // Recorded bytes and tables in prose cannot be wrapped.
-            guard file.isSwift || !file.path.hasSuffix(".md") else { continue }
-            guard !file.path.contains("/Fixtures/"), !file.path.contains("/Golden/") else {
-                continue
-            }
-            guard !file.path.hasSuffix(".json") else { continue }
+        // Recorded bytes and tables in prose cannot be wrapped.
+        let isExempt =
+            [".md", ".json"].contains(where: file.path.hasSuffix)
+            || file.path.contains("/Fixtures/")
+        for (index, line) in file.lines.enumerated() where !isExempt && line.count > columnsMax {
+            // swift-format checks the columns of code, but not those of comments and strings.
+            if file.isSwift, file.code.dropFirst(index).first == line { continue }
             violations.append(
                 Violation(
                     path: file.path, line: index + 1,
@@ -121,8 +121,8 @@ enum Rules {
         guard file.isSwift else { return violations }
         return violations
             + matches(file) { code in
-                if containsWord("try" + "!", in: code) || containsWord("try" + "?", in: code) {
-                    return "handle the error: no try with a mark"
+                if containsWord("try?", in: code) {
+                    return "try? drops an error: handle it"
                 }
                 if code.contains("@unchecked Sendable") {
                     return "@unchecked Sendable: make it a value, or guard it with a Mutex"

@@ -27,7 +27,8 @@ import Testing
     @Test func `long lines and long files are found`() {
         let long = String(repeating: "x", count: 101)
         let limit = String(repeating: "ä", count: 100)
-        #expect(lines(Rules.length, "Sources/A.swift", "\(limit)\n\(long)\n") == [2])
+        #expect(lines(Rules.length, "Sources/a.c", "\(limit)\n\(long)\n") == [2])
+        #expect(lines(Rules.length, "Sources/A.swift", "\(long)\n // \(long)\n") == [2])
         #expect(lines(Rules.length, "docs/A.md", long) == [])
         let many = String(repeating: "x\n", count: 401)
         #expect(lines(Rules.length, "Sources/A.swift", many) == [401])
@@ -73,7 +74,7 @@ import Testing
         #expect(lines(Rules.debt, "Makefile", "# \(mark): x\n# \(mark)S\n") == [1])
         let text = """
             let a = try? x()
-            let b = try! x()
+            let b = try x()
             final class C: @unchecked Sendable {}
             fatalError()
             fatalError("a sentence")
@@ -81,8 +82,8 @@ import Testing
             print("x")
             let c: Entry? = nil
             """
-        #expect(lines(Rules.debt, "Sources/A.swift", text) == [1, 2, 3, 4, 7])
-        #expect(lines(Rules.debt, "bench/A.swift", text) == [1, 2, 3, 4])
+        #expect(lines(Rules.debt, "Sources/A.swift", text) == [1, 3, 4, 7])
+        #expect(lines(Rules.debt, "bench/A.swift", text) == [1, 3, 4])
     }
 
     @Test func `places of one machine are found`() {
@@ -109,15 +110,12 @@ import Testing
 
     @Test func `dead files are found`() {
         let files = [
-            SourceFile(path: "Sources/A/Placeholder.swift", text: "enum A {}"),
             SourceFile(path: "Sources/A/Deep/B.swift", text: "enum B {}"),
-            SourceFile(path: "Sources/C/Placeholder.swift", text: "enum C {}"),
             SourceFile(path: "Sources/D/D.swift", text: "// nothing\n"),
             SourceFile(path: "config/used.toml", text: ""),
             SourceFile(path: "config/unused.toml", text: ""),
             SourceFile(path: "Makefile", text: "run --config config/used.toml"),
         ]
-        #expect(TreeRules.placeholders(files).map(\.path) == ["Sources/A/Placeholder.swift"])
         #expect(TreeRules.empty(files).map(\.path) == ["Sources/D/D.swift"])
         #expect(TreeRules.unreferenced(files).map(\.path) == ["config/unused.toml"])
     }

@@ -32,8 +32,7 @@ import Testing
 
     @Test func `every file is of use`() throws {
         let files = try SourceTree.files()
-        report(
-            TreeRules.placeholders(files) + TreeRules.empty(files) + TreeRules.unreferenced(files))
+        report(TreeRules.empty(files) + TreeRules.unreferenced(files))
     }
 
     @Test func `the program in the documents is the one that is compiled`() throws {

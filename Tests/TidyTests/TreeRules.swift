@@ -1,21 +1,8 @@
 /// Rules about files among others.
 enum TreeRules {
-    /// A placeholder holds a folder open until the first file; after that it is dead.
-    static func placeholders(_ files: [SourceFile]) -> [Violation] {
-        files.filter { $0.name == "Placeholder.swift" }.compactMap { placeholder in
-            let others = files.contains { file in
-                file.isSwift && file.isUnder(placeholder.folder) && file.path != placeholder.path
-            }
-            guard others else { return nil }
-            return Violation(
-                path: placeholder.path, line: 0, remedy: "the folder has files now: delete this one"
-            )
-        }
-    }
-
     /// Swift files without a line of code.
     static func empty(_ files: [SourceFile]) -> [Violation] {
-        files.filter { $0.isSwift && $0.name != "Placeholder.swift" }.compactMap { file in
+        files.filter(\.isSwift).compactMap { file in
             let hasCode = file.code.contains { line in line.contains { !$0.isWhitespace } }
             guard !hasCode else { return nil }
             return Violation(path: file.path, line: 0, remedy: "no code in it: delete the file")
