@@ -65,7 +65,7 @@ TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 # These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so several run at the same time.
-WAITING_TESTS := ^EndToEndTests\.SideBySideTests/
+WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|ClientIntegrationTests\.)
 # The arguments of quietly.sh that run all tests that are built, with the command $(1).
 all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
     "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \

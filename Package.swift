@@ -201,7 +201,12 @@ let package = Package(
         // What several test targets need.
         .target(
             name: "TestSupport", dependencies: ["DiscoveryCore", "CNghttp2", "COpenSSL", "CZlib"],
-            path: "Tests/Support",
+            path: "Tests/Support/TestSupport", swiftSettings: strict),
+        .target(
+            name: "ProcessSupport", dependencies: ["TestSupport", "COpenSSL", "DiscoveryShared"],
+            path: "Tests/Support/ProcessSupport", swiftSettings: strict),
+        .testTarget(
+            name: "SmokeTests", dependencies: ["Discovery", "ProcessSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "CoreTests", dependencies: ["DiscoveryCore", "TestSupport"],
@@ -245,19 +250,25 @@ let package = Package(
         .testTarget(
             name: "EndToEndTests",
             dependencies: [
-                "Discovery", "DiscoveryClient", "DiscoveryServer", "TestSupport",
+                "Discovery", "ProcessSupport", "DiscoveryServer", "TestSupport",
                 "DiscoveryCore", "DiscoveryHTTP", "DiscoveryWire", "DiscoveryStore",
                 "DiscoveryCommands", "DiscoveryShared", "DiscoveryProtocolKit",
+            ],
+            exclude: ["Fixtures"], swiftSettings: strict),
+        .testTarget(
+            name: "ClientIntegrationTests",
+            dependencies: [
+                "Discovery", "DiscoveryClient", "ProcessSupport",
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
-            exclude: ["Fixtures"], swiftSettings: strict),
+            swiftSettings: strict),
         .testTarget(
             name: "ClientTests",
             dependencies: [
-                "DiscoveryClient", "DiscoveryTesting",
+                "DiscoveryClient", "DiscoveryTesting", "TestSupport",
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: strict),
         // A node with one more protocol: the example of docs/internals/protocols.md.

@@ -15,6 +15,5 @@ import Testing
 }
 
 /// Tests of the program that mostly wait: for processes, leases and silent nodes. The suites run at
-/// the same time, and in most of them one test after the other. Six tests keep two cores busy; with
-/// more, the programs that they start miss their deadlines.
-@Suite(.onOwnThread, .atMost(6)) struct SideBySideTests {}
+/// the same time, and in most of them one test after the other.
+@Suite(.onOwnThread, .sixAtATime) struct SideBySideTests {}

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The file that says what operators did, and what was refused.
     @Suite struct AuditTests {

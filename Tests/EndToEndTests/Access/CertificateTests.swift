@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension TestCertificate {
     /// Replaces one file after the other. PEM allows a comment in front.
     fileprivate func overwrite(with other: TestCertificate, comment: String = "") throws {

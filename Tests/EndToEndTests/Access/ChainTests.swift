@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 /// A root, and certificates that it or its descendants have signed. Each has the files NAME and
 /// NAME.key.
 private struct Authority {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite(.serialized) struct OperatorTests {
         static let table = "[ann]\ntokens = [\"\(GuardedNode.digest("ann"))\"]\noperator = true\n"

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// An address that sends more requests than it may.
     @Suite struct RateTests {

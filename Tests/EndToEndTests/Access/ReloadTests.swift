@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Settings that change while a node runs.
     @Suite(.serialized) struct ReloadTests {

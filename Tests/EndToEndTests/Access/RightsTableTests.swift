@@ -2,6 +2,8 @@ import DiscoveryWire
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Every route, sent by every kind of caller to a real node.
     @Suite struct RightsTableTests {

@@ -1,7 +1,8 @@
-import DiscoveryClient
 import Foundation
 import TestSupport
 import Testing
+
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// Clients that need a right to write or to read.
@@ -30,7 +31,7 @@ extension SideBySideTests {
 
         @Test func `only who has the right writes an app, and everybody renews and reads`() throws {
             let folder = try TemporaryFolder()
-            let made = try ClientCommandTests.run(["token", "new", "shop", "--write", "dev/shop.*"])
+            let made = try Command.run(["token", "new", "shop", "--write", "dev/shop.*"])
             let token = try #require(made.errors.split(separator: "\n").last)
             try folder.write("auth.toml", Self.demo + made.output)
             let node = try NodeProcess(settings(folder, mode: "enforce"))
@@ -89,31 +90,6 @@ extension SideBySideTests {
             #expect(
                 try node.get("/discovery/fetch?\(one)").message
                     == "others may not read dev/demo.app (from 127.0.0.1); allowed: dev/open.*")
-        }
-
-        /// Defect: both sent their token only with writes, so they saw nothing.
-        @Test func `a command and a Swift program with a token may read`() async throws {
-            let folder = try TemporaryFolder()
-            let made = try ClientCommandTests.run(
-                ["token", "new", "shop", "--write", "dev/demo.*", "--read", "dev/*"])
-            let token = String(try #require(made.errors.split(separator: "\n").last))
-            try folder.write("auth.toml", made.output)
-            let node = try NodeProcess(settings(folder, mode: "enforce"))
-            let form = Form.register("a")
-            #expect(try code(node.connect(), "register", form, "Discovery-Token: \(token)") == 0)
-            let fetch = ["fetch", "demo.app", "--env", "dev"]
-            #expect(try ClientCommandTests.run(fetch, node).code == 2)
-            #expect(try ClientCommandTests.run(fetch, node, token: token).code == 0)
-            var configuration = ClientConfiguration(
-                nodes: ["127.0.0.1:\(node.port)"], env: "dev", zone: "sh001")
-            configuration.token = token
-            let client = try RegistryClient(configuration)
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { await client.run() }
-                let picker = try await client.picker(for: "demo.app", within: .seconds(10))
-                #expect(picker.pick()?.url == "http://10.0.0.1:80")
-                group.cancelAll()
-            }
         }
 
         @Test func `a polls goes on without the apps that its client may not read`() throws {
@@ -195,7 +171,7 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains("others.write") })
             let place = "[env]\nzone = \"z\"\nDeployEnv = \"dev\"\n"
             try folder.write("discovery.toml", place + settings(folder, mode: "report"))
-            let checked = try ClientCommandTests.run(
+            let checked = try Command.run(
                 ["check-config", folder.path(of: "discovery.toml")])
             #expect(checked.code == 1 && checked.errors.contains("others.write"))
         }
@@ -222,7 +198,7 @@ extension SideBySideTests {
         }
 
         @Test func `token new without a name makes no token`() throws {
-            let made = try ClientCommandTests.run(["token", "new"])
+            let made = try Command.run(["token", "new"])
             #expect(made.code == 64 && made.output.isEmpty)
         }
     }

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// The team `shop` and callers without a token try every route on the hidden app `pay.api`.

@@ -1,5 +1,7 @@
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Pages whose owner lets their name lead to the machine of their reader.
     @Suite struct WebPageTests {

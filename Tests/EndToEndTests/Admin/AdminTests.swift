@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The operator's pages.
     @Suite(.serialized) struct AdminTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite(.serialized) struct AppMetricsTests {
         private func lines(_ node: NodeProcess, of app: String = "demo.app") throws -> [String] {

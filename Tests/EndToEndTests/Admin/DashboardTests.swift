@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The dashboard as a person sees it, in a real browser.
     @Suite(.serialized, .enabled(if: Browser.isInstalled)) struct DashboardTests {

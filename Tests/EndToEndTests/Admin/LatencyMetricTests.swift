@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite struct LatencyMetricTests {
         @Test func `requests that outlast their turn are timed, and held polls are not`() throws {

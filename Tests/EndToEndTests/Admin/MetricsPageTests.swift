@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The metrics that the manual, the alerts and the Grafana dashboard name, against a node's.
     @Suite struct MetricsPageTests {

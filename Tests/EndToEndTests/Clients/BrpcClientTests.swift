@@ -1,5 +1,7 @@
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// brpc: bodies that nobody escaped, fetchs every five seconds, renewals straight to one node.
     @Suite(.serialized) struct BrpcClientTests {

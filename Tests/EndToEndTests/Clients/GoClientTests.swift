@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// The Go clients: `naming` of bilibili/discovery and its fork in kratos v0. Whole exchanges,
     /// as they send them; keys sorted, because Go sorts them.

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// kratos v2 and v3: all parameters in the query, POSTs without a body.
     @Suite struct KratosClientTests {

@@ -1,5 +1,7 @@
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// The Python client: lists joined by commas, its own zone only, and its memory of all apps
     /// replaced by whatever the last answer held.

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.Clusters {
     /// Nodes that are let into a cluster, and one that is not.
     @Suite struct ClusterGuardTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// What `make cluster` runs: config/cluster/run.sh, on its own files but for the ports.
     @Suite(.serialized) struct ClusterScriptTests {

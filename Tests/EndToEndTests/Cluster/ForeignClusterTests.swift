@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// A node that has the address of a dead node of another cluster.
     @Suite(.serialized) struct ForeignClusterTests {

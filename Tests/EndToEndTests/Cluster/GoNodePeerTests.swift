@@ -3,6 +3,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// A cluster with Go nodes in it: they are spoken to as they speak.
     @Suite(.serialized) struct GoNodePeerTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.Clusters {
     /// Starts, with the others there, absent, and neither.
     @Suite struct JoiningTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.Clusters {
     /// Nodes that end in order. They have only a second or two for it.
     @Suite struct LeavingTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.Clusters {
     /// Nodes that are killed, stopped and started again, and what the others make of it.
     @Suite struct LostNodeTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests {
     /// Nodes whose ways to each other are disturbed.
     @Suite(.serialized) struct PartitionTests {

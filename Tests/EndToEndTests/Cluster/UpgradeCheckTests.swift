@@ -2,10 +2,12 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite(.serialized) struct UpgradeCheckTests {
         private func check(_ node: NodeProcess) throws -> (code: Int32, text: String) {
-            let ended = try ClientCommandTests.run(["upgrade-check"], node)
+            let ended = try Command.run(["upgrade-check"], node)
             return (ended.code, ended.output + ended.errors)
         }
 

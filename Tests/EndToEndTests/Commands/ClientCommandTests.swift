@@ -2,45 +2,16 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The commands of every day, against a real node.
     @Suite(.serialized) struct ClientCommandTests {
-        struct Ended {
-            let code: Int32
-            let output: String
-            let errors: String
-
-            var lines: [String] { output.split(separator: "\n").map(String.init) }
-        }
-
-        static let place = ["--env", NodeProcess.env, "--zone", NodeProcess.zone]
-
-        static func start(
-            _ words: [String], _ node: NodeProcess? = nil, input: String = "/dev/null",
-            token: String = ""
-        ) throws -> ChildProcess {
-            var environment = ["PATH": "/usr/sbin:/usr/bin:/bin", "DISCOVERY_TOKEN": token]
-            if let node { environment["DISCOVERY_NODES"] = "127.0.0.1:\(node.port)" }
-            return try ChildProcess(
-                try ChildProcess.discovery(), words, environment: environment, input: input)
-        }
-
-        /// `input`: path of what it reads.
-        static func run(
-            _ words: [String], _ node: NodeProcess? = nil, input: String = "/dev/null",
-            token: String = ""
-        ) throws -> Ended {
-            let child = try start(words, node, input: input, token: token)
-            guard case .exited(let code) = child.waitForEnd(within: 20) else {
-                throw Failure("it does not end: \(words)")
-            }
-            return Ended(code: code, output: child.output.text, errors: child.errors.text)
-        }
-
         @Test func `a script may override an option that it has given`() throws {
             let node = try NodeProcess()
             try register(node, "h1", env: "uat")
-            let ended = try Self.run(["fetch", "demo.app", "--env", "dev", "--env", "uat"], node)
+            let ended = try Command.run(
+                ["fetch", "demo.app", "--env", "dev", "--env", "uat"], node)
             #expect(ended.code == 0 && ended.output.contains("h1"))
             #expect(ended.errors.contains("--env takes one value, but is given twice. The last"))
         }
@@ -49,7 +20,7 @@ extension SideBySideTests {
             _ node: NodeProcess, _ host: String, _ more: [String] = [],
             env: String = NodeProcess.env
         ) throws {
-            let ended = try Self.run(
+            let ended = try Command.run(
                 ["register", "--appid", "demo.app", "--hostname", host, "--addr", "http://h:80"]
                     + ["--env", env, "--zone", NodeProcess.zone] + more, node)
             #expect(ended.code == 0 && ended.output.isEmpty && ended.errors.isEmpty)
@@ -57,64 +28,64 @@ extension SideBySideTests {
 
         @Test func `an instance is registered, shown, changed and taken out`() throws {
             let node = try NodeProcess()
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Self.place
+            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
             try register(node, "h1", ["--meta", "weight=20", "--app-version", "v1"])
-            let fetched = try Self.run(["fetch", "demo.app", "--env", "dev"], node)
+            let fetched = try Command.run(["fetch", "demo.app", "--env", "dev"], node)
             #expect(
                 fetched.lines == [
                     "APP       ZONE   HOSTNAME  STATUS  WEIGHT  VERSION  ADDRS",
                     "demo.app  sh001  h1        up      20      v1       http://h:80",
                 ])
             #expect(
-                try Self.run(["set", "--status", "waiting", "--meta", "a=b=c"] + key, node).code
+                try Command.run(["set", "--status", "waiting", "--meta", "a=b=c"] + key, node).code
                     == 0)
-            let json = try Self.run(
+            let json = try Command.run(
                 ["fetch", "demo.app", "--env", "dev", "--status", "waiting", "--json"], node)
             let instance = try JSON(Array(json.output.utf8))["demo.app"]["instances"]["sh001"][0]
             #expect(try instance["metadata"]["a"].string == "b=c")
             #expect(try instance["metadata"]["weight"].string == "20")
-            #expect(try Self.run(["cancel"] + key, node).code == 0)
+            #expect(try Command.run(["cancel"] + key, node).code == 0)
             #expect(try node.hostnames() == [])
         }
 
         @Test func `exit codes tell scripts what happened, and the sentence tells people`() throws {
             let node = try NodeProcess()
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Self.place
-            let none = try Self.run(["fetch", "nope", "--env", "dev"], node)
+            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
+            let none = try Command.run(["fetch", "nope", "--env", "dev"], node)
             #expect((none.code, none.errors) == (1, "no instances of nope in env dev\n"))
-            #expect(try Self.run(["cancel"] + key, node).code == 1)
+            #expect(try Command.run(["cancel"] + key, node).code == 1)
             // Defect: a missing instance ended `set` with the code for a refusal.
-            #expect(try Self.run(["set", "--meta", "a=b"] + key, node).code == 1)
-            let refused = try Self.run(
+            #expect(try Command.run(["set", "--meta", "a=b"] + key, node).code == 1)
+            let refused = try Command.run(
                 ["cancel", "--appid", "a\u{1}", "--hostname", "h"]
-                    + Self.place, node)
+                    + Command.place, node)
             #expect(refused.code == 2)
             #expect(
                 refused.errors
                     == "the registry answered -400: appid must not contain control characters\n")
             let port = try ReservedPort()
             defer { withExtendedLifetime(port) {} }
-            let away = try Self.run(["nodes", "--server", "127.0.0.1:\(port.number)"])
+            let away = try Command.run(["nodes", "--server", "127.0.0.1:\(port.number)"])
             #expect(away.code == 3)
             #expect(away.errors == "127.0.0.1:\(port.number): cannot connect: Connection refused\n")
-            let wrong = try Self.run(["nodes", "--server", "nowhere"])
+            let wrong = try Command.run(["nodes", "--server", "nowhere"])
             #expect(wrong.code == 4)
             #expect(
                 wrong.errors
                     == "--server or DISCOVERY_NODES is \"nowhere\"; it must be an address like "
                     + "\"10.0.0.1:7171\" or \"https://10.0.0.1:7443\"\n")
-            #expect(try Self.run(["fetch"]).code == 64)
-            #expect(try Self.run(["set"] + key, node).code == 64)
+            #expect(try Command.run(["fetch"]).code == 64)
+            #expect(try Command.run(["set"] + key, node).code == 64)
             // What answers with JSON is no registry yet.
-            let admin = try Self.run(["nodes", "--server", "127.0.0.1:\(node.adminPort)"])
+            let admin = try Command.run(["nodes", "--server", "127.0.0.1:\(node.adminPort)"])
             #expect(admin.code == 2)
             #expect(
                 admin.errors
                     == "the registry answered 404: no such page; the pages are / (the dashboard) "
                     + "/metrics /metrics/apps /livez /readyz /clients /backup\n")
             try register(node, "h2", ["--status", "waiting"])
-            #expect(try Self.run(["fetch", "demo.app", "--env", "dev"], node).code == 1)
-            let lacking = try Self.run(["fetch", "a"], node)
+            #expect(try Command.run(["fetch", "demo.app", "--env", "dev"], node).code == 1)
+            let lacking = try Command.run(["fetch", "a"], node)
             #expect(lacking.code == 4)
             #expect(
                 lacking.errors == "give --env, or set the environment variable DEPLOY_ENV\n")
@@ -125,21 +96,21 @@ extension SideBySideTests {
             try register(node, "h1")
             try register(node, "h2", ["--status", "waiting"])
             #expect(
-                try Self.run(["apps"], node).lines == [
+                try Command.run(["apps"], node).lines == [
                     "APP              ENV  UP  OUT  ZONES",
                     "demo.app         dev  1   1    sh001",
                     "infra.discovery  dev  1   0    sh001",
                 ])
-            let json = try JSON(Array(try Self.run(["apps", "--json"], node).output.utf8))
+            let json = try JSON(Array(try Command.run(["apps", "--json"], node).output.utf8))
             #expect(try json[0]["waiting"].int == 1)
-            #expect(try Self.run(["apps", "--env", "uat"], node).code == 1)
+            #expect(try Command.run(["apps", "--env", "uat"], node).code == 1)
         }
 
         @Test func `of several nodes the first that answers is asked`() throws {
             let node = try NodeProcess()
             let port = try ReservedPort()
             defer { withExtendedLifetime(port) {} }
-            let ended = try Self.run(
+            let ended = try Command.run(
                 ["nodes", "--server", "127.0.0.1:\(port.number),127.0.0.1:\(node.port)"])
             #expect(
                 ended.lines.last?.split(separator: " ").map(String.init)
@@ -150,7 +121,7 @@ extension SideBySideTests {
             let node = try NodeProcess()
             try register(node, "h1", ["--meta", "weight=20"])
             try register(node, "h2")
-            let ended = try Self.run(["balance", "demo.app"] + Self.place, node)
+            let ended = try Command.run(["balance", "demo.app"] + Command.place, node)
             #expect(
                 ended.lines == [
                     "ZONE   HOSTNAME  WEIGHT  SHARE   ADDRS",
@@ -172,7 +143,7 @@ extension SideBySideTests {
             defer { withExtendedLifetime(port) {} }
             let ports = [try group[0].adminPort, try group[1].adminPort, port.number]
             let addresses = ports.map { "127.0.0.1:\($0)" }
-            let ended = try Self.run(
+            let ended = try Command.run(
                 ["top", "--once", "--admin", addresses.joined(separator: ",")])
             #expect(ended.code == 0)
             let rows = ended.lines.map { $0.split(separator: " ").map(String.init) }
@@ -190,7 +161,7 @@ extension SideBySideTests {
             #expect(peer.last.flatMap { Int($0) }.map { $0 <= 2 } == true)
             #expect(ended.lines.last == "\(addresses[2]): cannot connect: Connection refused")
             #expect(
-                try Self.run(["top", "--once", "--admin", addresses[2]]).code == 3)
+                try Command.run(["top", "--once", "--admin", addresses[2]]).code == 3)
             poller.close()
         }
 
@@ -199,35 +170,35 @@ extension SideBySideTests {
             let addresses = ["127.0.0.1:\(one.port)", "127.0.0.1:\(two.port)"]
             try register(one, "h1", ["--meta", "a=\"<&>\n", "--status", "waiting"])
             try register(one, "h2", ["--addr", "grpc://h:90"])
-            let exported = try Self.run(["export"], one)
+            let exported = try Command.run(["export"], one)
             #expect(exported.lines.count == 2)
-            let differing = try Self.run(["diff"] + addresses)
+            let differing = try Command.run(["diff"] + addresses)
             #expect(differing.code == 1)
             #expect(
                 differing.lines == ["- dev demo.app sh001 h1", "- dev demo.app sh001 h2"])
-            let json = try Self.run(["diff", "--json"] + addresses).lines
+            let json = try Command.run(["diff", "--json"] + addresses).lines
             #expect(try json.map { try JSON(Array($0.utf8))["second"].isNull } == [true, true])
             let folder = try TemporaryFolder()
             try folder.write("x", exported.output)
             #expect(
-                try Self.run(["import", folder.path(of: "x")], two).output
+                try Command.run(["import", folder.path(of: "x")], two).output
                     == "registered 2 instances\n")
             // Defect: the second time, the living instances of the target got old data.
             #expect(
-                try Self.run(["import", folder.path(of: "x")], one).output
+                try Command.run(["import", folder.path(of: "x")], one).output
                     == "registered 0 instances; skipped 2 that were already registered\n")
             // A node's answer about everything may be a second old.
-            #expect(try eventually { try Self.run(["export"], two).lines.count == 2 })
+            #expect(try eventually { try Command.run(["export"], two).lines.count == 2 })
             // The versions are those of the new registrations.
-            let after = try Self.run(["diff"] + addresses)
+            let after = try Command.run(["diff"] + addresses)
             #expect(after.lines.count == 2)
             #expect(
                 after.lines.allSatisfy {
                     $0.hasPrefix("~ ") && $0.contains(": dirty_timestamp ") && !$0.contains(",")
                 })
-            #expect(try Self.run(["diff", addresses[0], addresses[0]]).code == 0)
+            #expect(try Command.run(["diff", addresses[0], addresses[0]]).code == 0)
             try folder.write("bad", exported.output + "{\"appid\":1}\n")
-            let bad = try Self.run(["import", folder.path(of: "bad")], two)
+            let bad = try Command.run(["import", folder.path(of: "bad")], two)
             #expect(bad.code == 4)
             #expect(
                 bad.errors
@@ -242,21 +213,21 @@ extension SideBySideTests {
             // What Unicode takes for the end of a line is none of NDJSON.
             try register(node, "h1", ["--meta", "a=b\u{85}c\u{2028}d"])
             try register(node, "h2", env: "uat")
-            let exported = try Self.run(["export", "--env", "dev"], node)
+            let exported = try Command.run(["export", "--env", "dev"], node)
             #expect(exported.lines.count == 1)
             let folder = try TemporaryFolder()
             try folder.write("x", exported.output + "\n \r\n")
             let other = try NodeProcess()
-            let imported = try Self.run(["import", "-"], other, input: folder.path(of: "x"))
+            let imported = try Command.run(["import", "-"], other, input: folder.path(of: "x"))
             #expect(imported.output == "registered 1 instances\n")
-            let shown = try Self.run(["fetch", "demo.app", "--env", "dev", "--json"], other)
+            let shown = try Command.run(["fetch", "demo.app", "--env", "dev", "--json"], other)
             let instance = try JSON(Array(shown.output.utf8))["demo.app"]["instances"]["sh001"][0]
             #expect(try instance["metadata"]["a"].string == "b\u{85}c\u{2028}d")
             // The second of three is one that the registry does not take.
             let many = (1...100).map { #""http://h:\#($0)","# }.joined()
             let bad = exported.output.replacing(#""addrs":["#, with: #""addrs":["# + many)
             try folder.write("y", exported.output + bad + exported.output)
-            let ended = try Self.run(["import", folder.path(of: "y")], try NodeProcess())
+            let ended = try Command.run(["import", folder.path(of: "y")], try NodeProcess())
             #expect(ended.code == 2)
             #expect(
                 ended.errors.hasPrefix(
@@ -274,8 +245,8 @@ extension SideBySideTests {
                 try GoNodePeer(all: all("{}", "[]")),
                 try GoNodePeer(all: all(#"{"a":"b"}"#, "[]")),
             ]
-            #expect(try Self.run(["diff", nodes[0].address, nodes[1].address]).code == 0)
-            let ended = try Self.run(["diff", nodes[0].address, nodes[2].address])
+            #expect(try Command.run(["diff", nodes[0].address, nodes[1].address]).code == 0)
+            let ended = try Command.run(["diff", nodes[0].address, nodes[2].address])
             #expect(ended.code == 1)
             #expect(ended.output == "~ dev a z h: metadata null {\"a\":\"b\"}\n")
         }
@@ -286,7 +257,7 @@ extension SideBySideTests {
             try register(node, "h1")
             // The admin address answers 404, as a proxy would.
             for other in [protected.address, "127.0.0.1:\(node.adminPort)"] {
-                let ended = try Self.run(
+                let ended = try Command.run(
                     [
                         "fetch", "demo.app", "--env", "dev", "--server",
                         "\(other),127.0.0.1:\(node.port)",
@@ -295,19 +266,19 @@ extension SideBySideTests {
             }
             // And where no other one answers what HTTP said is said.
             let admin = "127.0.0.1:\(node.adminPort)"
-            let ended = try Self.run(["nodes", "--server", "\(admin),\(admin)"])
+            let ended = try Command.run(["nodes", "--server", "\(admin),\(admin)"])
             #expect(ended.code == 2 && ended.errors.hasPrefix("the registry answered 404: "))
         }
 
         @Test func `programs read JSON`() throws {
             let node = try NodeProcess()
             try register(node, "h1")
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Self.place
+            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
             func json(_ words: [String]) throws -> JSON {
-                try JSON(Array(try Self.run(words + ["--json"], node).output.utf8))
+                try JSON(Array(try Command.run(words + ["--json"], node).output.utf8))
             }
             #expect(try json(["nodes"])[0]["zone"].string == "sh001")
-            #expect(try json(["balance", "demo.app"] + Self.place)["total_weight"].int == 10)
+            #expect(try json(["balance", "demo.app"] + Command.place)["total_weight"].int == 10)
             #expect(try json(["set", "--status", "waiting"] + key)["code"].int == 0)
             #expect(try json(["cancel"] + key)["code"].int == 0)
             #expect(try json(["register", "--addr", "http://h:1"] + key)["code"].int == 0)
@@ -325,12 +296,12 @@ extension SideBySideTests {
             let folder = try TemporaryFolder()
             func move(_ name: String, to node: NodeProcess) throws {
                 #expect(
-                    try Self.run(["import", folder.path(of: name)], node).output
+                    try Command.run(["import", folder.path(of: name)], node).output
                         == "registered \(count) instances\n")
             }
             /// What is registered does not tell when.
             func exported(from node: NodeProcess) throws -> [String] {
-                try Self.run(["export"], node).lines.map {
+                try Command.run(["export"], node).lines.map {
                     $0.replacing(/"[a-z]+_timestamp":[0-9]+,?/, with: "")
                 }.sorted()
             }
@@ -338,7 +309,7 @@ extension SideBySideTests {
             try move("x", to: one)
             // A node's answer about everything may be a second old.
             #expect(try eventually { try exported(from: one).count == count })
-            try folder.write("y", try Self.run(["export"], one).output)
+            try folder.write("y", try Command.run(["export"], one).output)
             try move("y", to: two)
             let (left, right) = (try exported(from: one), try exported(from: two))
             #expect(left == right && Set(left).count == count)

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite(.serialized) struct ConsumersCommandTests {
         private let protocols = """
@@ -20,9 +22,8 @@ extension SideBySideTests {
             }.sorted()
         }
 
-        private func run(_ words: [String], _ node: NodeProcess) throws -> ClientCommandTests.Ended
-        {
-            try ClientCommandTests.run(words + ["--env", "dev"], node)
+        private func run(_ words: [String], _ node: NodeProcess) throws -> Command.Ended {
+            try Command.run(words + ["--env", "dev"], node)
         }
 
         @Test func `a client of each protocol is listed, and operators are not`() throws {

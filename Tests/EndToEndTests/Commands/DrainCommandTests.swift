@@ -2,14 +2,15 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery drain`, `undrain` and `drains` with real nodes.
     @Suite(.serialized) struct DrainCommandTests {
         private static let env = ["--env", NodeProcess.env]
 
-        private func run(_ words: [String], _ node: NodeProcess) throws -> ClientCommandTests.Ended
-        {
-            try ClientCommandTests.run(words, node)
+        private func run(_ words: [String], _ node: NodeProcess) throws -> Command.Ended {
+            try Command.run(words, node)
         }
 
         /// The hosts that consumers of `demo.app` see.
@@ -21,7 +22,7 @@ extension SideBySideTests {
         private func register(_ node: NodeProcess, _ host: String) throws {
             let ended = try run(
                 ["register", "demo.app", "--hostname", host, "--addr", "http://h:80"]
-                    + ClientCommandTests.place, node)
+                    + Command.place, node)
             #expect(ended.code == 0, "\(ended.errors)")
         }
 

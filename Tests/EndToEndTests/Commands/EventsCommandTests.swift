@@ -2,12 +2,14 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite(.serialized) struct EventsCommandTests {
         private func events(_ words: [String], _ node: NodeProcess) throws
-            -> ClientCommandTests.Ended
+            -> Command.Ended
         {
-            try ClientCommandTests.run(["events"] + words, node)
+            try Command.run(["events"] + words, node)
         }
 
         @Test func `any node shows the changes of all, once and with their authors`() throws {
@@ -39,7 +41,7 @@ extension SideBySideTests {
             }
             let rules = try events(["--kind", "rule", "--since", "5m", "--json"], group[2])
             #expect(try JSON(Array(rules.output.utf8))["rule"].string == "evacuation of zone sh002")
-            let why = try ClientCommandTests.run(["why", "demo.app", "--env", "dev"], group[0])
+            let why = try Command.run(["why", "demo.app", "--env", "dev"], group[0])
             #expect(why.output.contains(expected[3]))
             try group.kill(1)
             #expect(try events([], group[0]).errors.contains(group.seats[1].address))

@@ -1,27 +1,7 @@
 import TestSupport
 import Testing
 
-/// `discovery forward`, with its own port.
-struct ForwarderProcess {
-    let child: ChildProcess
-    let port: UInt16
-
-    init(to nodes: [String], listen: String = "127.0.0.1:0", environment: [String: String] = [:])
-        throws
-    {
-        child = try ChildProcess(
-            try ChildProcess.discovery(),
-            ["forward", "--listen", listen, "--server", nodes.joined(separator: ",")],
-            environment: environment)
-        let begin = "forwarding 127.0.0.1:"
-        port = try #require(
-            child.errors.wait(within: 10) { lines in
-                lines.first { $0.hasPrefix(begin) }.flatMap {
-                    UInt16($0.dropFirst(begin.count).prefix { $0.isNumber })
-                }
-            })
-    }
-}
+@testable import ProcessSupport
 
 extension SideBySideTests {
     @Suite struct ForwardCommandTests {
@@ -70,7 +50,7 @@ extension SideBySideTests {
             let nodes = [refusing.address, node.address]
             let isLeft = code != -400
 
-            let ended = try ClientCommandTests.run([
+            let ended = try Command.run([
                 "nodes", "--server", nodes.joined(separator: ","),
             ])
             #expect(ended.code == (isLeft ? 0 : 2), "\(ended.errors)")

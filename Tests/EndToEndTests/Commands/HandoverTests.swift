@@ -2,6 +2,8 @@ import Glibc
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Two programs of `discovery run` that have one name, or one port.
     @Suite(.serialized) struct HandoverTests {
@@ -12,9 +14,9 @@ extension SideBySideTests {
         )
             throws -> ChildProcess
         {
-            try ClientCommandTests.start(
+            try Command.start(
                 ["run", "demo.app", "me", "--addr", "http://\(port.address)", "--grace", grace]
-                    + ["--lease", "6s"] + ClientCommandTests.place + ["--"]
+                    + ["--lease", "6s"] + Command.place + ["--"]
                     + (program ?? [ChildProcess.discovery(), "forward", "--listen", port.address]),
                 node)
         }

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 /// A node that starts empty and cut off, and gives no lists during its startup protection.
 extension SideBySideTests.KubernetesImportTests {
     private static let protection =

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension NodeProcess {
     /// Whether just these pods and hosts come to take traffic.
     func lists(_ names: String...) throws -> Bool {
@@ -58,7 +60,7 @@ extension SideBySideTests {
                 folder.path(of: "token"),
                 "--metrics", "127.0.0.1:0", "--zone-map", "east-a=sh001, east-b = sh002",
             ]
-            return try ClientCommandTests.start(Self.command + flags + more, node, token: token)
+            return try Command.start(Self.command + flags + more, node, token: token)
         }
 
         func stop(_ importer: ChildProcess) {
@@ -89,10 +91,10 @@ extension SideBySideTests {
             #expect(api.requests.count == 3)
 
             stop(importer)
-            let pruned = try ClientCommandTests.run(Self.command + ["--prune"], node)
+            let pruned = try Command.run(Self.command + ["--prune"], node)
             #expect(pruned.code == 0 && pruned.output == "deregistered 2 of 2 instances\n")
             #expect(try node.hostnames() == ["own"])
-            #expect(try ClientCommandTests.run(Self.command + ["--prune"], node).code == 1)
+            #expect(try Command.run(Self.command + ["--prune"], node).code == 1)
         }
 
         @Test(arguments: APIServer.Fault.allCases)
@@ -167,7 +169,7 @@ extension SideBySideTests {
             stop(importer)
             let prune = Self.command + ["--prune", "--env-map", "shop=test"]
             #expect(
-                try ClientCommandTests.run(prune, node).output == "deregistered 3 of 3 instances\n")
+                try Command.run(prune, node).output == "deregistered 3 of 3 instances\n")
         }
 
         @Test func `the importer waits for as long as the API server asks`() throws {
@@ -211,7 +213,7 @@ extension SideBySideTests {
             }
             let all = (dead.map(\.address) + nodes.map { "127.0.0.1:\($0.port)" }).joined(
                 separator: ",")
-            let pruned = try ClientCommandTests.run(Self.command + ["--prune", "--server", all])
+            let pruned = try Command.run(Self.command + ["--prune", "--server", all])
             #expect(pruned.output == "deregistered 3 of 3 instances\n")
             #expect(pruned.code != 0 && dead.allSatisfy { pruned.errors.contains($0.address) })
             for node in nodes { #expect(try node.mentions("kubernetes/east") == 0) }
@@ -313,8 +315,8 @@ extension SideBySideTests {
             #expect(api.requests.allSatisfy { $0.hasPrefix(path) })
             stop(importer)
             let prune = Self.command + ["--prune"]
-            #expect(try ClientCommandTests.run(prune, node).code == 1)
-            #expect(try ClientCommandTests.run(prune + ["--namespace", "shop"], node).code == 0)
+            #expect(try Command.run(prune, node).code == 1)
+            #expect(try Command.run(prune + ["--namespace", "shop"], node).code == 0)
             #expect(try node.hostnames() == ["pay"])
         }
 
@@ -358,7 +360,7 @@ extension SideBySideTests {
             ("--api http://127.0.0.1:1 --api-token-file /dev/null", 4, "must have one token"),
         ])
         func `a wrong flag is named`(flags: String, code: Int, cause: String) throws {
-            let ended = try ClientCommandTests.run(
+            let ended = try Command.run(
                 Self.command + flags.split(separator: " ").map(String.init))
             #expect(ended.code == code && ended.errors.contains(cause), "\(ended.errors)")
         }

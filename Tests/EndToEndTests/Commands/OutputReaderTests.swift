@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     struct OutputReaderTests {
         @Test func `the text has all that was written, without a wait`() throws {

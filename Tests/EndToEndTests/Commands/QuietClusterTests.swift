@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Apart from the importer's other tests, which would wait for this one.
     @Suite struct QuietClusterTests {

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryCommands
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// The registration of a program that `discovery run` runs, as the thread of its signals

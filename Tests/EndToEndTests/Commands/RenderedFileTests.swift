@@ -2,10 +2,12 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery watch --output`: a file that is kept up to date.
     @Suite(.serialized) struct RenderedFileTests {
-        private static let words = ["watch", "demo.app"] + ClientCommandTests.place
+        private static let words = ["watch", "demo.app"] + Command.place
         private static let template = """
             upstream demo {
             {{each demo.app}}
@@ -34,7 +36,7 @@ extension SideBySideTests {
             _ folder: TemporaryFolder, _ node: NodeProcess?, _ more: [String] = [],
             output: String = "out"
         ) throws -> ChildProcess {
-            try ClientCommandTests.start(
+            try Command.start(
                 Self.words + [
                     "--template", folder.path(of: "in"), "--output", folder.path(of: output),
                 ] + more, node)
@@ -93,15 +95,15 @@ extension SideBySideTests {
             try folder.write("in", "x\n{{end}}")
             let (source, out) = (folder.path(of: "in"), folder.path(of: "out"))
             let words = Self.words + ["--template", source, "--output"]
-            let ended = try ClientCommandTests.run(words + [out])
+            let ended = try Command.run(words + [out])
             #expect(ended.code == 4)
             #expect(
                 ended.errors
                     == "\(source): line 2: {{end}} has no {{each APPID}} before it\n")
-            let odd = try ClientCommandTests.run(Self.words + ["--template", out, "--output", out])
+            let odd = try Command.run(Self.words + ["--template", out, "--output", out])
             #expect(odd.errors == "\(out): cannot be read: No such file or directory\n")
             try folder.write("in", Self.template)
-            let device = try ClientCommandTests.run(words + ["/dev/null"])
+            let device = try Command.run(words + ["/dev/null"])
             #expect(device.code == 4)
             #expect(
                 device.errors == "/dev/null: not a regular file; choose another --output\n")
@@ -120,7 +122,7 @@ extension SideBySideTests {
             try FileManager.default.createSymbolicLink(
                 atPath: folder.path(of: "loop"), withDestinationPath: "loop")
             let loop = folder.path(of: "loop")
-            let ended = try ClientCommandTests.run(
+            let ended = try Command.run(
                 Self.words + ["--template", folder.path(of: "in"), "--output", loop], node)
             #expect(
                 ended.errors

@@ -3,6 +3,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery run`: a program that knows nothing of the registry. Here it is another node.
     @Suite(.serialized) struct RunCommandTests {
@@ -12,14 +14,14 @@ extension SideBySideTests {
 
             init(_ node: NodeProcess, grace: Int = 5000) throws {
                 port = try ReservedPort()
-                child = try ClientCommandTests.start(Self.words(port, grace), node)
+                child = try Command.start(Self.words(port, grace), node)
             }
 
             static func words(_ port: ReservedPort, _ grace: Int) throws -> [String] {
                 [
                     "run", "--appid", "demo.app", "--hostname", "me", "--addr",
                     "http://\(port.address)", "--meta", "a=b", "--grace", "\(grace)ms",
-                ] + ClientCommandTests.place + [
+                ] + Command.place + [
                     // It is not to join the registry.
                     "--", "/usr/bin/env", "-u", "DISCOVERY_NODES", try ChildProcess.discovery(),
                     "serve", "--listen", port.address, "--admin", "", "--zone", "z", "--env", "e",
@@ -106,7 +108,7 @@ extension SideBySideTests {
         @Test(arguments: [SIGHUP, SIGUSR1, SIGUSR2, SIGQUIT, SIGINT])
         func `a signal is passed on`(_ signal: Int32) throws {
             let node = try NodeProcess()
-            let child = try ClientCommandTests.start(
+            let child = try Command.start(
                 Self.trapping(signal, "exit 9"), node)
             #expect(eventually { child.output.text == "up\n" })
             child.send(signal)
@@ -117,7 +119,7 @@ extension SideBySideTests {
         /// The program goes on for $n times 50 ms.
         private static func trapping(_ signal: Int32, _ action: String) -> [String] {
             ["run", "--appid", "demo.app", "--addr", "http://127.0.0.1:1"]
-                + ClientCommandTests.place + [
+                + Command.place + [
                     "--", "/bin/bash", "-c",
                     "trap '\(action)' \(signal); n=1000; echo up; "
                         + "while ((n-- > 0)); do sleep 0.05; done; exit 7",
@@ -135,12 +137,12 @@ extension SideBySideTests {
                 seen.withLock { $0.append("\(request.route) \(isStopped)") }
                 return nil
             }
-            let child = try ClientCommandTests.start(
+            let child = try Command.start(
                 [
                     "run", "--appid", "demo.app", "--hostname", "me", "--addr",
                     "http://\(node.address)", "--grace", "50ms", "--server", node.address,
                     "--shared-port",
-                ] + ClientCommandTests.place + [
+                ] + Command.place + [
                     "--", "/bin/bash", "-c",
                     "trap 'touch \(flag); exit 3' TERM; echo up; "
                         + "for i in {1..1000}; do sleep 0.05; done",
@@ -210,9 +212,9 @@ extension SideBySideTests {
         @Test func `a program that never listens is never registered`() throws {
             let node = try NodeProcess()
             let port = try ReservedPort()
-            let ended = try ClientCommandTests.run(
+            let ended = try Command.run(
                 ["run", "--appid", "demo.app", "--addr", "http://\(port.address)"]
-                    + ClientCommandTests.place + ["--", "/bin/sh", "-c", "sleep 0.5; exit 7"],
+                    + Command.place + ["--", "/bin/sh", "-c", "sleep 0.5; exit 7"],
                 node)
             #expect(ended.code == 7)
             #expect(try node.metric("discovery_writes_total", ["kind": "register"]) == 0)
@@ -220,16 +222,16 @@ extension SideBySideTests {
 
         @Test func `what cannot be started, or reached, is said`() throws {
             let words = ["run", "--appid", "a", "--addr", "http://127.0.0.1:1"]
-            let none = try ClientCommandTests.run(
-                words + ClientCommandTests.place + ["--", "/no/such/program"])
+            let none = try Command.run(
+                words + Command.place + ["--", "/no/such/program"])
             #expect(none.code == 4)
             #expect(
                 none.errors
                     == "/no/such/program: cannot be started: No such file or directory\n")
             #expect(
-                try ClientCommandTests.run(words + ClientCommandTests.place).code == 64)
-            let odd = try ClientCommandTests.run(
-                ["run", "--appid", "a", "--addr", "h"] + ClientCommandTests.place
+                try Command.run(words + Command.place).code == 64)
+            let odd = try Command.run(
+                ["run", "--appid", "a", "--addr", "h"] + Command.place
                     + ["--", "true"])
             #expect(
                 odd.errors

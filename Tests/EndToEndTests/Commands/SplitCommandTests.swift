@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery split` and `warm-up` with real nodes.
     @Suite(.serialized) struct SplitCommandTests: RunsCommandLines {
@@ -128,9 +130,9 @@ extension SideBySideTests {
             #expect(try polledWeights(node) == [125, 1_000, 1_000, 112])
             let file = folder.path(of: "backup")
             let backup = ["backup", file, "--admin", "127.0.0.1:\(node.adminPort)"]
-            #expect(try ClientCommandTests.run(backup).code == 0)
+            #expect(try Command.run(backup).code == 0)
             let restore = ["restore", file, "--store", folder.path(of: "copy")]
-            #expect(try ClientCommandTests.run(restore).code == 0)
+            #expect(try Command.run(restore).code == 0)
             node = try start("copy")
             #expect(try polledWeights(node) == [125, 1_000, 1_000, 112])
             try run("warm-up clear demo.app --env dev", node)

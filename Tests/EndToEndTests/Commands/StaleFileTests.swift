@@ -2,6 +2,8 @@ import Glibc
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery watch` says when its file is not what the registry has.
     @Suite(.serialized) struct StaleFileTests {
@@ -16,8 +18,8 @@ extension SideBySideTests {
 
         private func watch(_ more: String...) throws -> ChildProcess {
             let files = ["--template", folder.path(of: "in"), "--output", folder.path(of: "out")]
-            let child = try ClientCommandTests.start(
-                ["watch", "demo.app", "--pause", "0ms"] + ClientCommandTests.place + files + more,
+            let child = try Command.start(
+                ["watch", "demo.app", "--pause", "0ms"] + Command.place + files + more,
                 node)
             #expect(eventually { folder.text("out") == "10.0.0.2:80" })
             return child

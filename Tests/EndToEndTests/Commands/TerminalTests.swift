@@ -2,6 +2,8 @@ import Glibc
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// SIGHUP reloads a program while its terminal is there, and ends it when that is gone.
     @Suite(.serialized) struct TerminalTests {
@@ -77,7 +79,7 @@ extension SideBySideTests {
             let watch = try startDuringHangUp(
                 ["watch", "demo.app", "--server", "127.0.0.1:\(node.port)"]
                     + ["--template", folder.path(of: "in"), "--output", folder.path(of: "out")]
-                    + ClientCommandTests.place)
+                    + Command.place)
             #expect(watch.waitForEnd(within: 20) == .killed(signal: SIGHUP))
             withExtendedLifetime((node, folder)) {}
         }

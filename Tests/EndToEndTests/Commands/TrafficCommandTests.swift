@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery schedule` and `evacuate` with real nodes.
     @Suite(.serialized) struct TrafficCommandTests: RunsCommandLines {
@@ -76,13 +78,13 @@ extension SideBySideTests {
             node = try start("store")
             #expect(try node.upHosts == ["b"])
             let backup = ["backup", file, "--admin", "127.0.0.1:\(node.adminPort)"]
-            #expect(try ClientCommandTests.run(backup).output.contains("2 traffic rules"))
+            #expect(try Command.run(backup).output.contains("2 traffic rules"))
             let copy = ["--store", folder.path(of: "copy")]
-            #expect(try ClientCommandTests.run(["restore", file] + copy).code == 0)
+            #expect(try Command.run(["restore", file] + copy).code == 0)
             node = try start("copy")
             #expect(try node.upHosts == ["b"] && run("schedule list", node).count == listed.count)
             #expect(node.stop() == .exited(0))
-            #expect(try ClientCommandTests.run(["downgrade-store"] + copy).code == 0)
+            #expect(try Command.run(["downgrade-store"] + copy).code == 0)
             #expect(try start("copy").upHosts == ["a", "b"])
         }
 

@@ -1,10 +1,11 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// What people type wrongly, or merely differently, into commands and schedules.
     @Suite(.serialized) struct TypedInputTests {
-        private typealias Command = ClientCommandTests
         private static let register = ["register", "a", "h", "--addr", "http://h:1"]
         private static let run = ["run", "a", "h", "--addr", "http://h:1"]
 

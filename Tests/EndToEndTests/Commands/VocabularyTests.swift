@@ -2,12 +2,13 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The commands name the cause that keeps an instance out of traffic.
     @Suite(.serialized) struct VocabularyTests {
-        private func run(_ words: [String], _ node: NodeProcess) throws -> ClientCommandTests.Ended
-        {
-            try ClientCommandTests.run(words + ["--env", "dev"], node)
+        private func run(_ words: [String], _ node: NodeProcess) throws -> Command.Ended {
+            try Command.run(words + ["--env", "dev"], node)
         }
 
         private func start() throws -> NodeProcess {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery watch`: changes as they come.
     @Suite(.serialized) struct WatchCommandTests {
@@ -10,7 +12,7 @@ extension SideBySideTests {
         @Test func `every change is printed, and the list outlives the node`() throws {
             let group = try NodeGroup(["sh001"])
             let node = try group[0]
-            let watch = try ClientCommandTests.start(Self.printing + ["--json"], node)
+            let watch = try Command.start(Self.printing + ["--json"], node)
             #expect(try node.register("a").code == 0)
             #expect(eventually { watch.output.lines.count == 1 })
             #expect(try node.register("b").code == 0)
@@ -30,7 +32,7 @@ extension SideBySideTests {
         @Test func `the next node is not sent the timestamps of the one that failed`() throws {
             let (first, next) = (try NodeProcess(), try GoNodePeer())
             #expect(try first.register("a").code == 0)
-            let watch = try ClientCommandTests.start(
+            let watch = try Command.start(
                 Self.printing + ["--server", "127.0.0.1:\(first.port),\(next.address)"])
             #expect(eventually { watch.output.lines.count == 1 })
             first.child.send(SIGKILL)
@@ -43,7 +45,7 @@ extension SideBySideTests {
 
         @Test func `each change has the time and what happened`() throws {
             let node = try NodeProcess()
-            let watch = try ClientCommandTests.start(Self.printing, node)
+            let watch = try Command.start(Self.printing, node)
             #expect(try node.holds(1))
             #expect(try node.register("a").code == 0)
             #expect(eventually { watch.output.lines.count == 1 })
@@ -63,7 +65,7 @@ extension SideBySideTests {
         @Test func `what a node says moves no cursor`() throws {
             let node = try GoNodePeer()
             node.answer { _ in #"{"code":-503,"message":"\u001b[2J","ttl":1}"# }
-            let watch = try ClientCommandTests.start(
+            let watch = try Command.start(
                 Self.printing + ["--server", node.address])
             #expect(eventually { watch.errors.lines.count == 3 })
             watch.send(SIGTERM)
@@ -77,7 +79,7 @@ extension SideBySideTests {
 
         @Test(arguments: [["--zone", "z"], ["--scheme", "grpc"], ["--pause", "1s"], ["--raw"]])
         func `what would mean nothing is refused`(_ words: [String]) throws {
-            #expect(try ClientCommandTests.run(Self.printing + words).code == 64)
+            #expect(try Command.run(Self.printing + words).code == 64)
         }
 
         @Test func `it ends when nobody reads what it prints`() throws {
@@ -100,7 +102,7 @@ extension SideBySideTests {
 
         @Test func `what the registry refuses for ever ends it`() throws {
             let node = try NodeProcess()
-            let ended = try ClientCommandTests.run(
+            let ended = try Command.run(
                 ["watch", String(repeating: "a", count: 256), "--env", NodeProcess.env], node)
             #expect(ended.code == 2)
             #expect(ended.errors.contains("the registry answered -400: appid "))

@@ -2,16 +2,17 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery why` with real nodes.
     @Suite(.serialized) struct WhyCommandTests {
-        private func why(_ words: [String], _ node: NodeProcess) throws -> ClientCommandTests.Ended
-        {
-            try ClientCommandTests.run(["why"] + words + ["--env", NodeProcess.env], node)
+        private func why(_ words: [String], _ node: NodeProcess) throws -> Command.Ended {
+            try Command.run(["why"] + words + ["--env", NodeProcess.env], node)
         }
 
         private func run(_ words: [String], _ node: NodeProcess) throws {
-            let ended = try ClientCommandTests.run(words + ClientCommandTests.place, node)
+            let ended = try Command.run(words + Command.place, node)
             #expect(ended.code == 0, "\(ended.errors)")
         }
 

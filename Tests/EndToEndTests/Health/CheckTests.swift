@@ -1,27 +1,12 @@
-import DiscoveryClient
 import Foundation
 import TestSupport
 import Testing
 
-extension NodeProcess {
-    static let allowsLoopback = "[checks]\nallow = [\"127.0.0.1\"]\n"
-
-    func register(_ host: String, at address: String, check: String) throws -> HTTPReply {
-        try register(host, [("addrs", address), ("metadata", #"{"discovery.check":"\#(check)"}"#)])
-    }
-
-    /// The evidence against the only instance of demo.app; empty if it passes.
-    func mark() throws -> String {
-        let text = try get(Self.fetch("demo.app")).text
-        return text.firstMatch(of: /"discovery.health":"([^"]*), seen by/).map { String($0.1) }
-            ?? ""
-    }
-}
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// Declared checks and lifetimes, with real nodes and services.
     @Suite(.serialized) struct CheckTests {
-        private typealias Command = ClientCommandTests
         private let quick = "interval=1s failures=1"
 
         @Test func `the evidence says which address localhost has meant`() throws {
@@ -286,42 +271,6 @@ extension SideBySideTests {
             run.send(SIGTERM)
             #expect(run.waitForEnd(within: 20) != .none)
             withExtendedLifetime(listener) {}
-        }
-
-        @Test func `the library declares checks and a lease, and renews as often as they need`()
-            async throws
-        {
-            let (node, service) = (
-                try NodeProcess(NodeProcess.allowsLoopback), try CheckedService()
-            )
-            var configuration = ClientConfiguration(
-                nodes: ["127.0.0.1:\(node.port)"], env: NodeProcess.env, zone: NodeProcess.zone,
-                hostname: "a")
-            configuration.gracePeriod = .zero
-            configuration.registrations = [
-                Registration(
-                    appID: "demo.app", addresses: [service.url],
-                    checks: [
-                        .http("/up", interval: .seconds(1)), .tcp(), .ttl(.milliseconds(2_500)),
-                    ],
-                    lease: .seconds(20))
-            ]
-            let client = try RegistryClient(configuration)
-            let running = Task { await client.run() }
-            defer { running.cancel() }
-            #expect(try await eventuallyAsync { try node.metric("discovery_checks") == 3 })
-            #expect(
-                try node.get(NodeProcess.fetch("demo.app")).text.contains(
-                    #""discovery.lease":"20s""#))
-            var renewals: Set<Substring> = []
-            #expect(
-                try await eventuallyAsync {
-                    let text = try node.get(NodeProcess.fetch("demo.app")).text
-                    renewals.formUnion(text.matches(of: /"renew_timestamp":[0-9]+/).map(\.output))
-                    return renewals.count >= 3
-                })
-            service.answer(status: 503)
-            #expect(try await eventuallyAsync { try node.mark().contains("/up answers 503") })
         }
     }
 }

@@ -2,41 +2,7 @@ import Glibc
 import TestSupport
 import Testing
 
-/// A provider in a process of its own. `discovery forward` listens on a port and keeps its
-/// connection to a node, as a service with the Go SDK does. Its requests are sent through it.
-struct ProviderProcess {
-    let host: String
-    let process: ForwarderProcess
-
-    /// Returns once `node` has found the port open. `entry`: a proxy in front of the node.
-    init(
-        _ host: String, at node: NodeProcess, through entry: String? = nil,
-        listen: String = "127.0.0.1:0"
-    ) throws {
-        self.host = host
-        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"], listen: listen)
-        let before = try node.probes("open")
-        try send("register", Form.register(host, [("addrs", "http://127.0.0.1:\(process.port)")]))
-        try send("renew", Form.key(host))
-        try #require(try eventually { try node.probes("open") > before })
-    }
-
-    func send(_ route: String, _ form: String) throws {
-        let request = HTTPRequest.post("/discovery/\(route)", form)
-        try #require(try HTTPClient(port: process.port).exchange(request).code == 0)
-    }
-
-    func kill() {
-        process.child.send(SIGKILL)
-        _ = process.child.waitForEnd(within: 10)
-    }
-}
-
-extension NodeProcess {
-    func probes(_ result: String) throws -> Int {
-        try metric("discovery_probes_total", ["result": result])
-    }
-}
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// Crash detection, with real processes and sockets.
@@ -55,7 +21,7 @@ extension SideBySideTests {
             for poll in polls {
                 #expect(try poll.reply().json["data"]["demo.app"].hostnames == ["b"])
             }
-            let why = try ClientCommandTests.run(
+            let why = try Command.run(
                 ["why", "demo.app", "a", "--env", "dev"], try group[2])
             let (port, observer) = (providers[0].process.port, group.seats[0].address)
             let evidence = "port \(port) refuses connections, seen by \(observer)"
@@ -133,7 +99,7 @@ extension SideBySideTests {
             #expect(try eventually { try node.upHosts == [] })
             #expect(node.stop() == .exited(0))
             #expect(
-                try ClientCommandTests.run(["downgrade-store", "--store", folder.path]).code == 0)
+                try Command.run(["downgrade-store", "--store", folder.path]).code == 0)
             node = try NodeProcess(flags: ["--store", folder.path])
             let events = try node.get("/discovery/why?env=dev&appid=demo.app").json["data"][
                 "events"]

@@ -2,6 +2,8 @@ import Glibc
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// A firewall between a node and a provider that runs.
     @Suite(.serialized, .enabled(if: PrivateNetwork.isAvailable)) struct FirewallTests {

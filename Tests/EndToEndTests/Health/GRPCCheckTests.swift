@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension CheckedService {
     /// Responds as a server of gRPC does. All these bytes are ASCII.
     func answer(serving: UInt8?, status: Int = 0) {

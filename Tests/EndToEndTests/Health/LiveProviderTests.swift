@@ -2,6 +2,8 @@ import Glibc
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// What may look like a crash takes out no provider that runs.
     @Suite(.serialized) struct LiveProviderTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension NodeProcess {
     func instances(_ liveness: String) throws -> Int {
         try metric("discovery_instances_by_liveness", ["liveness": liveness])
@@ -20,9 +22,8 @@ extension NodeProcess {
 extension SideBySideTests {
     /// What the commands, the metrics and the log say of liveness.
     @Suite(.serialized) struct LivenessTests {
-        private func run(_ words: [String], _ node: NodeProcess) throws -> ClientCommandTests.Ended
-        {
-            try ClientCommandTests.run(words + ["--env", NodeProcess.env], node)
+        private func run(_ words: [String], _ node: NodeProcess) throws -> Command.Ended {
+            try Command.run(words + ["--env", NodeProcess.env], node)
         }
 
         @Test func `an instance whose TTL has expired is unreachable, and leaves the lists`() throws

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Redirects, and what a check may send. The interop tests compare the rest with real Consul.
     @Suite(.serialized) struct RedirectTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Starts that cannot succeed say why, and the commands around the start.
     @Suite(.serialized) struct StartTests {
@@ -165,7 +167,7 @@ extension SideBySideTests {
         @Test func `discovery reload says what has changed, and what is wrong`() throws {
             let node = try NodeProcess("[cluster]\ntoken = \"0123456789abcdef\"\n")
             func reload() throws -> (code: Int32, text: String) {
-                let ended = try ClientCommandTests.run(
+                let ended = try Command.run(
                     ["reload", "--admin", "127.0.0.1:\(node.adminPort)"])
                 return (ended.code, ended.output + ended.errors)
             }

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// How a node ends, in order and not, and comes back.
     @Suite struct StopTests {

@@ -1,5 +1,7 @@
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Input that nobody should send. It is refused by name, counted, and harms nobody.
     @Suite(.serialized, .alsoOverTLS) struct BadInputTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// What a Go node was observed to get wrong on its own, and this one must not.
     @Suite struct GoNodeBugTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Forms of requests that RFC 9112 tells a server to take.
     @Suite(.serialized) struct LenientHTTPTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.UnderLoad {
     /// Polls that wait: told once, all of them, and forgotten when their client goes.
     @Suite(.alsoOverTLS) struct LongPollTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Schedules of zones, from the file to the poll.
     @Suite(.serialized) struct SchedulerTests {

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Clients that may write as a node does, and others.
     @Suite(.serialized) struct AdmissionTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.UnderLoad {
     /// Faults of this node that these tests found, each named after what was wrong.
     @Suite struct FaultTests {

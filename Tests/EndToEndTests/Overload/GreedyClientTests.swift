@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.UnderLoad {
     /// What a client without any token can do to others: not much. It comes from 127.0.0.2.
     @Suite struct GreedyClientTests {

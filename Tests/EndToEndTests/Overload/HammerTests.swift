@@ -4,6 +4,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.UnderLoad {
     /// Many clients at once, doing everything, right and wrong.
     @Suite struct HammerTests {

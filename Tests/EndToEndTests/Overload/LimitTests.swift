@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension EndToEndTests.OneNode {
     /// Every limit has an answer, and ends nothing but what went over it.
     @Suite struct LimitTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension NodeProcess {
     fileprivate func add(
         _ host: String, _ addrs: String, weight: Int = 10, _ more: [(String, String)] = []

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     @Suite struct ADSWarningTests {
         /// A node warns only after its first lease, when it knows all instances.

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// What the gateway gives the protocol of Tests/Examples/Protocol, which asks for none of it.
     @Suite(.serialized) struct AddedProtocolTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// The bodies of Spring Cloud Consul and kratos follow their sources.
     @Suite(.serialized) struct ConsulAgentTests {

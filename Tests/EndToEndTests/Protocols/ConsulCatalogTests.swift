@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Consul's nodes: their checks and maintenance, and the writes that name them.
     @Suite(.serialized) struct ConsulCatalogTests {
@@ -36,7 +38,7 @@ extension SideBySideTests {
             for node in [one, other] { #expect(try up(at: node) == ["127.0.0.2"]) }
             let checks = try other.send("GET", "/v1/agent/checks", source: 3).json
             #expect(try checks["_node_maintenance"]["Notes"].string == "disk")
-            let why = try ClientCommandTests.run(
+            let why = try Command.run(
                 ["why", "web", "web@127.0.0.3", "--env", "dev"], one)
             #expect(why.output.contains("its machine is in maintenance"))
             #expect(try !one.get("/eureka/apps").text.lowercased().contains("machines"))

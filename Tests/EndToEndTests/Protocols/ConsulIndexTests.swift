@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `X-Consul-Index`, and the queries that block on it.
     @Suite(.serialized) struct ConsulIndexTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Defect: a node that had started empty made Eureka's clients drop all their instances.
     @Suite(.serialized) struct EmptyStartTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// `discovery forward` in the place of a Consul agent, or before Eureka's clients and Envoy.
     @Suite(.serialized) struct ForwardedProtocolTests {

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// An ID belongs to its machine. Each source address on loopback stands for one.
     @Suite(.serialized) struct MachineTests {
@@ -27,7 +29,7 @@ extension SideBySideTests {
                 if host == 11 { try node.agent("service/maintenance/web?enable=true&reason=disk") }
             }
             #expect(try node.hostnames("web") == ["web@127.0.0.12"])
-            let why = try ClientCommandTests.run(["why", "web", "web", "--env", "dev"], node)
+            let why = try Command.run(["why", "web", "web", "--env", "dev"], node)
             #expect(
                 why.output.contains("web@127.0.0.12 is in maintenance, and takes no traffic: disk.")
             )
@@ -126,8 +128,8 @@ extension SideBySideTests {
 
         @Test func `commands take an ID, and suggest a near name`() throws {
             let node = try NodeProcess(Self.settings)
-            func run(_ words: String...) throws -> ClientCommandTests.Ended {
-                try ClientCommandTests.run(words + ["--env", "dev"], node)
+            func run(_ words: String...) throws -> Command.Ended {
+                try Command.run(words + ["--env", "dev"], node)
             }
             let body = #"{"Name":"db","ID":"primary"}"#
             try node.agent("service/register", body, source: 2)

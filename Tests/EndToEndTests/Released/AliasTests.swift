@@ -2,12 +2,14 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// Old names in the real program: their effect, and their warnings.
     @Suite(.serialized) struct AliasTests {
         private func instance(at node: NodeProcess) -> [String] {
             ["--appid", "demo.app", "--hostname", "h1", "--server", node.clientAddress]
-                + ClientCommandTests.place
+                + Command.place
         }
 
         private func fetched(from node: NodeProcess) throws -> String {

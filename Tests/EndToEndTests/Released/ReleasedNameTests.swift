@@ -1,7 +1,8 @@
-import DiscoveryClient
 import Foundation
 import TestSupport
 import Testing
+
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// The routes, metrics and variables of Tests/Released/, against the real program.
@@ -54,11 +55,10 @@ extension SideBySideTests {
         }
 
         @Test func `every released variable has an effect`() throws {
-            for row in try Released.rows("variables.txt") {
+            for row in try Released.rows("variables.txt") where row[0] != "library" {
                 let name = row[1]
                 let hasEffect =
                     switch (row[0], name) {
-                    case ("library", _): try changesLibrary(name)
                     case ("node", "NOTIFY_SOCKET"): try tellsSystemd("READY=1")
                     case ("node", "WATCHDOG_USEC"): try tellsSystemd("WATCHDOG=1")
                     case ("node", _): try changesSettings(name)
@@ -82,12 +82,6 @@ extension SideBySideTests {
 
         /// A value that is valid as a name, a token and an address.
         private static let marker = "marker.invalid:1"
-
-        private func changesLibrary(_ name: String) throws -> Bool {
-            var environment = Self.place.merging(["DISCOVERY_NODES": "n:1"]) { $1 }
-            environment[name] = Self.marker
-            return "\(try ClientConfiguration(environment: environment))".contains(Self.marker)
-        }
 
         private func changesSettings(_ name: String) throws -> Bool {
             let folder = try TemporaryFolder()
@@ -153,7 +147,7 @@ extension SideBySideTests {
 
         private func givesRights(_ name: String) throws -> Bool {
             let guarded = try GuardedNode()
-            let words = register(at: guarded.node) + ClientCommandTests.place
+            let words = register(at: guarded.node) + Command.place
             let with = try FinishedCommand(words, [name: GuardedNode.token])
             let without = try FinishedCommand(words)
             return withExtendedLifetime(guarded) { with.code == 0 && without.code != 0 }

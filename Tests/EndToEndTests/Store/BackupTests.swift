@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryStore
+@testable import ProcessSupport
 
 extension SideBySideTests {
     @Suite(.serialized) struct BackupTests {
@@ -18,13 +19,13 @@ extension SideBySideTests {
 
         private func backUp(
             _ node: NodeProcess, to path: String? = nil
-        ) throws -> ClientCommandTests.Ended {
-            try ClientCommandTests.run(
+        ) throws -> Command.Ended {
+            try Command.run(
                 ["backup", path ?? file, "--admin", "127.0.0.1:\(node.adminPort)"])
         }
 
-        private func restore(_ path: String? = nil) throws -> ClientCommandTests.Ended {
-            try ClientCommandTests.run(["restore", path ?? file, "--store", store])
+        private func restore(_ path: String? = nil) throws -> Command.Ended {
+            try Command.run(["restore", path ?? file, "--store", store])
         }
 
         @Test func `a backup of a node without a store brings everything back`() throws {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryStore
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// The releases wrote store-1.1.0.db and store-1.2.0.db, and gave the responses in

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// A healthy store that the node cannot use for a while.
     @Suite struct StoreAccessTests {
@@ -33,7 +35,7 @@ extension SideBySideTests {
         private func expectRecovery(of node: NodeProcess, mend: () throws -> Void) throws {
             #expect(try node.register("h3").code == 0)
             #expect(try eventually { try node.metric("discovery_store_working") == 0 })
-            let check = try ClientCommandTests.run(["upgrade-check"], node)
+            let check = try Command.run(["upgrade-check"], node)
             #expect(check.code == 1 && check.errors.contains("cannot write its store"))
             try mend()
             try node.waitUntilSaved(within: 25)

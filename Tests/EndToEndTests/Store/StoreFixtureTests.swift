@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryStore
+@testable import ProcessSupport
 
 extension SideBySideTests {
     /// Stores of every format, each beside the responses of the node that wrote it. Release 1.0.0
@@ -95,14 +96,14 @@ extension SideBySideTests {
             let before = try rows()
             _ = try Store(folder: folder.path, limits: WireLimits()) { _ in }.load()
             #expect(try rows() != before)
-            let first = try ClientCommandTests.run(["downgrade-store", "--store", folder.path])
+            let first = try Command.run(["downgrade-store", "--store", folder.path])
             #expect(
                 first.lines == [
                     "rewritten for release 1.0: 6 instances, 2 drains, 2 tombstones, 14 events",
                     "the former store is \(folder.path)/registry.format2.db",
                 ])
             #expect(try rows() == before && before.count == 27)
-            let second = try ClientCommandTests.run(["downgrade-store", "--store", folder.path])
+            let second = try Command.run(["downgrade-store", "--store", folder.path])
             #expect(second.code == 0 && second.output.contains("as it is"))
         }
 

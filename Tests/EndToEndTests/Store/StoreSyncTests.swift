@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 private let strace = "/usr/bin/strace"
 
 extension SideBySideTests {

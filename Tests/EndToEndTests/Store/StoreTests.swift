@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension SideBySideTests {
     /// What a node with a store has after it was restarted, killed, or robbed of its disk.
     @Suite struct StoreTests {

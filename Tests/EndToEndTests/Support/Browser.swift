@@ -1,6 +1,8 @@
 import Foundation
 import TestSupport
 
+@testable import ProcessSupport
+
 /// A real Chromium without a window, driven by chromedriver.
 final class Browser {
     private let driver: ChildProcess

@@ -2,6 +2,8 @@ import Foundation
 import Synchronization
 import TestSupport
 
+@testable import ProcessSupport
+
 /// A Go node, as far as another node sees it: writes down what it is sent, and answers as it is
 /// told.
 final class GoNodePeer {

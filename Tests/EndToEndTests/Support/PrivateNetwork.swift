@@ -1,6 +1,8 @@
 import Glibc
 import TestSupport
 
+@testable import ProcessSupport
+
 /// A network namespace with loopback and a firewall. Needs root, nftables and iproute2.
 struct PrivateNetwork {
     private static let nft = "/usr/sbin/nft"

@@ -1,6 +1,8 @@
 import Foundation
 import TestSupport
 
+@testable import ProcessSupport
+
 /// A terminal without a screen, and a program that runs in it.
 final class Terminal {
     /// The program. What it prints goes to no terminal.

@@ -1,6 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 extension RollingUpgradeTests {
     @Test func `a node of a release keeps working beside a split, and is named`() throws {
         let group = try startGroup(["sh001", "sh001", "sh002"])

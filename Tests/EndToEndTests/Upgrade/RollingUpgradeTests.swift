@@ -2,13 +2,13 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ProcessSupport
+
 /// The program of a release. `make test-upgrade` builds each, and runs these tests with it.
 let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
 /// Three real nodes go from a release to this one and back, one by one, under load.
 @Suite(.serialized, .onOwnThread, .enabled(if: released != nil)) struct RollingUpgradeTests {
-    private typealias Command = SideBySideTests.ClientCommandTests
-
     /// The ways in which the manual lets a node go back.
     enum WayBack: CaseIterable { case downgradeStore, keptCopy, noStep }
 

@@ -2,6 +2,8 @@ import Foundation
 import Synchronization
 import TestSupport
 
+@testable import ProcessSupport
+
 /// Providers that renew and consumers that poll, on threads of their own, while nodes come and go.
 /// Every list that a consumer gets is judged.
 final class Workload: Sendable {

@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     /// One instance from each protocol that registers, on three nodes with stores.
     @Suite(.serialized) struct CrossProtocolTests {
         private let folder: TemporaryFolder
@@ -87,7 +89,7 @@ extension SideBySideTests {
             for (index, host) in hosts.enumerated() {
                 let other = try group[(index + 1) % 3]
                 #expect(try other.adminPage("/ui/apps?app=demo.app").text.contains(#""\#(host)""#))
-                let why = try ClientCommandTests.run(
+                let why = try Command.run(
                     ["why", "demo.app", host, "--env", "dev"], other)
                 #expect(why.output.contains("registered by 127.0.0.1"))
                 _ = try other.drain(host)

@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     @Suite(.serialized) struct ConsulTests {
         private static let settings = "[consul]\nenabled = true\n"
         private static let service = "/v1/health/service/demo.app"

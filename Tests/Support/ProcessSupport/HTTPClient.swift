@@ -1,7 +1,6 @@
+import COpenSSL
 import Foundation
 import TestSupport
-
-@testable import DiscoveryHTTP
 
 /// One connection to a node, blocking. Every wait has a limit, so that a failing test ends.
 final class HTTPClient {
@@ -21,9 +20,16 @@ final class HTTPClient {
     }
 
     func startTLS(trusting authority: String, showing own: TestCertificate?) throws {
-        let trust = try TrustedAuthorities(file: authority, own: own.map { ($0.chain, $0.key) })
-        defer { withExtendedLifetime(trust) {} }
-        guard unsafe socket.startTLS(context: trust.context.pointer) else {
+        let context = unsafe SSL_CTX_new(TLS_client_method())
+        defer { unsafe SSL_CTX_free(context) }
+        unsafe SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nil)
+        var results = [unsafe SSL_CTX_load_verify_locations(context, authority, nil)]
+        if let own {
+            results.append(unsafe SSL_CTX_use_certificate_chain_file(context, own.chain))
+            results.append(unsafe SSL_CTX_use_PrivateKey_file(context, own.key, SSL_FILETYPE_PEM))
+        }
+        guard results.allSatisfy({ $0 == 1 }) else { throw Failure("a PEM file is unusable") }
+        guard unsafe socket.startTLS(context: context) else {
             throw Failure("the handshake has failed")
         }
     }

@@ -1,7 +1,6 @@
+import COpenSSL
 import DiscoveryShared
 import TestSupport
-
-@testable import DiscoveryServer
 
 /// A node with rights and an audit log. The table `shop` has `token`, and may write `dev/demo.*`.
 struct GuardedNode {
@@ -15,7 +14,11 @@ struct GuardedNode {
     /// An address of this machine that is not loopback, so a caller from there is no operator.
     static let outside = Machine.current().addresses.first { !$0.contains(":") }
 
-    static func digest(_ token: String) -> String { "\(TokenDigest(of: Array(token.utf8)))" }
+    static func digest(_ token: String) -> String {
+        var hash = [UInt8](repeating: 0, count: 32)
+        unsafe SHA256(Array(token.utf8), token.utf8.count, &hash)
+        return "sha256:" + hash.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
 
     static func table(_ name: String, token: String) -> String {
         """

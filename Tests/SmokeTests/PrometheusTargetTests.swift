@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     @Suite struct PrometheusTargetTests {
         private let path = "/prometheus/targets"
 

@@ -128,6 +128,15 @@ final class NodeProcess {
         try post("/discovery/register", Form.register(host, changes))
     }
 
+    /// Registers instances with large and equal metadata, which compresses very well.
+    func registerPadded(_ count: Int, app: String = "demo.app") throws {
+        let metadata = #"{"pad":"\#(String(repeating: "x", count: 5_000))"}"#
+        for index in 0..<count {
+            let reply = try register("h\(index)", [("appid", app), ("metadata", metadata)])
+            if try reply.code != 0 { throw Failure(reply.text) }
+        }
+    }
+
     func adminPage(_ path: String, method: String = "GET") throws -> HTTPReply {
         let client = try admin ?? HTTPClient(port: adminPort)
         admin = client

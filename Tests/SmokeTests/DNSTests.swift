@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     @Suite(.serialized) struct DNSTests {
         private static let name = "demo.app.app.discovery"
         private let node: NodeProcess

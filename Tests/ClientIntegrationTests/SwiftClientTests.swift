@@ -3,7 +3,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension ClientIntegrationTests {
     /// The Swift SDK against real nodes that come, go and cannot be reached.
     @Suite(.serialized) struct SwiftClientTests {
         private static let appID = "demo.app"

@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     /// The cluster of config/cluster: three nodes in sh001, two in sh002.
     @Suite(.serialized) struct FiveNodesTests {
         private static let folder = Repository.root.appending(path: "config/cluster")

@@ -1,6 +1,8 @@
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     /// Whole answers, byte for byte: clients were written against those of Go nodes.
     @Suite(.serialized, .alsoOverTLS) struct AnswerBytesTests {
         let node: NodeProcess

@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     /// Instances that go out of traffic, as a stream of ADS sees them.
     @Suite(.serialized) struct ADSHealthTests {
         private typealias XDS = XDSMessages

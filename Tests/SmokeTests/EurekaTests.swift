@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     @Suite(.serialized) struct EurekaTests {
         private static let instance = "/eureka/apps/DEMO.APP/h%3A1"
         private let node: NodeProcess

@@ -18,10 +18,14 @@ public struct AtMost: SuiteTrait, TestTrait, TestScoping {
 }
 
 extension Trait where Self == AtMost {
-    public static func atMost(_ count: Int) -> AtMost { AtMost(places: Places(count)) }
+    /// For tests with real processes, in all targets together. Six tests keep two cores busy; with
+    /// more, the programs that they start miss their deadlines.
+    public static var sixAtATime: AtMost { AtMost(places: .ofProcesses) }
 }
 
 private final class Places: Sendable {
+    static let ofProcesses = Places(6)
+
     private let state: Mutex<(free: Int, waiting: [CheckedContinuation<Void, Never>])>
 
     init(_ count: Int) { state = Mutex((count, [])) }

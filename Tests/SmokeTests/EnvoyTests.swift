@@ -1,7 +1,9 @@
 import TestSupport
 import Testing
 
-extension SideBySideTests {
+@testable import ProcessSupport
+
+extension SmokeTests {
     @Suite(.serialized) struct EnvoyTests {
         private static let path = "/v3/discovery:endpoints"
         private let node: NodeProcess

@@ -1,0 +1,5 @@
+import TestSupport
+import Testing
+
+/// Real processes for the main job, for two zones and for each protocol.
+@Suite(.onOwnThread, .sixAtATime) struct SmokeTests {}

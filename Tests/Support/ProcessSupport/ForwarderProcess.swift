@@ -1,0 +1,24 @@
+import TestSupport
+import Testing
+
+/// `discovery forward`, with its own port.
+struct ForwarderProcess {
+    let child: ChildProcess
+    let port: UInt16
+
+    init(to nodes: [String], listen: String = "127.0.0.1:0", environment: [String: String] = [:])
+        throws
+    {
+        child = try ChildProcess(
+            try ChildProcess.discovery(),
+            ["forward", "--listen", listen, "--server", nodes.joined(separator: ",")],
+            environment: environment)
+        let begin = "forwarding 127.0.0.1:"
+        port = try #require(
+            child.errors.wait(within: 10) { lines in
+                lines.first { $0.hasPrefix(begin) }.flatMap {
+                    UInt16($0.dropFirst(begin.count).prefix { $0.isNumber })
+                }
+            })
+    }
+}
