@@ -33,7 +33,7 @@ final class ScriptedTransport: Transport {
     private struct State {
         var asked: [Asked] = []
         var answer: @Sendable (Asked) -> Reply
-        var waiting: [CheckedContinuation<Void, Never>] = []
+        var waiting: [AsyncStream<Void>.Continuation] = []
     }
 
     private let state: Mutex<State>
@@ -50,20 +50,12 @@ final class ScriptedTransport: Transport {
         state.withLock { $0.answer = answer }
     }
 
-    /// Returns once the requests so far are as wanted.
+    /// Returns once the requests so far are as wanted, or when the test's time limit cancels it.
     func wait(until isEnough: @Sendable ([Asked]) -> Bool) async {
-        while true {
-            let isDone = state.withLock { isEnough($0.asked) }
-            if isDone { return }
-            await withCheckedContinuation { continuation in
-                let isLate = state.withLock { state in
-                    if isEnough(state.asked) { return true }
-                    state.waiting.append(continuation)
-                    return false
-                }
-                if isLate { continuation.resume() }
-            }
-        }
+        let (requests, continuation) = AsyncStream<Void>.makeStream()
+        state.withLock { $0.waiting.append(continuation) }
+        continuation.yield()
+        for await _ in requests where isEnough(asked) { return }
     }
 
     func send(
@@ -72,10 +64,9 @@ final class ScriptedTransport: Transport {
         let asked = Asked(node: node, request: request)
         let (reply, waiting) = state.withLock { state in
             state.asked.append(asked)
-            defer { state.waiting = [] }
             return (state.answer(asked), state.waiting)
         }
-        for continuation in waiting { continuation.resume() }
+        for continuation in waiting { continuation.yield() }
         switch reply {
         case .body(let text): return Array(text.utf8)
         case .late(let text, let time):

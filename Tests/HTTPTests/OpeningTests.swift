@@ -28,7 +28,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         for handle in server.group.handles {
             handle.openListeners { areOpen in if areOpen { opened.signal() } }
         }
-        for _ in 0..<loops { opened.wait() }
+        for _ in 0..<loops { opened.expectSignal() }
         #expect(TestSocket.connectError(port: port) == 0)
         // As many as reach both loops with a probability of 1 - 2^-31.
         for _ in 0..<32 {
@@ -54,7 +54,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
             }
         }
         waiting.group.handles[0].openListeners()
-        while TestSocket.connectError(port: waiting.port) != 0 { poll(nil, 0, 1) }
+        try #require(eventually { TestSocket.connectError(port: waiting.port) == 0 })
         #expect(waiting.connect().sendAndReceive(get)?.status == 200)
     }
 
@@ -70,7 +70,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
             try TestServer(loops: loops, listeners: [deferred(port: port)])
         }
         second.group.handles[0].openListeners()
-        while TestSocket.connectError(port: port) != 0 { poll(nil, 0, 1) }
+        try #require(eventually { TestSocket.connectError(port: port) == 0 })
         #expect(second.connect().sendAndReceive(get)?.status == 200)
     }
 
@@ -79,7 +79,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         let handle = server.group.handles[0]
         handle.openListeners()
         handle.openListeners()
-        while TestSocket.connectError(port: server.port) != 0 { poll(nil, 0, 1) }
+        try #require(eventually { TestSocket.connectError(port: server.port) == 0 })
         #expect(server.connect().sendAndReceive(get)?.status == 200)
         #expect(server.statistics { $0.turns > 0 }.listenersNotOpened == 0)
     }
@@ -95,13 +95,13 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         setOption(other, SOL_SOCKET, SO_REUSEADDR, 0)
         let told = DispatchSemaphore(value: 0)
         server.group.handles[0].openListeners { areOpen in if !areOpen { told.signal() } }
-        told.wait()
+        told.expectSignal()
         let failed = server.statistics { $0.listenersNotOpened == 1 }
         #expect(failed.listenersNotOpened == 1)
         #expect(TestSocket.connectError(port: server.port) == ECONNREFUSED)
         close(other)
         server.group.handles[0].openListeners()
-        while TestSocket.connectError(port: server.port) != 0 { poll(nil, 0, 1) }
+        try #require(eventually { TestSocket.connectError(port: server.port) == 0 })
         #expect(server.connect().sendAndReceive(get)?.status == 200)
     }
 

@@ -125,13 +125,13 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             }
         }
         haltInNextTurn()
-        stands.wait()
+        stands.expectSignal()
         for socket in flood { socket.greet() }
         known.send(get)
         while !known.isReadable(within: 0) {
             haltInNextTurn()
             mayGoOn.signal()
-            stands.wait()
+            stands.expectSignal()
         }
         #expect(flood.count { $0.isReadable(within: 0) } < 50)
         mayGoOn.signal()

@@ -5,20 +5,56 @@ set -uo pipefail
 shopt -s lastpipe
 
 declare -ri progress_seconds=20
+# When no test has ended for so long, the remaining tests hang.
+declare -ri hang_seconds=${HANG_SECONDS:-900}
 declare -i passed=0 failed=0 skipped=0
 # Of the present command: whether it has begun to run tests, and whether it has finished them.
 declare -i began finished
 # What the tests of the present command have printed themselves. A backtrace is among that.
 declare -a printed
+# How many tests of each name have started and not ended.
+declare -Ai running
+
+# Kills a process and its descendants. SwiftPM puts the tests into a process group of their own.
+kill_tree() {
+    local child
+    kill -STOP "$1" 2>/dev/null || return
+    grep -ls "^PPid:[[:space:]]*$1\$" /proc/[0-9]*/status | while read -r child; do
+        kill_tree "${child//[^0-9]/}"
+    done
+    kill -KILL "$1"
+}
+
+# Fails the tests that still run, and ends the command with the process ID $1.
+give_up() {
+    local name
+    for name in "${!running[@]}"; do
+        if [ "${running[$name]}" -gt 0 ]; then echo "✘ Test $name has not ended"; fi
+    done
+    echo "✘ No test has ended for $hang_seconds s. HANG_SECONDS changes this limit."
+    kill_tree "$1"
+}
 
 # Counts the results in the output of SwiftPM and Swift Testing. A failure is shown with all lines
 # up to the next event, and so is whatever the compiler says.
 condense() {
     local -i shown=$SECONDS is_shown=1 counted=$((passed + failed + skipped))
-    local line progress=''
-    while IFS= read -r line || [ -n "$line" ]; do
+    local -i command last_end=$SECONDS
+    local line progress='' opening='^◇ Test (.*) started\.$'
+    local closing='^[^ ]+ Test (.*) (passed|failed) after '
+    read -r command
+    # A status above 128 is a time-out.
+    while IFS= read -r -t "$hang_seconds" line || (($? > 128)) || [ -n "$line" ]; do
+        if [[ $line =~ $closing ]]; then
+            running[${BASH_REMATCH[1]% with [0-9]* test case*}]+=-1 last_end=$SECONDS
+        elif [[ $line != '◇ Test case '* && $line != '◇ Test run '* && $line =~ $opening ]]; then
+            running[${BASH_REMATCH[1]}]+=1
+        elif ((began && SECONDS - last_end >= hang_seconds)); then
+            give_up "$command"
+            return
+        fi
         case $line in
-        '◇ Test run started'*) began=1 is_shown=0 ;;
+        '◇ Test run started'*) began=1 is_shown=0 last_end=$SECONDS ;;
         # What a test prints can cut another's line in two, so the run's own count decides.
         *'✔ Test run with '* | *'✘ Test run with '* | *'━ Test run with '*)
             [[ $line =~ with\ ([0-9]+) ]] && counted+=${BASH_REMATCH[1]}
@@ -45,10 +81,11 @@ condense() {
 
 while (($# >= 2)); do
     declare -i start=$SECONDS failed_before=$failed status
-    began=0 finished=0 printed=()
+    began=0 finished=0 printed=() running=()
     echo "$1"
     # Swift Testing colours its output also in a pipe.
-    bash -c "$2" 2>&1 | sed --unbuffered 's/\x1b\[[0-9;]*m//g' | condense
+    { echo "$BASHPID" && exec bash -c "$2"; } 2>&1 |
+        sed --unbuffered 's/\x1b\[[0-9;]*m//g' | condense
     status=${PIPESTATUS[0]}
     if ((began && !finished || status != 0 && failed == failed_before)); then
         printf '%s\n' "${printed[@]}"

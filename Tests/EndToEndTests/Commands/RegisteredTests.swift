@@ -34,19 +34,20 @@ extension SideBySideTests {
         }
 
         /// First before the signal is passed on, then when the program has ended.
-        @Test func `a second cancel waited for as long as it may though the first was done`() throws
-        {
+        @Test func `a second deregistration does not wait for its time-out`() throws {
             let registered = try unreachable()
             registered.begin()
-            registered.cancel(within: 3_600)
-            registered.cancel(within: 3_600)
+            for _ in 0..<2 { #expect(seconds { registered.cancel(within: 60) } < 60) }
         }
 
         @Test func `where nothing was registered nobody is waited for`() throws {
             let registered = try unreachable()
             registered.begin()
-            #expect(!registered.setWaiting(within: 3_600))
-            registered.cancel(within: 3_600)
+            let waited = seconds {
+                #expect(!registered.setWaiting(within: 60))
+                registered.cancel(within: 60)
+            }
+            #expect(waited < 60)
         }
 
         /// Defect: the program did not start while no node answered.
@@ -87,7 +88,7 @@ extension SideBySideTests {
                 node.address, at: [node.address], renewMilliseconds: 20)
             registered.begin()
             #expect(eventually { node.writes().count >= 6 })
-            registered.cancel(within: 3_600)
+            #expect(seconds { registered.cancel(within: 60) } < 60)
             let routes = node.writes().map(\.route)
             #expect(
                 routes.prefix(6) == ["register", "renew", "renew", "register", "renew", "renew"])

@@ -138,7 +138,7 @@ import Testing
         }
         _ = try rig.read(reader)
         try ask(AnyEncoder(held))
-        held.gate.entered.wait()
+        held.gate.entered.expectSignal()
         try rig.register(sample(0, value: 7))
         for encoder in [AnyEncoder(held), reader.encoder] { try ask(encoder) }
         #expect(sent.wait(for: 1).map { $0?.body.text.contains("k=7") } == [true])
@@ -160,7 +160,7 @@ import Testing
         }
         _ = try rig.read(reader)
         try ask(AnyEncoder(first))
-        first.gate.entered.wait()
+        first.gate.entered.expectSignal()
         try rig.register(sample(0, value: 7))
         try ask(AnyEncoder(second))
         try ask(AnyEncoder(first), gzip: true)
@@ -188,7 +188,7 @@ import Testing
         }
         _ = try rig.read(reader)
         try ask(AnyEncoder(lists[0]), ticket: 0, from: .local(1))
-        lists[0].gate.entered.wait()
+        lists[0].gate.entered.expectSignal()
         for number in 1...3 { try ask(AnyEncoder(lists[number]), ticket: number, from: .local(1)) }
         // The response to this read shows that the three before it wait in the slow lane.
         try ask(reader.encoder, ticket: 4, from: .local(1))

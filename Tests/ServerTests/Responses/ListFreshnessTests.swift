@@ -130,7 +130,7 @@ import Testing
             for source: UInt8 in 1...3 { try ask(for: view(1), from: source) }
             try ask(for: view(9, list: 2), from: 4)
         }
-        hasEncoded.wait()
+        hasEncoded.expectSignal()
         try ask(for: view(2), from: 5)
         mayGoOn.signal()
         try #require(eventually(within: 120) { sent.bodies.withLock { $0.count } == 5 })
@@ -156,7 +156,7 @@ import Testing
         defer { for _ in 0..<2 { mayGoOn.signal() } }
         for app: UInt8 in 1...2 { try ask(for: app, from: app, ticket: 0) }
         for round in 0..<110 {
-            hasEncoded.wait()
+            hasEncoded.expectSignal()
             let app = try #require(sent.bodies.withLock { $0[0]?.first })
             try ask(for: app, from: app, ticket: 0)
             try ask(for: app, from: 3, ticket: 1)
