@@ -1,4 +1,4 @@
-# Everything here works on a bare Debian 12 that has the Swift toolchain and nothing else.
+# Everything here works on a bare Debian 12 or 13 that has the Swift toolchain and nothing else.
 
 PREFIX ?= /usr/local
 # With the Swift libraries inside, the program needs no toolchain and calls them directly.
@@ -14,8 +14,7 @@ PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFI
 TRIAL := .build/trial
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
-APT_INSTALL := $(SUDO) apt-get update && \
-    $(SUDO) env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
+APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # The linters cover all scripts but those that release 1.0.0 had already.
 OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
@@ -75,7 +74,7 @@ all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
-    trial profiled
+    trial profiled package-tools image-tools
 
 # List the targets.
 help:
@@ -85,19 +84,7 @@ help:
 
 # Install the libraries and tools that are missing. Swift itself has to be there.
 deps:
-	@command -v $(SWIFT) >/dev/null || { \
-	    echo "Swift 6.3 or newer is needed and '$(SWIFT)' is not in PATH:" \
-	        "install it from https://www.swift.org/install" >&2; exit 1; }
-	@if ! { [ -e /usr/include/event2/event.h ] && [ -e /usr/include/sqlite3.h ] && \
-	    [ -e /usr/include/zlib.h ] && [ -e /usr/include/expat.h ] && \
-	    [ -e /usr/include/openssl/sha.h ] && [ -e /usr/include/toml++/toml.h ] && \
-	    [ -e /usr/include/nghttp2/nghttp2.h ] && \
-	    ls /usr/lib/*/pkgconfig/libevent_extra.pc >/dev/null 2>&1 && \
-	    command -v git >/dev/null && command -v g++ >/dev/null && \
-	    command -v dpkg-shlibdeps >/dev/null; }; then \
-	    $(APT_INSTALL) \
-	        libevent-dev libsqlite3-dev libssl-dev libtomlplusplus-dev zlib1g-dev libexpat1-dev \
-	        libnghttp2-dev g++ dpkg-dev git ca-certificates; fi
+	@SWIFT='$(SWIFT)' config/deps.sh
 
 # Build the server with link-time optimisation.
 build: deps
@@ -284,15 +271,21 @@ install: build
 	put 0644 .build/share/fish share/fish/vendor_completions.d/discovery.fish
 
 # Build a Debian package and a tarball, with checksums, for machines without the Swift toolchain.
-package: profiled
+package: package-tools profiled
 	BUILD_FLAGS='$(PROFILED_FLAGS)' config/debian/package.sh
 
-# Pack the package into a container image, in .build/image. Needs root and mmdebstrap.
-image: package
-	config/oci/image.sh
+package-tools:
+	@command -v dpkg-shlibdeps >/dev/null || $(APT_INSTALL) dpkg-dev
+
+# Pack the package into a container image, in .build/image. Calls sudo for its last step.
+image: image-tools package
+	$(SUDO) config/oci/image.sh $(MIRROR)
+
+image-tools:
+	@command -v mmdebstrap >/dev/null || $(APT_INSTALL) mmdebstrap
 
 # Install the package in a bare Debian, and start it and the image. Needs root.
-package-check: profiled
+package-check: package-tools image-tools profiled
 	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh
 
 # Install into an empty folder, and look whether all of it is there and works.

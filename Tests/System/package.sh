@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the Debian package, and installs and starts it in a bare Debian 12. Does the same with the
+# Builds the Debian package, and installs and starts it in a bare Debian. Does the same with the
 # tarball and the container image. Needs root, debootstrap, mmdebstrap and lintian.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -12,8 +12,8 @@ lintian --fail-on error,warning --allow-root "$package"
 
 root=$(mktemp -d)
 trap 'umount -l "$root/image/proc" "$root/proc" || true; rm -rf --one-file-system "$root"' EXIT
-mirror=$(apt-cache policy | awk '$2 ~ /^http.*debian$/ { print $2; exit }')
-debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
+suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+debootstrap --variant=minbase "$suite" "$root" ${MIRROR:+"$MIRROR"} >/dev/null
 mount -t proc proc "$root/proc"
 cp "$package" "$root/discovery.deb"
 chroot "$root" apt-get install -y --no-install-recommends ./discovery.deb >/dev/null
@@ -49,7 +49,7 @@ unit=/lib/systemd/system/discovery.service
 chroot "$root" systemd-analyze verify "$unit"
 chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
 
-image=$(config/oci/image.sh)
+image=$(config/oci/image.sh ${MIRROR:+"$MIRROR"})
 layer=$(grep -ho 'layer[^"]*","digest":"sha256:[0-9a-f]*' "$image"/blobs/sha256/* | cut -d: -f3)
 mkdir "$root/image"
 tar -C "$root/image" -xzf "$image/blobs/sha256/$layer"

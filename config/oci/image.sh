@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Packs the Debian package, and the libraries that it needs, into a container image: a folder in
 # the OCI image layout, in .build/image. No Docker is needed for that. Needs root and mmdebstrap.
+# Usage: image.sh [URL OF A DEBIAN MIRROR]
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 package=$(find .build -maxdepth 1 -name 'discovery_*.deb' | sort -V | tail -1)
@@ -12,11 +13,14 @@ libraries=$(dpkg-deb -f "$package" Depends | sed 's/ ([^)]*)//g; s/ |[^,]*//g; s
 
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
-mirror=$(apt-cache policy | awk '$2 ~ /^http.*debian$/ { print $2; exit }')
+# The program needs the libraries of the release that it was built on. Without a mirror, mmdebstrap
+# takes Debian's own, with the security updates.
+suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 mmdebstrap --quiet --variant=extract --include="$libraries,ca-certificates" \
     --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
-    bookworm "$work/tree" "$mirror"
-dpkg-deb -x "$package" "$work/tree"
+    "$suite" "$work/tree" "$@"
+# In Debian 13, /lib is a link that the package's folder must not replace.
+dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C "$work/tree"
 rm -rf "$work"/tree/var/{cache,lib/apt,log} "$work"/tree/usr/share/{doc,locale,man}
 # Nobody but the node uses the image, so it needs a user, and the authorities that it trusts.
 echo 'discovery:x:10001:10001::/var/lib/discovery:/usr/sbin/nologin' >"$work/tree/etc/passwd"
@@ -57,4 +61,5 @@ printf '{"schemaVersion":2,"manifests":[%s]}' \
     "${manifest%\}},\"annotations\":{\"org.opencontainers.image.ref.name\":\"$version\"}}" \
     >"$image/index.json"
 echo '{"imageLayoutVersion":"1.0.0"}' >"$image/oci-layout"
+chown -R --reference=.build "$image"
 echo "$image"
