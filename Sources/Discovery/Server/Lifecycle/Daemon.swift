@@ -42,6 +42,10 @@ struct Daemon {
         let signals = blockSignals()
         let terminal = InputTerminal()
         LoopLog.redirect(to: logger)
+        #if DEBUG
+        logger.notice(
+            "this build is not optimised: use it neither for benchmarks nor in production")
+        #endif
         let services = try NodeServices(configuration, logger: logger, level: level)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
