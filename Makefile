@@ -1,16 +1,18 @@
 # Everything here works on a bare Debian 12 or 13 that has the Swift toolchain and nothing else.
 
 PREFIX ?= /usr/local
+# CI sets DISCOVERY_STRICT=1. A newer compiler's warning must not stop a user's build.
+WARNINGS := $(if $(filter 1,$(DISCOVERY_STRICT)),-Xswiftc -warnings-as-errors)
 # With the Swift libraries inside, the program needs no toolchain and calls them directly.
 # Link-time optimisation inlines across modules, for 3 to 5 % more requests a second.
 # Debug information would add minutes to the build. Backtraces have the functions' names without.
 # Never add --lto-partitions: the linker then drops protocol conformances, and the program crashes.
 BUILD_FLAGS ?= --static-swift-stdlib --experimental-lto-mode=full -Xswiftc -use-ld=lld \
-    -debug-info-format none
+    -debug-info-format none $(WARNINGS)
 # What a training run has counted, and the flags with which the linker optimises by it.
 PROFILE := .build/profile/discovery.profdata
 PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFILE))
-# The node to try out has a package folder of its own, because it resolves fewer dependencies.
+# The quick builds have a package folder of their own, because they resolve fewer dependencies.
 TRIAL := .build/trial
 SWIFT ?= swift
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
@@ -21,8 +23,6 @@ OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh conf
     config/oci/image.sh %/site/app.js %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
     $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
-# Warnings are errors; see Package.swift.
-export DISCOVERY_STRICT ?= 1
 # The time one fuzz run may take, in seconds.
 FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
@@ -35,8 +35,8 @@ SEED ?=
 MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
 INTEROP ?=
-# Where the web example is built. In .build it reuses the libraries that `make test` has compiled,
-# and leaves the package's own build out of date.
+# Where the web example is built. In .build-all it reuses the libraries that `make test-all` has
+# compiled, and leaves the package's own build out of date.
 EXAMPLE_BUILD ?= .build-example
 # The commits of the releases that upgrades start from, 1.0.0, 1.1.0 and 1.2.0, and their programs.
 RELEASED := b72df83 c9872b8 28647dd8
@@ -47,18 +47,25 @@ CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
 # SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
-export DISCOVERY_FAST_SIMULATOR ?= $(if $(TEST_FLAGS),1)
+# SwiftPM's command $(1) for the targets $(2) of Package.swift, with the further flags $(3).
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
-STABLE_BUILD = SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) build
-BUILD_TESTS = $(STABLE_BUILD) $(TEST_FLAGS) --build-tests
-# `BUILD_PROGRAM=` takes the program that `make test` has built.
-BUILD_PROGRAM = $(SWIFT) build $(TEST_FLAGS) --product discovery
-RUN_TESTS = $(SWIFT) test $(TEST_FLAGS) --skip-build
+swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) $(1) $(WARNINGS) $(3)
+IN_TRIAL = --package-path $(TRIAL) --scratch-path $(TRIAL)
+quick = $(call swiftpm,$(1),quick,$(TEST_FLAGS) $(IN_TRIAL))
+all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
+# The test target of NAME. The library's tests fetch more packages, so they have their own folder.
+ONLY = $(firstword $(subst ., ,$(NAME)))
+only = $(call swiftpm,$(1),$(ONLY),$(TEST_FLAGS) \
+    $(if $(filter Client%,$(ONLY)),--scratch-path .build-client,$(IN_TRIAL)))
+# The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
+PROGRAM := .build-all/debug/discovery
+BUILD_PROGRAM = $(call all,build) --product discovery
+QUIETLY := Tests/Scripts/quietly.sh
 # A sanitizer's report needs line numbers, and no other debug information.
 SANITIZED_FLAGS = $(if $(TEST_FLAGS),$(TEST_FLAGS) \
     -Xswiftc -gline-tables-only -Xcc -gline-tables-only)
-ASAN = $(SANITIZED_FLAGS) --sanitize=address --scratch-path .build-asan
-TSAN = $(SANITIZED_FLAGS) --sanitize=thread --scratch-path .build-tsan
+asan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=address --scratch-path .build-asan)
+tsan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=thread --scratch-path .build-tsan)
 TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 
 # These tell "at once" from "late", so they run apart from the others.
@@ -74,7 +81,7 @@ all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
-    trial profiled package-tools image-tools
+    trial profiled package-tools image-tools try try-build trial-folder test-all test-build
 
 # List the targets.
 help:
@@ -97,34 +104,61 @@ profiled: $(PROFILE)
 $(PROFILE): Package.swift $(shell find Sources -type f) | deps
 	SWIFT=$(SWIFT) bench/train.sh $@ $(BUILD_FLAGS)
 
-# Build a node to try out, in about half the time of `make build`.
-trial: deps
-	@[ -e $(TRIAL)/release/discovery ] || \
-	    echo "Building a node to try out. On two cores that takes 4 to 8 minutes."
+trial-folder: deps
 	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL)
-	@ln -sfn '$(CURDIR)/Sources' $(TRIAL)/Sources
-	DISCOVERY_TRIAL=1 $(SWIFT) build -c release --product discovery --static-swift-stdlib \
-	    -Xswiftc -use-ld=lld -debug-info-format none \
-	    --package-path $(TRIAL) --scratch-path $(TRIAL)
+	@ln -sfn ../../Sources $(TRIAL)/Sources && ln -sfn ../../Tests $(TRIAL)/Tests
+
+# The quick start finds the program in .build/bin, whichever build $(1) it is from.
+publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/discovery
+
+# Build an optimised node to try out, in about half the time of `make build`.
+trial: trial-folder
+	@[ -e $(TRIAL)/release/discovery ] || \
+	    echo "On two cores the first build takes 4 to 10 minutes. 'make try' is quicker."
+	$(call swiftpm,build,quick,$(IN_TRIAL)) -c release --product discovery \
+	    --static-swift-stdlib -Xswiftc -use-ld=lld -debug-info-format none
+
+try-build: trial-folder
+	@[ -e $(TRIAL)/debug/discovery ] || echo "On two cores the first build takes 1 to 4 minutes."
+	$(call quick,build) --product discovery
 
 # Run a node to try things out, on 127.0.0.1:7171. The next run has what this one was told.
 run: trial
-	exec $(TRIAL)/release/discovery serve --store .build/store
+	@$(call publish,release)
+	exec .build/bin/discovery serve --store .build/store
+
+# The same without optimisation, which builds quickly. `make test` reuses the build.
+try: try-build
+	@$(call publish,debug)
+	exec .build/bin/discovery serve --store .build/store
 
 # Run five nodes in two zones on this machine, until Ctrl-C.
 cluster: trial
+	@$(call publish,release)
 	exec config/cluster/run.sh $(TRIAL)/release/discovery
 
-# Build the examples, and run all tests of this package.
-test: deps
-	@[ -e .build/debug/discovery ] || echo "On two cores the first run takes 15 to 35 minutes."
-	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" $(call all_tests,$(RUN_TESTS))
+# Run the unit tests, a few simulated clusters, and real processes for the main paths.
+test: trial-folder
+	@echo "On two cores the first run takes 6 to 15 minutes."
+	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
+	    $(call all_tests,$(call quick,test) --skip-build)
+	@echo "'make test-all' adds the other end-to-end tests, the Swift library, the examples,"
+	@echo "hundreds of simulated clusters, and all rounds of the randomised tests."
+
+test-all asan tsan fuzz: export ALL_ROUNDS = 1
+
+# Build the examples, and run all Swift tests with all their rounds.
+test-all: deps
+	@echo "On two cores the first run takes 15 to 35 minutes."
+	@$(QUIETLY) Building "$(call all,build) --build-tests" \
+	    $(call all_tests,$(call all,test) --skip-build)
 
 # Upgrade three real nodes from each release and go back, under load. Needs git history.
 test-upgrade: deps $(foreach commit,$(RELEASED),$(call released_program,$(commit)))
-	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" $(foreach commit,$(RELEASED),"From $(commit)" \
+	@$(QUIETLY) Building "$(call all,build) --build-tests" \
+	    $(foreach commit,$(RELEASED),"From $(commit)" \
 	    "DISCOVERY_RELEASED='$(abspath $(call released_program,$(commit)))' \
-	    $(RUN_TESTS) --filter RollingUpgradeTests")
+	    $(call all,test) --skip-build --filter RollingUpgradeTests")
 
 $(call released_program,%): | deps
 	mkdir -p .build-released/$*
@@ -136,13 +170,13 @@ $(call released_program,%): | deps
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
-	DISCOVERY_PROGRAM='$(abspath .build/debug/discovery)' \
+	DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 	$(BUILD_PROGRAM)
-	DISCOVERY_PROGRAM=.build/debug/discovery INTEROP_TOOLS=.build-interop \
+	DISCOVERY_PROGRAM=$(PROGRAM) INTEROP_TOOLS=.build-interop \
 	    DISCOVERY_RELEASED=$(CHAOS_RELEASED) \
 	    Tests/System/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
@@ -154,30 +188,39 @@ chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
 	$(BUILD_PROGRAM)
-	$(SWIFT) build --package-path bench
-	bench/.build/debug/bench-load smoke
+	$(SWIFT) build --package-path bench $(WARNINGS)
+	bench/.build/debug/bench-load smoke --server '$(abspath $(PROGRAM))'
 
 # Test a web service that uses the libraries, in a package of its own.
 test-example: deps
-	DISCOVERY_STRICT= DISCOVERY_FAST_SIMULATOR= SWIFT_DETERMINISTIC_HASHING=1 \
-	    $(SWIFT) test $(TEST_FLAGS) --package-path Tests/Examples/Web --scratch-path $(EXAMPLE_BUILD)
+	$(call swiftpm,test,,$(TEST_FLAGS)) --package-path Tests/Examples/Web \
+	    --scratch-path $(EXAMPLE_BUILD)
 
-# Run the tests that need neither sockets nor whole clusters: under a minute after a small change.
-test-fast: deps
-	@Tests/Scripts/quietly.sh Building "$(BUILD_TESTS)" "Unit tests" "$(RUN_TESTS) \
+# Test the manifest and the scripts of the build.
+test-build: deps
+	@command -v python3 >/dev/null || $(APT_INSTALL) python3
+	SWIFT='$(SWIFT)' python3 -B Tests/System/test_build.py
+
+# Run the part of `make test` that needs neither sockets nor whole clusters.
+test-fast: trial-folder
+	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
+	    "Unit tests" "$(call quick,test) --skip-build \
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
-# Run one suite or test, such as NAME=CoreTests.PollTests.
-test-only: deps
-	$(BUILD_TESTS)
-	$(RUN_TESTS) --filter '$(or $(NAME),$(error say which tests: NAME=CoreTests.PollTests))'
+# Build one test target, and run a suite or a test of it, such as NAME=CoreTests.PollTests.
+test-only: export FILTER = $(NAME)
+test-only: trial-folder
+	$(if $(filter Tests/$(ONLY),$(wildcard Tests/*Tests)),,$(error NAME must begin with a test \
+	    target, as in NAME=CoreTests.PollTests. There are $(notdir $(wildcard Tests/*Tests))))
+	@$(QUIETLY) Building "$(call only,build) --product discoveryPackageTests" \
+	    "$$FILTER" "$(call only,test) --skip-build --filter \"\$$FILTER\""
 
 # Run the linters and the type checker.
 lint:
 	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null && \
 	    command -v mypy >/dev/null && [ -d /usr/lib/python3/dist-packages/dns ] || \
 	    { $(APT_INSTALL) flake8 shellcheck mypy python3-dnspython; }
-	flake8 --max-line-length 100 Tests/System/Interop Tests/System/Chaos
+	flake8 --max-line-length 100 Tests/System
 	mypy --strict --cache-dir=/dev/null Tests/System/Chaos
 	shellcheck $(call scripts,sh)
 	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
@@ -214,22 +257,22 @@ asan tsan: export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH = 3
 
 # Run all tests under AddressSanitizer.
 asan: deps
-	$(STABLE_BUILD) --build-tests $(ASAN)
+	$(call asan,build) --build-tests
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
 	export ASAN_OPTIONS=detect_leaks=0; \
-	    Tests/Scripts/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(ASAN))
+	    $(QUIETLY) $(call all_tests,$(call asan,test) --skip-build)
 
 # Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
 	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
 	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/Scripts/tsan-mutex.c -o .build-tsan/mutex.o
-	$(STABLE_BUILD) --build-tests $(TSAN) -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
+	$(call tsan,build) --build-tests -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
-	    Tests/Scripts/quietly.sh $(call all_tests,$(SWIFT) test --skip-build $(TSAN) \
+	    $(QUIETLY) $(call all_tests,$(call tsan,test) --skip-build \
 	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
@@ -238,7 +281,7 @@ fuzz: deps
 	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
 	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
-	    $(SWIFT) test $(TEST_FLAGS) --filter '[Ff]uzz'
+	    $(call all,test) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
 fuzz-files: deps
@@ -246,7 +289,7 @@ fuzz-files: deps
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
-	$(SWIFT) build -c release --product simulate $(BUILD_FLAGS)
+	DISCOVERY_TARGETS=all $(SWIFT) build -c release --product simulate $(BUILD_FLAGS)
 	.build/release/simulate --from $(FROM) --seeds $(SEEDS)
 
 # Break the core on purpose in many ways, and see that the simulator finds each.
@@ -294,5 +337,5 @@ install-check:
 
 # Remove everything that was built.
 clean:
-	rm -rf .build .build-asan .build-tsan .build-mutations .build-example \
-	    .build-released .build-fuzz .build-interop bench/.build
+	rm -rf .build .build-all .build-client .build-asan .build-tsan .build-mutations \
+	    .build-example .build-released .build-fuzz .build-interop bench/.build

@@ -1,4 +1,4 @@
-// swift-tools-version:6.2
+// swift-tools-version:6.3
 import PackageDescription
 
 // A package of its own, as a user's is: it shows that the libraries build for others.

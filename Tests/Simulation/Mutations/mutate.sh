@@ -14,6 +14,7 @@ seeds=${SEEDS:-20000}
 jobs_max=${JOBS:-$(nproc)}
 scratch=${SCRATCH:-$root/.build-mutations}
 swift=${SWIFT:-swift}
+export DISCOVERY_TARGETS=simulate
 
 names=("$@")
 if [ ${#names[@]} = 0 ]; then

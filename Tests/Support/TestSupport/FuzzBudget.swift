@@ -8,7 +8,7 @@ package struct FuzzBudget: Sequence, IteratorProtocol {
     private var round = 0
 
     package init(rounds: Int) {
-        self.rounds = rounds
+        self.rounds = Rounds.of(rounds)
         end = .now + .seconds(Int(ProcessInfo.processInfo.environment["FUZZ_SECONDS"] ?? "") ?? 0)
     }
 

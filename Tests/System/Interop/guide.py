@@ -79,7 +79,7 @@ class Terminal:
     """A shell with only a loopback of its own. Everything that it starts ends with it."""
 
     def __init__(self, folder):
-        programs = folder / ".build/trial/release"
+        programs = folder / ".build/bin"
         programs.mkdir(parents=True)
         (programs / "discovery").symlink_to(DISCOVERY)
         (folder / "config").symlink_to(ROOT / "config")

@@ -3,6 +3,8 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from support import DISCOVERY, ROOT, eventually, get
 
 
@@ -28,11 +30,13 @@ def test_the_chinese_readme_has_the_same_examples():
     assert blocks(chinese, "快速开始") == blocks(english, "Quick start")
 
 
-def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
+@pytest.mark.parametrize("target, build", [("run", "release"), ("try", "debug")])
+def test_the_commands_print_what_the_readme_shows(programs, tmp_path, target, build):
     readme = (ROOT / "README.md").read_text()
     watch, register, changes, crash = blocks(readme, "Quick start")
-    (tmp_path / ".build/trial/release").mkdir(parents=True)
-    (tmp_path / ".build/trial/release/discovery").symlink_to(DISCOVERY)
+    program = f".build/trial/{build}/discovery"
+    (tmp_path / program).parent.mkdir(parents=True)
+    (tmp_path / program).symlink_to(DISCOVERY)
 
     def terminal(name, commands):
         """Has job control. Its namespace ends all jobs when the shell is killed."""
@@ -44,8 +48,8 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path):
                 stderr=screen, start_new_session=True)
         return shell, lambda: timeless((tmp_path / name).read_text())
 
-    start = re.search(r"^make run\b", readme, re.M)[0]
-    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial")
+    start = re.search(rf"^make {target}\b", readme, re.M)[0]
+    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial --assume-old try-build")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
     assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", readme)[1])
 

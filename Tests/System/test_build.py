@@ -1,0 +1,114 @@
+"""The manifest's choice of targets, the check for libraries, and the runner of the tests."""
+import json
+import os
+import select
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def run(*words, **variables):
+    return subprocess.run(
+        words, cwd=ROOT, env={**os.environ, **variables}, text=True, timeout=300,
+        capture_output=True)
+
+
+class Manifest(unittest.TestCase):
+    def dump(self, choice):
+        with tempfile.TemporaryDirectory() as scratch:
+            return run(os.environ.get("SWIFT", "swift"), "package", "--scratch-path", scratch,
+                       "dump-package", DISCOVERY_TARGETS=choice)
+
+    def load(self, choice):
+        dumped = self.dump(choice)
+        self.assertEqual(dumped.returncode, 0, dumped.stderr)
+        return json.loads(dumped.stdout)
+
+    def names(self, package, kind):
+        return {target["name"] for target in package["targets"] if target["type"] == kind}
+
+    def test_all_has_every_test_folder(self):
+        folders = {folder.name for folder in ROOT.glob("Tests/*Tests")}
+        self.assertEqual(self.names(self.load("all"), "test"), folders)
+
+    def test_quick_has_no_nio_and_no_example(self):
+        package = self.load("quick")
+        fetched = {entry["sourceControl"][0]["identity"] for entry in package["dependencies"]}
+        self.assertEqual(fetched, {"swift-argument-parser", "swift-log"})
+        self.assertEqual(self.names(package, "executable"), {"Discovery"})
+
+    def test_one_test_target_comes_alone(self):
+        self.assertEqual(self.names(self.load("CoreTests"), "test"), {"CoreTests"})
+
+    def test_a_user_gets_one_program_and_a_library_without_the_server(self):
+        package = self.load("")
+        self.assertEqual(self.names(package, "executable"), {"Discovery"})
+        self.assertNotRegex(json.dumps(package), "unsafeFlags|treatAllWarnings")
+        targets = {target["name"]: target for target in package["targets"]}
+        used = ["DiscoveryClient"]
+        for name in used:
+            used += [(entry.get("byName") or entry["target"])[0]
+                     for entry in targets[name]["dependencies"] if "product" not in entry]
+        self.assertEqual(set(used), {"DiscoveryClient", "DiscoveryModel", "DiscoveryText"})
+
+    def test_a_typo_is_named(self):
+        self.assertIn("DISCOVERY_TARGETS is qiuck; it must be", self.dump("qiuck").stderr)
+        self.assertIn("There are Client", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
+
+    def test_warnings_stop_only_a_strict_build(self):
+        for target in ["try", "run", "test", "test-all", "install"]:
+            for strict in ["", "1"]:
+                commands = run("make", "--dry-run", target, f"DISCOVERY_STRICT={strict}").stdout
+                self.assertEqual("-warnings-as-errors" in commands, bool(strict), target)
+
+
+class WithoutApt(unittest.TestCase):
+    def check(self, compiler):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in ["bash", "git", "openssl"]:
+                Path(folder, name).symlink_to(shutil.which(name))
+            Path(folder, "g++").write_text(f"#!/bin/bash\n{compiler}\n")
+            Path(folder, "g++").chmod(0o755)
+            return run("config/deps.sh", PATH=folder, SWIFT="bash")
+
+    def test_a_machine_with_all_libraries_passes(self):
+        self.assertEqual(self.check(f'exec {shutil.which("g++")} "$@"').returncode, 0)
+
+    def test_only_the_missing_library_is_named(self):
+        checked = self.check('read -r line; [[ $line != *sqlite3.h* ]]')
+        self.assertEqual(checked.returncode, 1)
+        self.assertTrue(checked.stderr.endswith("calls: libsqlite3-dev\n"), checked.stderr)
+
+
+class Runner(unittest.TestCase):
+    def test_a_hanging_test_is_named_and_its_processes_end(self):
+        events = "\n".join([
+            "◇ Test run started.", '◇ Test "good" started.', '◇ Test "a [hang] $x" started.',
+            '✔ Test "good" with 2 test cases passed after 0.1 seconds.'])
+        for hang in ["sleep 200", "for _ in {1..2000}; do echo noise; sleep 0.1; done"]:
+            # The pipe ends when the last process that has inherited it is gone.
+            reader, writer = os.pipe()
+            ended = subprocess.run(
+                [ROOT / "Tests/Scripts/quietly.sh", "Tests",
+                 f"setsid sleep 200 & echo '{events}'; {hang}"],
+                env={**os.environ, "HANG_SECONDS": "2"}, pass_fds=[writer], text=True,
+                capture_output=True, timeout=100)
+            os.close(writer)
+            self.assertEqual(select.select([reader], [], [], 60)[0], [reader])
+            os.close(reader)
+            self.assertEqual(ended.returncode, 1)
+            self.assertIn('Test "a [hang] $x" has not ended', ended.stdout)
+            self.assertNotIn("good", ended.stdout)
+
+    def test_a_silent_build_is_no_hang(self):
+        ended = run("Tests/Scripts/quietly.sh", "Building", "sleep 2", "Tests",
+                    "echo '✔ Test run with 1 test passed'", HANG_SECONDS="1")
+        self.assertEqual(ended.returncode, 0, ended.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
