@@ -38,8 +38,8 @@ INTEROP ?=
 # Where the web example is built. In .build-all it reuses the libraries that `make test-all` has
 # compiled, and leaves the package's own build out of date.
 EXAMPLE_BUILD ?= .build-example
-# The commits of the releases that upgrades start from, 1.0.0, 1.1.0 and 1.2.0, and their programs.
-RELEASED := b72df83 c9872b8 28647dd8
+# The commits of the releases that upgrades start from, 1.0.0 to 1.3.0, and their programs.
+RELEASED := b72df83 c9872b8 28647dd8 a280235e
 released_program = .build-released/$(1)/.build/release/discovery
 CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
 

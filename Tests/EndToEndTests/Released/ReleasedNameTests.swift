@@ -48,7 +48,8 @@ extension SideBySideTests {
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(rights)\"")
             try group.waitUntilMet()
-            let types = try group[0].metrics().types
+            let pages = try ["/metrics", "/metrics/apps"].map { try group[0].adminPage($0).text }
+            let types = try Metrics(pages.joined()).types
             for row in try Released.rows("metrics.txt") {
                 #expect(types[row[0]] == row[1], "\(row)")
             }

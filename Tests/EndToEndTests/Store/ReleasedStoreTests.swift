@@ -6,13 +6,15 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The releases wrote store-1.1.0.db and store-1.2.0.db, and gave the responses in
-    /// store-1.1.0.json and store-1.2.0.json.
+    /// The releases wrote store-1.1.0.db, store-1.2.0.db and store-1.3.0.db, and gave the responses
+    /// in store-1.1.0.json, store-1.2.0.json and store-1.3.0.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
     /// - 1.2.0 has a traffic rule of each kind, an evacuation that was ended, an instance whose TTL
     ///   has expired, and two instances that self-preservation kept after their leases.
+    /// - 1.3.0 has splits by version and by metadata, a split that was cleared, the warm-ups of an
+    ///   app and of an env, and the history of these rules.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
@@ -27,7 +29,9 @@ extension SideBySideTests {
             switch (recorded, present) {
             case (let recorded as [String: Any], let present as [String: Any]):
                 // These count from the start of the node, or move when the fixture is installed.
-                let times = ["renew", "latest", "begin", "end"].map { "\($0)_timestamp" }
+                let times =
+                    ["renew", "latest", "begin", "end"].map { "\($0)_timestamp" }
+                    + ["cursor", "remembered_since"]
                 return recorded.filter { !times.contains($0.key) }.flatMap { name, value in
                     losses(of: value, in: present[name], at: "\(path).\(name)")
                 }
@@ -58,7 +62,7 @@ extension SideBySideTests {
             }
         }
 
-        @Test(arguments: [("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0)])
+        @Test(arguments: [("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0)])
         func `a store of a release opens whole, also a second time`(
             name: String, responses: Int, tombstones: Int
         ) throws {

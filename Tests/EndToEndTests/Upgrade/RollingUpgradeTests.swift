@@ -17,12 +17,15 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
     /// Release 1.0 has store format 1 and exchange version 1. Later ones need no conversion.
     let isFromFirstRelease: Bool
+    /// Release 1.3 has added splits, warm-ups and the protocol of an author.
+    let isBeforeSplits: Bool
 
     init() throws {
         folder = try TemporaryFolder()
         let program = try ChildProcess(try #require(released), ["--version"])
         try #require(program.waitForEnd(within: 10) == .exited(0))
         isFromFirstRelease = program.output.text.hasPrefix("discovery 1.0.")
+        isBeforeSplits = program.output.text.contains(/^discovery 1\.[0-2]\./)
     }
 
     func startGroup(_ zones: [String], more: String = "") throws -> NodeGroup {
@@ -235,8 +238,8 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(try new.upHosts == ["c", "d", "e"])
         #expect(try new.drain("c") && new.cancel("d").code == 0)
         let why = "/discovery/why?env=dev&appid=demo.app"
-        // Earlier releases do not know the protocol of an author.
-        let events = try new.get(why).text.replacing(#","protocol":"bilibili""#, with: "")
+        var events = try new.get(why).text
+        if isBeforeSplits { events.replace(#","protocol":"bilibili""#, with: "") }
         #expect(new.stop() == .exited(0))
         try prepare(.downgradeStore, folder.path(of: "node0"))
         let old = try group.start(0, program: released)
