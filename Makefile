@@ -143,7 +143,7 @@ test: trial-folder
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    $(call all_tests,$(call quick,test) --skip-build)
 	@echo "'make test-all' adds the other end-to-end tests, the Swift library, the examples,"
-	@echo "hundreds of simulated clusters, and all rounds of the randomised tests."
+	@echo "hundreds of simulated clusters, the slowest unit tests, and all randomised rounds."
 
 test-all asan tsan fuzz: export ALL_ROUNDS = 1
 

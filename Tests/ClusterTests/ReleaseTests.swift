@@ -1,4 +1,5 @@
 import DiscoveryCore
+import TestSupport
 import Testing
 
 @testable import Simulator
@@ -43,7 +44,7 @@ import Testing
     }
 
     @Test func `no seed with mixed releases loses a drain`() {
-        for seed in 1...20 as ClosedRange<UInt64> {
+        for seed in 1...Rounds.of(20) as ClosedRange<UInt64> {
             var options = Options(seed: seed)
             for kind in [.releases, .stores, .drains] as [FaultKind] { options.add(kind) }
             options.limit(providers: 10, watchers: 5, seconds: 40)

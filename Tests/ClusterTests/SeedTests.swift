@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Simulator
 
-/// Whole clusters under random faults.
-@Suite struct SeedTests {
+/// Hundreds of clusters under random faults. They need the optimised build of `make test-all`.
+@Suite(.slow) struct SeedTests {
     @Test(arguments: 0..<4)
     func `no seed breaks a promise`(part: UInt64) {
         for seed in 1 + part * 60...60 + part * 60 {
@@ -111,21 +112,5 @@ import Testing
                     text.split(separator: "\n").last { $0.hasPrefix("digest") }.map(String.init)))
         }
         #expect(digests.count == 1, "\(digests)")
-    }
-
-    @Test func `options that were made smaller can be named on a command line`() {
-        var options = Options(seed: 3)
-        #expect(options.command == "make simulate FROM=3 SEEDS=1")
-        #expect(options.shrinkCommand == ".build/release/simulate --shrink 3")
-        options.faults = [.skew, .loss]
-        options.remove(.skew)
-        options.limit(providers: 2, seconds: 9)
-        #expect(
-            options.command
-                == ".build/release/simulate --from 3 --seeds 1 --without skew --clients 2"
-                + " --seconds 9")
-        #expect(
-            options.shrinkCommand
-                == ".build/release/simulate --shrink 3 --without skew --clients 2 --seconds 9")
     }
 }

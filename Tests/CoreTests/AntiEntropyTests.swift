@@ -45,7 +45,8 @@ struct AntiEntropyTests {
         }
     }
 
-    @Test func `one instance that differs among 5,000 costs one part, not 5,000`() {
+    @Test(.slow)
+    func `one instance that differs among 5,000 costs one part, not 5,000`() {
         let cluster = TestCluster()
         // Some twenty instances in each part.
         let nodes = seeds.map { cluster.start($0, seeds: seeds) { $0.cluster.buckets = 256 } }

@@ -114,7 +114,7 @@ import Testing
     @Test func `random zones get their shares`() {
         let seed = Seed("BALANCING_SEED")
         var random = seed.generator
-        for _ in 0..<2_000 {
+        for _ in 0..<Rounds.of(2_000) {
             let zones = (0..<Int.random(in: 1...5, using: &random)).map { _ in
                 Balancing.Zone(
                     share: Int64.random(in: 0...9, using: &random),

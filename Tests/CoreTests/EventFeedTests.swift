@@ -190,7 +190,8 @@ extension TestNode {
         #expect(told(try read(node, after: first).events) == ["registered ann"])
     }
 
-    @Test func `an overflow is a gap, and a long history comes in pages`() throws {
+    @Test(.slow)
+    func `an overflow is a gap, and a long history comes in pages`() throws {
         let node = start(1)[0]
         let first = try read(node, .end)
         node.flood(Event.countMax + 10) { key("h\($0 % 100)", app: "a.b\($0 / 100)") }

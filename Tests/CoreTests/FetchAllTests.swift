@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import DiscoveryCore
@@ -48,7 +49,8 @@ import Testing
     }
 
     /// Defect: all instances were copied and sorted in one step.
-    @Test func `a large registry is copied in several steps, with writes in between`() {
+    @Test(.slow)
+    func `a large registry is copied in several steps, with writes in between`() {
         let test = TestNode()
         let count = 40_000
         register(count, test)
@@ -95,7 +97,8 @@ import Testing
 
     /// Defect: each instance that was registered while everything was copied took new memory for
     /// ever, though others had gone.
-    @Test func `a client that always asks for everything makes the registry no larger`() {
+    @Test(.slow)
+    func `a client that always asks for everything makes the registry no larger`() {
         let test = TestNode()
         register(20_000, test)
         for round in 0..<20 {

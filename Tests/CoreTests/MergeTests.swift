@@ -42,7 +42,7 @@ struct MergeTests {
         let seed = Seed("CORE_SEED")
         var random = seed.generator
         let base = TestNode.start.wall - TimeSpan.hour
-        for round in 0..<3_000 {
+        for round in 0..<Rounds.of(3_000) {
             let records = (0..<Int.random(in: 2...5, using: &random)).map { _ in
                 record(&random, base: RecordVersion(at: base))
             }

@@ -341,7 +341,7 @@ struct ReplicationTests {
         }
         let reply = node.hear(changes)
         #expect((1..<10).contains(reply.newer.count))
-        #expect(reply.heard.map(\.renewal) == (0..<100).filter { $0 % 2 == 1 })
+        #expect(reply.heard.map(\.renewal) == Array(stride(from: 1, to: 100, by: 2)))
         #expect(reply.heard.allSatisfy { $0.silence == 0 })
     }
 

@@ -196,7 +196,7 @@ struct SteeringTests {
         #expect([give(0, by: 2), give(0, by: 1), give(0, by: 3)] == [false, true, true])
     }
 
-    @Test(arguments: [8, 250])
+    @Test(.slow, arguments: [8, 250])
     func `greedy authors leave room for the orders of another`(nameLength: Int) {
         var orders = RuleTable()
         for author in 1...4 as ClosedRange<UInt8> {

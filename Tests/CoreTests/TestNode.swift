@@ -1,10 +1,11 @@
 import DiscoveryCore
 import TestSupport
 
-/// A node with its own clock, driven one input at a time. Checks its invariants after every step.
+/// A node with its own clock, driven one input at a time. Checks its invariants as it goes.
 final class TestNode {
     var node: Node
     var now: Moment
+    private var steps = 0
     private(set) var notes: [Note] = []
     /// Answers that nobody has taken yet.
     private(set) var answers: [RequestID: Outcome] = [:]
@@ -64,7 +65,9 @@ final class TestNode {
             case .save(let transaction): saves.append(transaction)
             }
         }
-        node.checkInvariants()
+        // The check reads the whole registry, so a quick run samples the steps of a long test.
+        steps += 1
+        if Rounds.areAll || steps <= 50 || steps.isMultiple(of: 100) { node.checkInvariants() }
     }
 
     func takeCalls() -> [PeerCall] {

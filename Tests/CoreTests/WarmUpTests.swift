@@ -52,7 +52,8 @@ struct WarmUpTests {
         #expect(node.held("new")?.weight == 1_000)
     }
 
-    @Test func `a deploy of 1,000 instances wakes a consumer once more for each tick`() {
+    @Test(.slow)
+    func `a deploy of 1,000 instances wakes a consumer once more for each tick`() {
         node.deploy("1", count: 1_000)
         node.steer(subject, .warmUp(30))
         var (latest, wakeUps) = (node.latest(), 0)

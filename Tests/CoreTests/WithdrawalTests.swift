@@ -14,7 +14,7 @@ struct WithdrawalTests {
         cluster.wait(TimeSpan.second)
     }
 
-    @Test(arguments: Way.allCases, [120, 20, -20] as [Int64])
+    @Test(.slow, arguments: Way.allCases, [120, 20, -20] as [Int64])
     func `a start with a wrong clock does not move the end`(way: Way, minutes: Int64) throws {
         cluster.current = ["d1", "d2"]
         let first = cluster.start("d1", seeds: ["d2"]) { $0.hasStore = true }

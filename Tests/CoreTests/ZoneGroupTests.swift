@@ -22,7 +22,7 @@ import Testing
         var random = seed.generator
         var group = ZoneGroup(name: [])
         var held: [UInt32: Instance] = [:]
-        for _ in 0..<4_000 {
+        for _ in 0..<Rounds.of(4_000) {
             let slot = UInt32.random(in: 0..<1_500, using: &random)
             let new = instance(slot, Bool.random(using: &random) ? .up : .waiting)
             switch held.updateValue(new, forKey: slot) {

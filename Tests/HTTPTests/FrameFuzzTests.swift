@@ -125,7 +125,7 @@ struct RequestStreams {
             // Each takes a port for a minute.
             if delivered != expected || checked == 5_000 { break }
         }
-        #expect(checked > 100)
+        #expect(checked > Rounds.of(100))
         let seen = server.group.handles[0].statistics()
         #expect(Violation.allCases.allSatisfy { seen.rejections($0) == 0 })
     }

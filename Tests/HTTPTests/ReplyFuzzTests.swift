@@ -32,8 +32,8 @@ import Testing
             if whole.isComplete { outcomes.replies += 1 }
             if whole.failure != nil { outcomes.refusals += 1 }
         }
-        #expect(outcomes.replies > 100)
-        #expect(outcomes.refusals > 100)
+        #expect(outcomes.replies > Rounds.of(100))
+        #expect(outcomes.refusals > Rounds.of(100))
     }
 
     /// What was taken of a refused reply before it was, depends on the pieces.

@@ -205,7 +205,7 @@ import Testing
                 #expect(!error.message.isEmpty && error.message.utf8.count < 400)
             }
         }
-        #expect(taken > 100)
+        #expect(taken > Rounds.of(100))
     }
 
     // MARK: balance
