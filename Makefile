@@ -53,9 +53,14 @@ swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) $(1) $(W
 IN_TRIAL = --package-path $(TRIAL) --scratch-path $(TRIAL)
 quick = $(call swiftpm,$(1),quick,$(TEST_FLAGS) $(IN_TRIAL))
 all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
-# The test target of NAME. The library's tests fetch more packages, so they have their own folder.
+# The test target of NAME, and its suite.
 ONLY = $(firstword $(subst ., ,$(NAME)))
-only = $(call swiftpm,$(1),$(ONLY),$(TEST_FLAGS) \
+SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
+# An edit of Core recompiles all its tests, so a suite with a file of its own name comes alone.
+OTHER_SUITES = $(if $(wildcard $(filter Tests/CoreTests/%,Tests/$(ONLY)/$(SUITE).swift)), \
+    $(filter-out $(SUITE).swift,$(notdir $(wildcard Tests/CoreTests/*Tests.swift))))
+# The library's tests fetch more packages, so they have a build folder of their own.
+only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) \
     $(if $(filter Client%,$(ONLY)),--scratch-path .build-client,$(IN_TRIAL)))
 # The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
 PROGRAM := .build-all/debug/discovery
@@ -208,12 +213,12 @@ test-fast: trial-folder
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
 # Build one test target, and run a suite or a test of it, such as NAME=CoreTests.PollTests.
-test-only: export FILTER = $(NAME)
+test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
 test-only: trial-folder
 	$(if $(filter Tests/$(ONLY),$(wildcard Tests/*Tests)),,$(error NAME must begin with a test \
 	    target, as in NAME=CoreTests.PollTests. There are $(notdir $(wildcard Tests/*Tests))))
 	@$(QUIETLY) Building "$(call only,build) --product discoveryPackageTests" \
-	    "$$FILTER" "$(call only,test) --skip-build --filter \"\$$FILTER\""
+	    $(ONLY) "$(call only,test) --skip-build --filter \"\$$FILTER\""
 
 # Run the linters and the type checker.
 lint:

@@ -162,11 +162,14 @@ case "all":
     everything.add(
         ["-O", "-assert-config", "Debug"], in: .debug,
         to: ["DiscoveryModel", "DiscoveryText", "DiscoveryCore", "DiscoveryWire", "Simulator"])
-case let name:
-    chosen = (everything + [fuzzer]).filter { $0.name == name }
-    if chosen.isEmpty {
-        fatalError("DISCOVERY_TARGETS is \(name); it must be quick, all, or the name of a target")
+case let choice:
+    // One target, and behind it the files to leave out.
+    let words = choice.split(separator: " ").map(String.init)
+    guard let target = (everything + [fuzzer]).first(where: { $0.name == words.first }) else {
+        fatalError("DISCOVERY_TARGETS is \(choice); it must be quick, all, or a target's name")
     }
+    target.exclude += words.dropFirst()
+    chosen = [target]
 }
 
 var needed: Set<String> = []

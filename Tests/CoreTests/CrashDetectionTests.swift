@@ -2,50 +2,6 @@ import Testing
 
 @testable import DiscoveryCore
 
-extension TestNode {
-    /// Allows every address that does not begin with "forbidden".
-    func allowProbes() {
-        send { _, _ in .probesAllowed { address, _ in !address.starts(with: "forbidden".utf8) } }
-    }
-
-    func register(_ host: String, on channel: UInt32, addrs: [String]? = nil) {
-        var registration = Registration(
-            key: key(host), content: content(addrs: addrs ?? [host]), status: .up)
-        registration.channel = Channel(id: channel, source: (0, 1))
-        send { id, _ in .requested(id, .register(registration)) }
-    }
-
-    @discardableResult
-    func renew(_ host: String, on channel: UInt32, from source: UInt64 = 1) -> Outcome? {
-        take(
-            send { id, batch in
-                var renewal = Renewal(key: batch.store(key(host).packed))
-                renewal.channel = Channel(id: channel, source: (0, source))
-                return .requested(id, .renew(renewal))
-            })
-    }
-
-    func close(_ channel: UInt32, byClient: Bool = true) {
-        send { _, _ in .channelClosed(channel, byClient: byClient) }
-    }
-
-    /// Answers the probes under way, and those that follow at once. Returns their addresses.
-    @discardableResult
-    func answerProbes(_ result: (String) -> Probe.Result) -> [String] {
-        var called: [String] = []
-        while !probes.isEmpty {
-            let probe = probes.removeFirst()
-            let addresses = probe.addresses.map { String(decoding: $0, as: UTF8.self) }
-            called += addresses
-            send { _, _ in .probed(probe.id, addresses.map(result)) }
-        }
-        return called
-    }
-
-    /// The hosts that consumers are sent to.
-    var listed: [String] { fetch()?.view?.hosts ?? [] }
-}
-
 /// What one node makes of hang-ups, late renewals and probes.
 @Suite final class CrashDetectionTests {
     private let test = TestNode()

@@ -364,24 +364,6 @@ extension TestNode {
         return view.hosts
     }
 
-    func draining(
-        _ host: String, zone: String = "", for length: TimeSpan = TimeSpan.hour,
-        isForced: Bool = false
-    ) -> RequestID {
-        let request = DrainRequest(
-            env: Array("dev".utf8), appid: Array("a.b".utf8), zone: Array(zone.utf8),
-            hostname: Array(host.utf8), length: length, reason: Array("disk".utf8),
-            isForced: isForced)
-        return send { id, _ in .requested(id, .drain(request)) }
-    }
-
-    func undraining(_ host: String) -> RequestID {
-        let request = DrainRequest(
-            env: Array("dev".utf8), appid: Array("a.b".utf8), zone: [], hostname: Array(host.utf8),
-            length: nil)
-        return send { id, _ in .requested(id, .drain(request)) }
-    }
-
     /// Nil if the request was refused.
     fileprivate func report(_ request: RequestID) -> DrainReport? {
         guard case .drained(let report)? = take(request) else { return nil }

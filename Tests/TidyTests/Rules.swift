@@ -106,6 +106,21 @@ enum Rules {
         }
     }
 
+    /// `make test-only` compiles one suite of Core without the files of the other suites.
+    static func sharing(_ file: SourceFile) -> [Violation] {
+        guard file.isUnder("Tests/CoreTests"), file.name.hasSuffix("Tests.swift") else { return [] }
+        var isInExtension = false
+        return matches(file) { code in
+            if code.first?.isWhitespace == false { isInExtension = code.hasPrefix("extension ") }
+            let declaration = code.dropFirst(isInExtension ? 4 : 0)
+            let kinds = ["func ", "var ", "let ", "static ", "struct ", "enum ", "final "]
+            guard kinds.contains(where: declaration.hasPrefix), !code.hasSuffix("Tests {") else {
+                return nil
+            }
+            return "a suite's file shares nothing: make this private, or move it to another file"
+        }
+    }
+
     static func debt(_ file: SourceFile) -> [Violation] {
         // Put together here, so that this file does not break its own rule.
         let notes = ["TO" + "DO", "FIX" + "ME", "XX" + "X"]

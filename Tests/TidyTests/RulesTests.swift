@@ -69,6 +69,21 @@ import Testing
         #expect(lines(Rules.purity, "Sources/Discovery/Wire/A.swift", text) == [])
     }
 
+    @Test func `helpers that a suite of Core would share are found`() {
+        let text = """
+            extension TestNode {
+                func shared() {}
+                fileprivate func own() {}
+            }
+            struct ATests {
+                func member() {}
+            }
+            func free() {}
+            """
+        #expect(lines(Rules.sharing, "Tests/CoreTests/ATests.swift", text) == [2, 8])
+        #expect(lines(Rules.sharing, "Tests/CoreTests/TestNode.swift", text) == [])
+    }
+
     @Test func `debts are found`() {
         let mark = "TO" + "DO"
         #expect(lines(Rules.debt, "Makefile", "# \(mark): x\n# \(mark)S\n") == [1])

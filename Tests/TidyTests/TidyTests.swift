@@ -22,6 +22,10 @@ import Testing
         report(CoreRules.walls(try SourceTree.files()))
     }
 
+    @Test func `each suite of Core compiles without the others`() throws {
+        try check(Rules.sharing)
+    }
+
     @Test func `nothing is left for later and no error is waved away`() throws {
         try check(Rules.debt)
     }
