@@ -77,8 +77,11 @@ TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
 # These mostly wait, so several run at the same time.
 WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|ClientIntegrationTests\.)
+WIDTH := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH
 # The arguments of quietly.sh that run all tests that are built, with the command $(1).
-all_tests = "Unit tests and simulations" "$(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
+# Without a width, Swift Testing begins all tests at once, and reports none until most have run.
+all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
+    $(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
     "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \
     "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
 
@@ -258,7 +261,7 @@ bench-smoke: build
 	bench/.build/release/bench-load smoke
 
 # Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
-asan tsan: export SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH = 3
+asan tsan: export $(WIDTH) = 3
 
 # Run all tests under AddressSanitizer.
 asan: deps
