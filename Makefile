@@ -74,7 +74,7 @@ tsan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=thread --scratch-pa
 TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 
 # These tell "at once" from "late", so they run apart from the others.
-TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.)
+TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.|SmokeTests\..*/MainJobTests)
 # These mostly wait, so several run at the same time.
 WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|ClientIntegrationTests\.)
 WIDTH := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH
@@ -82,7 +82,7 @@ WIDTH := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH
 # Without a width, Swift Testing begins all tests at once, and reports none until most have run.
 all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
     $(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
-    "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)'" \
+    "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)' --skip '$(TIMED_TESTS)'" \
     "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
 
 .DEFAULT_GOAL := help
