@@ -148,7 +148,9 @@ let everything: [Target] = Array(
 let chosen: [Target]
 switch Context.environment["DISCOVERY_TARGETS"] ?? "" {
 case "":
-    chosen = libraries + quickTests + libraryTests
+    // `swift test` runs all tests at once. Real nodes would miss their deadlines, and each start of
+    // a process would keep the closed sockets of HTTPTests open for a moment.
+    chosen = libraries + libraryTests + quickTests.filter { $0.name != "SmokeTests" }
 case "quick":
     chosen = quickTests
     // `make run` optimises only the modules that the native API needs.
