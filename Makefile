@@ -122,7 +122,7 @@ publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/disco
 # Build an optimised node to try out, in about half the time of `make build`.
 trial: trial-folder
 	@[ -e $(TRIAL)/release/discovery ] || \
-	    echo "On two cores the first build takes 4 to 10 minutes. 'make try' is quicker."
+	    echo "On two cores the first build takes 3 to 10 minutes. 'make try' is quicker."
 	$(call swiftpm,build,quick,$(IN_TRIAL)) -c release --product discovery \
 	    --static-swift-stdlib -Xswiftc -use-ld=lld -debug-info-format none
 
@@ -147,7 +147,7 @@ cluster: trial
 
 # Run the unit tests, a few simulated clusters, and real processes for the main paths.
 test: trial-folder
-	@echo "On two cores the first run takes 6 to 15 minutes."
+	@echo "On two cores the first run takes 5 to 15 minutes."
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    $(call all_tests,$(call quick,test) --skip-build)
 	@echo "'make test-all' adds the other end-to-end tests, the Swift library, the examples,"
