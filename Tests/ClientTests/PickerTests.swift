@@ -183,7 +183,7 @@ import Testing
     @Test func `an instance whose weight is raised gets its part soon`() {
         let others = (0..<10).map { instance("h\($0)", weight: "1000") }
         let picker = picker(others + [instance("new", weight: "1")])
-        while picker.pick()?.host != "new" {}
+        #expect((0..<100_000).contains { _ in picker.pick()?.host == "new" })
         picker.update(snapshot(others + [instance("new", weight: "1000")]))
         #expect(picks(picker, 60).contains("new"))
     }

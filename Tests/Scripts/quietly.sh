@@ -5,8 +5,12 @@ set -uo pipefail
 shopt -s lastpipe
 
 declare -ri progress_seconds=20
+if [[ ! ${HANG_SECONDS:=900} =~ ^[1-9][0-9]*$ ]]; then
+    echo "HANG_SECONDS is $HANG_SECONDS; it must be a whole number above 0" >&2
+    exit 2
+fi
 # When no test has ended for so long, the remaining tests hang.
-declare -ri hang_seconds=${HANG_SECONDS:-900}
+declare -ri hang_seconds=$HANG_SECONDS
 declare -i passed=0 failed=0 skipped=0
 # Of the present command: whether it has begun to run tests, and whether it has finished them.
 declare -i began finished
@@ -47,7 +51,10 @@ condense() {
     while IFS= read -r -t "$hang_seconds" line || (($? > 128)) || [ -n "$line" ]; do
         if [[ $line =~ $closing ]]; then
             running[${BASH_REMATCH[1]% with [0-9]* test case*}]+=-1 last_end=$SECONDS
-        elif [[ $line != '◇ Test case '* && $line != '◇ Test run '* && $line =~ $opening ]]; then
+        elif [[ $line == '◇ Test case '* ]]; then
+            # A case has no line for its end, but the next case begins.
+            last_end=$SECONDS
+        elif [[ $line != '◇ Test run '* && $line =~ $opening ]]; then
             running[${BASH_REMATCH[1]}]+=1
         elif ((began && SECONDS - last_end >= hang_seconds)); then
             give_up "$command"
@@ -104,4 +111,7 @@ done
 total="$passed passed, $failed failed"
 if ((skipped > 0)); then total+=", $skipped skipped"; fi
 echo "$total"
+if ((passed + failed == 0)); then
+    echo "No test has run. Check the name, or add ALL_ROUNDS=1 for a test with the trait .slow."
+fi
 ((failed == 0 && passed > 0))
