@@ -109,13 +109,20 @@ let quickTests: [Target] = [
     test("TidyTests", of: []),
 ]
 
-let libraryTests: [Target] = [test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"])]
+let libraryTests: [Target] = [
+    test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
+    // The program of docs/guides/swift.md, compiled as a user would.
+    .executableTarget(
+        name: "client-example", dependencies: ["DiscoveryClient", .logging, .serviceLifecycle],
+        path: "Tests/Examples/Client"),
+]
 
 let slowTests: [Target] = [
     test(
         "EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"], exclude: ["Fixtures"]),
     test(
-        "ClientIntegrationTests", of: ["Discovery", "DiscoveryClient", "ProcessSupport", .nioSSL]),
+        "ClientIntegrationTests",
+        of: ["Discovery", "DiscoveryClient", "client-example", "ProcessSupport", .nioSSL]),
 ]
 
 let tools: [Target] = [
@@ -126,10 +133,6 @@ let tools: [Target] = [
     .executableTarget(
         name: "example-node", dependencies: ["DiscoveryServer", .argumentParser],
         path: "Tests/Examples/Protocol", swiftSettings: .strict),
-    // The program of docs/guides/swift.md, compiled as a user would.
-    .executableTarget(
-        name: "client-example", dependencies: ["DiscoveryClient", .logging, .serviceLifecycle],
-        path: "Tests/Examples/Client"),
 ]
 
 /// libFuzzer brings the `main` of this program, so only Tests/Scripts/fuzz.sh can build it.
@@ -148,8 +151,8 @@ let everything: [Target] = Array(
 let chosen: [Target]
 switch Context.environment["DISCOVERY_TARGETS"] ?? "" {
 case "":
-    // `swift test` runs all tests at once. Real nodes would miss their deadlines, and each start of
-    // a process would keep the closed sockets of HTTPTests open for a moment.
+    // SmokeTests is left out, because `swift test` runs all tests at once. Nodes would miss their
+    // deadlines, and each new process would keep the closed sockets of HTTPTests open for a moment.
     chosen = libraries + libraryTests + quickTests.filter { $0.name != "SmokeTests" }
 case "quick":
     chosen = quickTests
@@ -165,7 +168,7 @@ case "all":
         ["-O", "-assert-config", "Debug"], in: .debug,
         to: ["DiscoveryModel", "DiscoveryText", "DiscoveryCore", "DiscoveryWire", "Simulator"])
 case let choice:
-    // One target, and behind it the files to leave out.
+    // The first word names a target, and further words name files to leave out of it.
     let words = choice.split(separator: " ").map(String.init)
     guard let target = (everything + [fuzzer]).first(where: { $0.name == words.first }) else {
         fatalError("DISCOVERY_TARGETS is \(choice); it must be quick, all, or a target's name")

@@ -44,9 +44,9 @@ class Manifest(unittest.TestCase):
     def test_one_test_target_comes_alone(self):
         self.assertEqual(self.names(self.load("CoreTests"), "test"), {"CoreTests"})
 
-    def test_a_user_gets_one_program_and_a_library_without_the_server(self):
+    def test_a_user_gets_a_library_without_the_server(self):
         package = self.load("")
-        self.assertEqual(self.names(package, "executable"), {"Discovery"})
+        self.assertEqual(self.names(package, "executable"), {"Discovery", "client-example"})
         self.assertNotRegex(json.dumps(package), "unsafeFlags|treatAllWarnings")
         targets = {target["name"]: target for target in package["targets"]}
         used = ["DiscoveryClient"]
