@@ -56,7 +56,7 @@ all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
 # The test target of NAME, and its suite.
 ONLY = $(firstword $(subst ., ,$(NAME)))
 SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
-# An edit of Core recompiles all its tests, so a suite with a file of its own name comes alone.
+# An edit of Core recompiles all its tests, so the files of the other suites are left out.
 OTHER_SUITES = $(if $(wildcard $(filter Tests/CoreTests/%,Tests/$(ONLY)/$(SUITE).swift)), \
     $(filter-out $(SUITE).swift,$(notdir $(wildcard Tests/CoreTests/*Tests.swift))))
 # The library's tests fetch more packages, so they have a build folder of their own.
@@ -116,7 +116,7 @@ trial-folder: deps
 	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL)
 	@ln -sfn ../../Sources $(TRIAL)/Sources && ln -sfn ../../Tests $(TRIAL)/Tests
 
-# The quick start finds the program in .build/bin, whichever build $(1) it is from.
+# Links the debug or release program ($(1)) into .build/bin, where the quick start finds it.
 publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/discovery
 
 # Build an optimised node to try out, in about half the time of `make build`.
@@ -147,7 +147,8 @@ cluster: trial
 
 # Run the unit tests, a few simulated clusters, and real processes for the main paths.
 test: trial-folder
-	@echo "On two cores the first run takes 5 to 15 minutes."
+	@[ -e $(TRIAL)/debug/discoveryPackageTests.xctest ] || \
+	    echo "On two cores the first run takes 5 to 15 minutes."
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    $(call all_tests,$(call quick,test) --skip-build)
 	@echo "'make test-all' adds the other end-to-end tests, the Swift library, the examples,"
@@ -157,7 +158,7 @@ test-all asan tsan fuzz: export ALL_ROUNDS = 1
 
 # Build the examples, and run all Swift tests with all their rounds.
 test-all: deps
-	@echo "On two cores the first run takes 15 to 35 minutes."
+	@[ -e $(PROGRAM) ] || echo "On two cores the first run takes 15 to 35 minutes."
 	@$(QUIETLY) Building "$(call all,build) --build-tests" \
 	    $(call all_tests,$(call all,test) --skip-build)
 
@@ -208,6 +209,8 @@ test-example: deps
 test-build: deps
 	@command -v python3 >/dev/null || $(APT_INSTALL) python3
 	SWIFT='$(SWIFT)' python3 -B Tests/System/test_build.py
+
+test-fast test-only: export $(WIDTH) ?= 8
 
 # Run the part of `make test` that needs neither sockets nor whole clusters.
 test-fast: trial-folder
@@ -292,7 +295,7 @@ fuzz: deps
 	    $(call all,test) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
-fuzz-files: deps
+fuzz-files: trial-folder
 	SWIFT=$(SWIFT) Tests/Scripts/fuzz.sh $(FUZZ_SECONDS)
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.

@@ -32,6 +32,7 @@ fi
 
 if ! command -v apt-get >/dev/null; then
     echo "This machine has no apt. Install what Debian calls: ${missing[*]}" >&2
+    command -v g++ >/dev/null || echo "Without g++, installed libraries are not detected." >&2
     exit 1
 fi
 declare -a as_root=(env)

@@ -5,8 +5,9 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 scratch=.build-fuzz
 
-DISCOVERY_TARGETS=fuzz-files "${SWIFT:-swift}" build --scratch-path $scratch \
-    --product fuzz-files --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
+DISCOVERY_TARGETS=fuzz-files "${SWIFT:-swift}" build --scratch-path "$PWD/$scratch" \
+    --package-path .build/trial --product fuzz-files \
+    --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
 
 mkdir -p $scratch/corpus
 cp config/schedulers/example.json Tests/Released/1.0.0/auth.toml $scratch/corpus
