@@ -36,8 +36,8 @@ internal import DiscoveryWire
         }
         guard status == XML_STATUS_OK else {
             let skipped = (0..<start).count { text[$0] == 0x0A }
-            let line = Int(unsafe XML_GetCurrentLineNumber(parser)) + skipped
-            let column = unsafe XML_GetCurrentColumnNumber(parser) + 1
+            let line = Int(unsafe discovery_xml_line(parser)) + skipped
+            let column = unsafe discovery_xml_column(parser) + 1
             throw Rejection(
                 "the body is no XML that can be read: line \(line), column \(column): "
                     + (reader.problem ?? reader.mistake))
