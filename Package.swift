@@ -49,7 +49,8 @@ let program: [Target] = [
     module("HTTP", uses: ["CLibevent", "CNghttp2", "COpenSSL", "CZlib"]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
     module(
-        "ProtocolKit", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryShared"]),
+        "ProtocolKit",
+        uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryShared"]),
     module(
         "Server",
         uses: [
@@ -119,7 +120,8 @@ let libraryTests: [Target] = [
 
 let slowTests: [Target] = [
     test(
-        "EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"], exclude: ["Fixtures"]),
+        "EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"],
+        exclude: ["Fixtures"]),
     test(
         "ClientIntegrationTests",
         of: ["Discovery", "DiscoveryClient", "client-example", "ProcessSupport", .nioSSL]),
