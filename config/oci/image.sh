@@ -16,10 +16,10 @@ trap 'rm -rf --one-file-system "$work"' EXIT
 # The program needs the libraries of the release that it was built on. Without a mirror, mmdebstrap
 # takes Debian's own, with the security updates.
 suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
-mmdebstrap --quiet --variant=extract --include="$libraries,ca-certificates" \
+# In Debian 13, base-files has the links /lib and /lib64, through which a program finds its loader.
+mmdebstrap --quiet --variant=extract --include="$libraries,base-files,ca-certificates" \
     --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
     "$suite" "$work/tree" "$@"
-# In Debian 13, /lib is a link that the package's folder must not replace.
 dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C "$work/tree"
 rm -rf "$work"/tree/var/{cache,lib/apt,log} "$work"/tree/usr/share/{doc,locale,man}
 # Nobody but the node uses the image, so it needs a user, and the authorities that it trusts.
@@ -29,6 +29,7 @@ mkdir -p "$work"/tree/etc/ssl/certs "$work"/tree/{proc,tmp,var/lib/discovery}
 find "$work/tree/usr/share/ca-certificates" -name '*.crt' -exec cat {} + \
     >"$work/tree/etc/ssl/certs/ca-certificates.crt"
 chown -R 10001:10001 "$work/tree/var/lib/discovery"
+chroot "$work/tree" /usr/bin/discovery --version >/dev/null
 tar --sort=name --mtime=@0 --numeric-owner -C "$work/tree" -cf "$work/layer.tar" .
 
 image=.build/image
