@@ -1,3 +1,4 @@
+import Glibc
 import TestSupport
 import Testing
 
@@ -52,7 +53,7 @@ extension SideBySideTests {
                 try group[1].agent("service/deregister/web", source: 2)
                 #expect(try eventually { try counts() == [left, left] })
             }
-            let timed = #"{"Name":"web","Check":{"TTL":"3s"}}"#
+            let timed = #"{"Name":"web","Check":{"TTL":"5s"}}"#
             try group[0].agent("service/register", timed, source: 2)
             try group[0].agent("service/maintenance/web?enable=true", source: 2)
             func isInMaintenance() throws -> Bool {
@@ -60,6 +61,9 @@ extension SideBySideTests {
                     "_service_maint")
             }
             #expect(try eventually { try isInMaintenance() })
+            // The move takes time. Heartbeats travel as ages, so a node cannot order a heartbeat
+            // and a registration that are closer than a message's delay, and keeps both records.
+            sleep(2)
             try group[1].agent("service/register", timed, source: 2)
             #expect(try isInMaintenance())
             let hasMoved = try eventually(within: 30) {
