@@ -90,8 +90,8 @@ while (($# >= 2)); do
     declare -i start=$SECONDS failed_before=$failed status
     began=0 finished=0 printed=() running=()
     echo "$1"
-    # Swift Testing colours its output also in a pipe.
-    { echo "$BASHPID" && exec bash -c "$2"; } 2>&1 |
+    # In a pipe, SwiftPM would hold back the lines before a hang, and Swift Testing still colours.
+    { echo "$BASHPID" && exec stdbuf -oL bash -c "$2"; } 2>&1 |
         sed --unbuffered 's/\x1b\[[0-9;]*m//g' | condense
     status=${PIPESTATUS[0]}
     if ((began && !finished || status != 0 && failed == failed_before)); then

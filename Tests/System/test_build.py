@@ -94,7 +94,8 @@ class Runner(unittest.TestCase):
             reader, writer = os.pipe()
             ended = subprocess.run(
                 [ROOT / "Tests/Scripts/quietly.sh", "Tests",
-                 f"setsid sleep 200 & echo '{events}'; {hang}"],
+                 # cut buffers its output, as SwiftPM does.
+                 f"setsid sleep 200 & (echo '{events}'; {hang}) | cut -b 1-"],
                 env={**os.environ, "HANG_SECONDS": "2"}, pass_fds=[writer], text=True,
                 capture_output=True, timeout=100)
             os.close(writer)
