@@ -92,7 +92,8 @@ let testSupport: [Target] = [
         name: "ProcessSupport", dependencies: ["TestSupport", "COpenSSL", "DiscoveryShared"],
         path: "Tests/Support/ProcessSupport", swiftSettings: .strict),
     .target(
-        name: "Simulator", dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire"],
+        name: "Simulator",
+        dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "CZlib"],
         path: "Tests/Simulation/Simulator", exclude: ["README.md"], swiftSettings: .strict),
 ]
 

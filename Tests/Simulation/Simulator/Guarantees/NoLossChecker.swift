@@ -45,7 +45,7 @@ final class NoLossChecker: Checker {
             starts.append(facts.firstHeardAfterHealing[provider.index])
         }
         guard !starts.contains(nil), let start = starts.compactMap(\.self).max() else { return nil }
-        return start + Self.bound + world.recovery(of: provider)
+        return start + Self.bound + world.options.sendingTime + world.recovery(of: provider)
     }
 }
 

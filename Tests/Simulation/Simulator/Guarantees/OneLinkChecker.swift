@@ -47,7 +47,7 @@ final class OneLinkChecker: Checker {
         guard let well = facts.wellSince[provider.index],
             let path = facts.pathSince(from: host, to: provider, world)
         else { return nil }
-        return world.now - max(well, path)
+        return world.now - max(well, path) - world.options.sendingTime
     }
 
     private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: TimeSpan) -> String

@@ -32,7 +32,7 @@ final class ShapingChecker: Checker {
 
     /// Whether a warm-up may still change the instance's weight at this host.
     static func mayWarmUp(_ instance: Instance, at host: Host, _ world: World) -> Bool {
-        world.options.faults.contains(.wallSteps) || world.options.faults.contains(.wildClocks)
+        !world.options.faults.isDisjoint(with: [.wallSteps, .wildClocks, .correctedClock])
             || host.clock.moment(at: world.now).wall - instance.servingSince < 2 * window
     }
 

@@ -51,7 +51,9 @@ final class UnearnedChecker: Checker {
         if provider.profile.service == .hanging { return "\(what) has never passed" }
         // A heartbeat ends the refusal of a port, and a delayed one looks younger than it is.
         let isByLease = !provider.profile.hasChecks && !provider.profile.isPermanent
-        let mayDelay = !world.options.hasPlainLinks || world.options.faults.contains(.pauses)
+        let mayDelay =
+            !world.options.hasPlainLinks
+            || !world.options.faults.isDisjoint(with: [.pauses, .slowLinks])
         // So does a registration that the node had missed, because it may be of another process.
         let registered = world.instance(provider.key, on: host)?.registered
         if isByLease, mayDelay || registered != registrations[host.index]?[provider.key] {

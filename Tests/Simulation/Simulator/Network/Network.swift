@@ -77,8 +77,10 @@ struct Network {
             || zoneCuts[from.zone * Network.zonesMax + to.zone] > 0
     }
 
-    /// How long a message takes, nil if it never arrives.
-    mutating func delay(from: Host, to: Host) -> TimeSpan? {
+    /// How long a message takes, nil if it never arrives. `request`: nil for a response.
+    mutating func delay(of request: NodeRequest?, from: Host, to: Host) -> TimeSpan? {
+        if from.defect?.drops(request, .outgoing, &random) == true { return nil }
+        if to.defect?.drops(request, .incoming, &random) == true { return nil }
         let base =
             from.zone == to.zone
             ? random.time(TimeSpan.millisecond / 20...TimeSpan.millisecond)

@@ -2,7 +2,10 @@ import DiscoveryCore
 
 /// Services that fail and recover, and the checks that find it out.
 extension World {
-    private static let sicknessPeriod = 12 * TimeSpan.second
+    /// Beside a broken node a failure has to outlast the 30 s of the guarantee.
+    private var sicknessPeriod: TimeSpan {
+        (options.faults.contains(.brokenNode) ? 75 : 12) * TimeSpan.second
+    }
 
     var hasChecks: Bool { options.faults.contains(.checks) }
 
@@ -13,7 +16,7 @@ extension World {
         guard profile.service == .flaky, phase == .faults || profile.removeAfter == nil else {
             return false
         }
-        let period = (phase == .faults ? now : healedAt) / World.sicknessPeriod
+        let period = (phase == .faults ? now : healedAt) / sicknessPeriod
         var random = SplitMix64(
             seed: options.seed, stream: UInt64(10_000 + provider * 1_000) + UInt64(period))
         return random.chance(300)

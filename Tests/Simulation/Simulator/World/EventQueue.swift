@@ -66,6 +66,7 @@ indirect enum Event {
     case ticked(host: Int)
     case arrived(host: Int, Message)
     case replied(host: Int, incarnation: Int, call: UInt64, PeerAnswer)
+    case segmentSent(SlowLinks.Transfer)
     case timedOut(host: Int, incarnation: Int, call: UInt64)
     /// What a node's translator made of the answers to its requests.
     case translated(host: Int, incarnation: Int, call: UInt64, PeerReply)

@@ -65,6 +65,12 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case traffic
     /// A rack or a zone loses its power, or most machines of an app are switched off.
     case outages
+    /// The links between zones are long, thin and lossy, also after the other faults have ended.
+    case slowLinks = "slow-links"
+    /// One node has a `Defect`.
+    case brokenNode = "broken-node"
+    /// A clock is ahead by up to 20 hours. All links work until it has been corrected.
+    case correctedClock = "corrected-clock"
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -78,13 +84,14 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// own, so that they do not change what else a seed draws.
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .orders, .traffic, .outages].contains($0)
-            && !asked.contains($0)
-            && !ofHealth.contains($0)
+            && ![.slowLinks, .brokenNode, .correctedClock].contains($0)
+            && !asked.contains($0) && !ofHealth.contains($0)
     }
 
     /// Faults under which a link neither works nor fails, or nodes take long to catch up.
     static let blurringLinks: Set<FaultKind> = [
         .loss, .delays, .slowNodes, .garbage, .clientLoss, .fewSeeds, .tightLimits, .duplication,
+        .brokenNode,
     ]
 
     /// Faults that leave the network healthy.
@@ -111,6 +118,7 @@ enum Fault {
     case pause(Int, isPaused: Bool)
     /// The host accepts connections and requests, and never answers.
     case halfOpen(Int, isHalfOpen: Bool)
+    case damage(Int, Defect)
     case slow(Int, delay: TimeSpan)
     case stepWall(Int, by: TimeSpan)
     /// The host gets this revision of the operator's file for an application.
@@ -142,13 +150,15 @@ struct FaultPlan {
         faults = options.script
         for (index, kind) in FaultKind.allCases.enumerated() where options.faults.contains(kind) {
             var random = SplitMix64(seed: options.seed, stream: 100 + UInt64(index))
-            for _ in 0..<(kind == .outages ? 1 : options.faultsEach) { draw(kind, &random) }
+            let isSingle = [.outages, .brokenNode, .correctedClock].contains(kind)
+            for _ in 0..<(isSingle ? 1 : options.faultsEach) { draw(kind, &random) }
         }
     }
 
     private mutating func draw(_ kind: FaultKind, _ random: inout SplitMix64) {
         let end = options.seconds * TimeSpan.second
-        let from = random.time(TimeSpan.second...end)
+        let waitsForClock = options.faults.contains(.correctedClock) && kind != .drains
+        let from = random.time((waitsForClock ? end / 2 : TimeSpan.second)...end)
         let length = random.time(TimeSpan.second / 2...max(TimeSpan.second, end / 2))
         let until = min(from + length, end)
         let host = random.number(0...hosts.count - 1)
@@ -191,6 +201,12 @@ struct FaultPlan {
             let sign: Int64 = random.chance(700) ? 1 : -1
             add(from, .stepWall(host, by: sign * step))
             add(until, .stepWall(host, by: -sign * step))
+        case .correctedClock:
+            let step = random.time(10 * TimeSpan.minute...20 * TimeSpan.hour)
+            add(end / 15, .stepWall(host, by: step))
+            add(end * 2 / 5, .stepWall(host, by: -step))
+        case .brokenNode:
+            for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }
         case .blackouts:
             for host in hosts.indices {
                 add(from, .crash(host))
@@ -243,7 +259,7 @@ struct FaultPlan {
             }
         case .goNodes, .loss, .duplication, .delays, .skew, .drift, .lateStarts, .clientLoss,
             .garbage, .fewSeeds, .tightLimits, .startupProtection, .balancer, .stores, .releases,
-            .checks:
+            .checks, .slowLinks:
             break
         }
     }

@@ -27,6 +27,7 @@ final class Host {
     /// When the process last went on after a pause.
     var resumed = TimeSpan.min / 2
     var isHalfOpen = false
+    var defect: Defect?
     var extraDelay: TimeSpan = .zero
     /// The revisions of the scheduler files on its disk, by application.
     var schedules: [Int: Int] = [:]

@@ -22,6 +22,8 @@ package struct Options: Sendable {
     /// Chance that a message takes up to `slowestDelay`, permille.
     var slowness = 0
     var slowestDelay = 5 * TimeSpan.second
+    /// The links between zones, in a world with `slowLinks`.
+    var link = SlowLinks.Quality(roundTrip: 300 * TimeSpan.millisecond, bytesPerSecond: 125_000)
     /// The chance that an answer is replaced by nonsense, permille.
     var garbage = 0
     /// How many faults are drawn of each kind that happens at certain times.
@@ -96,6 +98,36 @@ package struct Options: Sendable {
         if !faults.isEmpty, traffic.chance(chance) { faults.insert(.traffic) }
         var outages = SplitMix64(seed: seed, stream: 13)
         if !faults.isEmpty, outages.chance(120) { addOutages(&outages) }
+        drawRealism()
+    }
+
+    /// Each link has at least twice the bandwidth that these small clusters use at rest.
+    private mutating func drawRealism() {
+        var random = SplitMix64(seed: seed, stream: 14)
+        link = SlowLinks.Quality(
+            roundTrip: random.number(50...400) * TimeSpan.millisecond,
+            loss: random.chance(500) ? random.number(1...30) : 0,
+            bytesPerSecond: random.number(30...125) * 1_000)
+        guard !faults.isEmpty, nodes != [1] else { return }
+        switch random.number(0...99) {
+        case 0..<6: addBrokenNode()
+        case 6..<10: addCorrectedClock()
+        default: break
+        }
+        if nodes.count > 1, goNodes.isEmpty, random.chance(250) { faults.insert(.slowLinks) }
+    }
+
+    /// The guarantee is about one broken node in a cluster that is otherwise sound.
+    private mutating func addBrokenNode() {
+        faults = faults.intersection([.kills, .drift]).union([.brokenNode, .checks, .stores])
+        (goNodes, ceiling, seconds) = ([], TimeSpan.hour, 160)
+        changeInterval = 5 * changeInterval
+    }
+
+    private mutating func addCorrectedClock() {
+        faults.formIntersection([.drains, .zoneCuts, .stores])
+        faults.formUnion([.correctedClock, .partitions, .traffic])
+        (goNodes, ceiling, seconds, faultsEach) = ([], TimeSpan.hour, max(seconds, 60), 3)
     }
 
     /// An outage needs ports, and time for leases to end. Most such worlds have traffic rules, and
@@ -152,6 +184,8 @@ package struct Options: Sendable {
     /// Adds a kind of fault, and takes out those that would hide what it shows.
     package mutating func add(_ kind: FaultKind) {
         added.append(kind)
+        // These two are judged only beside the faults that they have chosen.
+        if kind != .slowLinks { faults.subtract([.brokenNode, .correctedClock]) }
         var random = SplitMix64(seed: seed, stream: 7)
         switch kind {
         case .stalls:
@@ -167,6 +201,9 @@ package struct Options: Sendable {
             faults.formIntersection(FaultKind.harmlessToNetwork)
             faultsEach = 1
         case .outages: addOutages(&random)
+        case .brokenNode: addBrokenNode()
+        case .correctedClock: addCorrectedClock()
+        case .slowLinks: faults.remove(.goNodes)
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }
@@ -224,7 +261,18 @@ package struct Options: Sendable {
             + "\(slowestDelay / TimeSpan.millisecond) ms, garbage \(garbage), "
             + "protected for \(startupProtection / TimeSpan.second) s, "
             + "outboxes of \(outboxMax.map(String.init) ?? "any size"); "
-            + (kinds.isEmpty ? "no faults" : kinds)
+            + linkText + (kinds.isEmpty ? "no faults" : kinds)
+    }
+
+    private var linkText: String {
+        guard faults.contains(.slowLinks) else { return "" }
+        return "links of \(link.roundTrip / TimeSpan.millisecond) ms, loss \(link.loss) of 1000, "
+            + "\(link.bytesPerSecond / 1_000) kB/s; "
+    }
+
+    /// What the guarantees add to their deadlines for sending the missed writes.
+    var sendingTime: TimeSpan {
+        faults.contains(.slowLinks) ? 2 * TimeSpan.second + 15 * link.roundTrip : .zero
     }
 
     /// How long nodes refuse reads after a start, 0: not at all.
@@ -238,7 +286,7 @@ package struct Options: Sendable {
         // Two nodes that have lost each other find each other again through a third one. Each of
         // them is compared with the third one, and only then are the two compared with each other.
         let rejoining = faults.contains(.fewSeeds) ? 20 * TimeSpan.second : .zero
-        if goNodes.isEmpty { return 20 * TimeSpan.second + rejoining }
+        if goNodes.isEmpty { return 20 * TimeSpan.second + rejoining + sendingTime }
         // During its startup protection a Go node answers no reads of other nodes either.
         let protection = startupProtection > .zero ? GoNode.startupProtection : .zero
         return 20 * TimeSpan.second + rejoining + fetchAllInterval + protection

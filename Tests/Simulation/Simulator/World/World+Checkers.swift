@@ -39,6 +39,7 @@ extension World {
         if options.hasPlainLinks, options.faults.contains(.outages) {
             checkers.append(DeadTrafficChecker(facts))
         }
+        if options.faults.contains(.brokenNode) { checkers.append(BrokenNodeChecker(facts)) }
         if options.faults.isDisjoint(with: NewestWriteChecker.reordering) {
             checkers.append(NewestWriteChecker())
             if options.faults.contains(.orders) { checkers.append(OrderChecker()) }

@@ -35,6 +35,9 @@ extension World {
         case .halfOpen(let host, let isHalfOpen):
             trace.add(now, hosts[host].name, isHalfOpen ? "half-open" : "whole", "")
             hosts[host].isHalfOpen = isHalfOpen
+        case .damage(let host, let defect):
+            trace.add(now, hosts[host].name, "broken", "\(defect)")
+            hosts[host].defect = defect
         case .slow(let host, let delay):
             trace.add(now, hosts[host].name, "slow", "by \(Trace.text(delay)) s")
             hosts[host].extraDelay = delay

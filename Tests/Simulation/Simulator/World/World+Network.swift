@@ -16,12 +16,14 @@ extension World {
             at: host.clock.time(of: deadline, now: now))
         guard let target = self.host(at: call.address),
             !network.dropsCalls(from: host, to: target),
-            let delay = network.delay(from: host, to: target)
+            let delay = network.delay(of: call.request, from: host, to: target)
         else { return }
         let message = Message(
             sender: .host(host.index, incarnation: host.incarnation, call: call.id),
             content: .peer(call.request), version: call.version, release: host.release)
-        queue.push(.arrived(host: target.index, message), at: now + delay)
+        carry(
+            .arrived(host: target.index, message), of: MessageSize.of(call), from: host, to: target,
+            for: (host.index, host.incarnation, call.id), after: delay)
         if let second = network.secondDelay(after: delay) {
             queue.push(.arrived(host: target.index, message), at: now + second)
         }
@@ -60,11 +62,12 @@ extension World {
     ) {
         switch sender {
         case .host(let index, let incarnation, let call):
-            guard let delay = network.delay(from: host, to: hosts[index]) else { return }
+            guard let delay = network.delay(of: nil, from: host, to: hosts[index]) else { return }
             let reply = network.spoiled(hosts[index].calls[call]?.request) ?? reply()
-            queue.push(
+            carry(
                 .replied(host: index, incarnation: incarnation, call: call, reply),
-                at: now + delay)
+                of: hosts[index].calls[call].map { MessageSize.of(reply, to: $0) } ?? 0, from: host,
+                to: hosts[index], for: (index, incarnation, call), after: delay)
         case .provider(let index, let serial):
             guard let delay = network.clientDelay(host) else { return }
             queue.push(.providerAnswered(index, serial: serial, answer()), at: now + delay)

@@ -75,7 +75,8 @@ extension World {
                 at: now + TimeSpan.millisecond)
         case .save(let transaction):
             host.disk.write(transaction)
-            queue.push(.saved(host: host.index, incarnation: host.incarnation), at: now)
+            let done = host.defect == .hungDisk ? options.seconds * TimeSpan.second : now
+            queue.push(.saved(host: host.index, incarnation: host.incarnation), at: max(done, now))
         case .note(let note): noted(note, host)
         }
     }

@@ -18,6 +18,7 @@ package final class World {
     var phase = Phase.faults
     var hosts: [Host] = []
     var network: Network
+    var slowLinks: SlowLinks?
     var providers: [Provider] = []
     var watchers: [Watcher] = []
     var oracle = Oracle()
@@ -55,6 +56,7 @@ package final class World {
         self.options = options
         trace = Trace(linesMax: linesMax)
         network = Network(options, hostCount: options.nodes.reduce(0, +))
+        if options.faults.contains(.slowLinks) { slowLinks = SlowLinks(options.link, options) }
         nodeRandom = SplitMix64(seed: options.seed, stream: 2)
         portRandom = SplitMix64(seed: options.seed, stream: 8)
         checkers = World.checkers(for: options) + others
@@ -94,6 +96,7 @@ package final class World {
         case .arrived(let host, let message): arrived(hosts[host], message)
         case .replied(let host, let incarnation, let call, let reply):
             replied(hosts[host], incarnation, call, reply)
+        case .segmentSent(let transfer): advance(transfer)
         case .timedOut(let host, let incarnation, let call):
             let reply = PeerAnswer(node: nil, outcome: .noAnswer("no answer in time"))
             replied(hosts[host], incarnation, call, reply)
@@ -127,7 +130,7 @@ package final class World {
         network.heal()
         for index in providers.indices { providers[index].offSince = nil }
         for host in hosts {
-            host.isHalfOpen = false
+            (host.isHalfOpen, host.defect) = (false, nil)
             host.extraDelay = .zero
             if host.isPaused { apply(.pause(host.index, isPaused: false)) }
             if !host.isRunning { start(host) }
