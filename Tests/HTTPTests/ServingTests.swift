@@ -248,6 +248,15 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
         let reply = server.connect().sendAndReceive("GET /address HTTP/1.1\r\nHost: h\r\n\r\n")
         #expect(reply?.body == "127.0.0.1")
     }
+
+    @Test func `a client's address is known after it has reset the connection`() throws {
+        let server = try TestServer()
+        let socket = server.connect()
+        socket.send("GET /address/reset HTTP/1.1\r\nHost: h\r\n\r\n")
+        try #require(server.events.nextTicket() != nil)
+        socket.reset()
+        #expect(server.events.next() == .message("127.0.0.1"))
+    }
 }
 
 extension TestSocket {

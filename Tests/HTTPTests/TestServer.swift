@@ -1,8 +1,9 @@
-import DiscoveryHTTP
 import Glibc
 import Synchronization
 import TestSupport
 import Testing
+
+@testable import DiscoveryHTTP
 
 /// A group of loops with a scripted client, stopped when it goes.
 final class TestServer: Sendable {
@@ -252,6 +253,11 @@ final class ScriptedDelegate: LoopDelegate {
             due.append((ticket, "listener \(request.listener)"))
         } else if path == "/certified" {
             due.append((ticket, request.isCertified(for: "client") ? "client" : ""))
+        } else if path == "/address/reset" {
+            events.add(.received(ticket, text))
+            var state = pollfd(fd: Int32(ticket.slot), events: 0, revents: 0)
+            _ = unsafe poll(&state, 1, Int32(TestSocket.waitMilliseconds))
+            events.add(.message(request.remoteAddress))
         } else if path == "/address" {
             due.append((ticket, request.remoteAddress))
         } else {

@@ -15,9 +15,9 @@ internal import Glibc
     private(set) var replyOptions = ReplyOptions()
     /// The number of the latest ticket. A new connection draws one too, so that it has an `age`.
     private(set) var number: UInt32
-    /// The client's address as a literal. Needs a system call, so it is kept.
-    private(set) lazy var remoteAddress =
-        unsafe SocketAddress.written { unsafe getpeername(descriptor, $0, $1) }?.host ?? ""
+    /// From `accept`, because the kernel forgets the address when the client resets the connection.
+    private let client: SocketAddress
+    private(set) lazy var remoteAddress = client.host
 
     private var partial: PartialRequest?
     private(set) var streams: StreamServer?
@@ -33,7 +33,7 @@ internal import Glibc
     private(set) var lastReply: UInt64 = 0
 
     init(_ loop: EventLoop, by listener: Listener, from client: SocketAddress) {
-        self.listener = listener
+        (self.listener, self.client) = (listener, client)
         (source, clientBits) = (client.source, client.bits)
         proxies = loop.proxies.flatMap { $0.contains(client) ? $0 : nil }
         number = loop.nextNumber()
