@@ -37,6 +37,10 @@ internal import Glibc
     }
     /// Smaller replies are taken also when memory has run out.
     private static let smallReplyBytes = 1 << 20
+    /// How much of the request was still to be delivered at the last look, and when that was.
+    private var undelivered = (count: 0, time: UInt64(0))
+    /// No event tells that the host has acknowledged bytes, so the connection looks this often.
+    private static let lookNanoseconds: UInt64 = 250_000_000
 
     init(_ loop: EventLoop, to address: CallAddress) {
         self.address = address
@@ -62,19 +66,38 @@ internal import Glibc
         case .nothing: break
         case .end(let isOrderly): ended(call, isOrderly: isOrderly)
         case .bytes(let count):
+            call.lastProgress = loop.monotonicNanoseconds
             let inbox = unsafe loop.inbox
             take(unsafe inbox.span.extracting(..<count))
         }
     }
 
     override func timedOut() {
+        if state == .busy, let call, call.request.stallMilliseconds != nil {
+            let count = undeliveredCount
+            if count < undelivered.count {
+                call.lastProgress = max(call.lastProgress, undelivered.time)
+            }
+            if call.deadline > loop.monotonicNanoseconds { return watch(call, undelivered: count) }
+        }
         guard state == .dialing, let call, call.deadline > loop.monotonicNanoseconds else {
             // A reset drops the unsent request. Otherwise the kernel would deliver it after a
             // partition, and a peer would take its old heartbeats for new ones.
             if state == .busy { setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0) }
             return fail(.timedOut)
         }
-        dialNext(for: call, after: "no answer within \(loop.limits.dialMilliseconds) ms")
+        dialNext(for: call, after: "no answer within \(dialMilliseconds(of: call)) ms")
+    }
+
+    private func watch(_ call: PendingCall, undelivered count: Int) {
+        undelivered = (count, loop.monotonicNanoseconds)
+        let looksAgain = count > 0 && call.request.stallMilliseconds != nil
+        timeLimit = .until(
+            min(call.deadline, looksAgain ? undelivered.time + Self.lookNanoseconds : .max))
+    }
+
+    private func dialMilliseconds(of call: PendingCall) -> Int {
+        loop.limits.dialMilliseconds + call.request.distanceMilliseconds
     }
 
     // MARK: Connecting
@@ -116,7 +139,7 @@ internal import Glibc
             {
                 setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
                 wake(when: .writable)
-                let wait = UInt64(max(0, loop.limits.dialMilliseconds)) * 1_000_000
+                let wait = UInt64(max(0, dialMilliseconds(of: call))) * 1_000_000
                 timeLimit = .until(min(loop.monotonicNanoseconds + wait, call.deadline))
                 return
             }
@@ -151,11 +174,11 @@ internal import Glibc
     // MARK: Request and reply
 
     private func send(_ call: PendingCall) {
-        state = .busy
-        timeLimit = .until(call.deadline)
+        (state, call.lastProgress) = (.busy, loop.monotonicNanoseconds)
         reply = CallReply(
             headBytesMax: loop.limits.headBytesMax, bodyBytesMax: call.request.replyBytesMax)
         let request = call.request.bytes
+        watch(call, undelivered: request.count)
         loop.statistics.callBytesSent &+= request.count
         // Even if sending has failed, there may be a reply to read. If not, reading finds the end.
         wake(when: send(request.span) == .part ? [.readable, .writable] : .readable)

@@ -3,7 +3,7 @@ package enum CallFailure: Error, Equatable, Sendable, CustomStringConvertible {
     case cannotResolve(reason: String)
     /// No address of the host accepted a connection; the reason is that of the last one tried.
     case unreachable(reason: String)
-    /// `OutgoingCall.timeoutMilliseconds` have passed.
+    /// `OutgoingCall.timeoutMilliseconds` or `stallMilliseconds` have passed.
     case timedOut
     /// The connection ended before the whole reply had come.
     case closed

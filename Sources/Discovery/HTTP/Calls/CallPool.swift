@@ -2,7 +2,9 @@
 package final class PendingCall {
     let request: OutgoingCall
     /// When the call has to be over, on the steady clock.
-    let deadline: UInt64
+    private let end: UInt64
+    /// When the call began, or bytes last got through.
+    var lastProgress: UInt64
     /// nil after `cancel`.
     private(set) var completion: ((CallOutcome) -> Void)?
     /// Whether the call is sent again, on a new socket, if its connection ends without a reply.
@@ -13,7 +15,12 @@ package final class PendingCall {
 
     init(_ request: OutgoingCall, at now: UInt64, _ completion: @escaping (CallOutcome) -> Void) {
         (self.request, self.completion) = (request, completion)
-        deadline = now + UInt64(request.timeoutMilliseconds) * 1_000_000
+        (end, lastProgress) = (now + UInt64(request.timeoutMilliseconds) * 1_000_000, now)
+    }
+
+    /// When the call fails, unless it makes progress.
+    var deadline: UInt64 {
+        min(end, request.stallMilliseconds.map { lastProgress + UInt64($0) * 1_000_000 } ?? end)
     }
 
     /// Ends a call whose reply is not needed any more. The completion is not called.

@@ -11,7 +11,7 @@ extension CallReply {
     private static let pieceBytes = 64 * 1024
 
     /// `input`: any number of members, one behind the other (RFC 1952 2.2).
-    static func gunzip(_ input: [UInt8], bytesMax: Int) -> [UInt8]? {
+    package static func gunzip(_ input: [UInt8], bytesMax: Int) -> [UInt8]? {
         guard input.count <= bytesMax else { return nil }
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         defer { unsafe stream.deallocate() }

@@ -31,6 +31,10 @@ package struct OutgoingCall: Sendable {
     package var body: [UInt8] = []
     /// The IP addresses of the host, if the caller has looked them up.
     package var resolved: [String] = []
+    /// How long the call may go without any byte getting through; nil: until its time-out.
+    package var stallMilliseconds: Int?
+    /// Added to `HTTPLimits.dialMilliseconds`, for a host that is known to be far away.
+    package var distanceMilliseconds = 0
     /// From `EventLoop.call` to the last byte of the reply, whatever happens in between.
     let timeoutMilliseconds: Int
     /// Bytes of the reply's body without its framing.
@@ -44,6 +48,16 @@ package struct OutgoingCall: Sendable {
         // A day is as good as no limit.
         self.timeoutMilliseconds = min(max(0, timeoutMilliseconds), 86_400_000)
         self.replyBytesMax = replyBytesMax
+    }
+
+    /// Asks for a compressed reply, and compresses a body that would fill a packet.
+    package mutating func compress() {
+        headers.append((name: "Accept-Encoding", value: "gzip"))
+        guard body.count >= 1_024 else { return }
+        let packed = SharedBody(body).gzipped(in: nil)
+        guard packed.count < body.count else { return }
+        headers.append((name: "Content-Encoding", value: "gzip"))
+        body = packed.pieces.flatMap(\.bytes)
     }
 
     /// The whole request. Traps if a text would break it apart, which is a programming error. The

@@ -93,6 +93,13 @@ internal import Glibc
         return unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno
     }
 
+    /// The bytes that the other side's kernel has not acknowledged yet. Makes a system call.
+    var undeliveredCount: Int {
+        var queued: Int32 = 0
+        _ = unsafe ioctl(descriptor, UInt(TIOCOUTQ), &queued)
+        return Int(queued) + (unsent?.count ?? 0)
+    }
+
     /// Sends nothing more. The other side may go on.
     func endSending() {
         tls?.end()

@@ -8,6 +8,13 @@ extension Request {
         }
     }
 
+    package var isGzipped: Bool {
+        withHeader("Content-Encoding") { value in
+            guard let value else { return false }
+            return Self.isGzip(value)
+        }
+    }
+
     /// Runs for every list that is asked for, so it makes a string only of a weight.
     static func namesGzip(_ value: Span<UInt8>) -> Bool {
         var start = 0
