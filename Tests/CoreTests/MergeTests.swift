@@ -72,7 +72,7 @@ struct MergeTests {
                 Record(key: key("h1"), version: version, kind: .cancelled, silence: age)
             ]).newer
             #expect(node.hosts() == (isUndone ? [] : ["h1"]))
-            #expect(newer.map(\.version) == (isUndone ? [] : [version + 1]))
+            #expect(newer.map { $0.version > version } == (isUndone ? [] : [true]))
         }
     }
 

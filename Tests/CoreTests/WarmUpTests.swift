@@ -157,4 +157,14 @@ struct WarmUpTests {
         #expect(rig.nodes.allSatisfy { $0.held("a")?.weight == (warms ? 125 : 1_000) })
         #expect(Set(rig.nodes.map { $0.held("a")?.servingSince }).count == 1)
     }
+
+    @Test func `a clock that was ahead neither prevents a warm-up nor begins one later`() {
+        node.now = Moment(wall: node.now.wall + TimeSpan.hour, monotonic: node.now.monotonic)
+        start()
+        _ = node.register("early")
+        node.now = Moment(wall: node.now.wall - TimeSpan.hour, monotonic: node.now.monotonic)
+        _ = node.register("new")
+        #expect(weights(of: "new") == [125, 250, 500, 1_000])
+        #expect(node.held("early")?.servingSince == .epoch)
+    }
 }

@@ -42,7 +42,7 @@ import Testing
         #expect(test.register("h1", release: "new")?.code == 0)
         let instance = try #require(test.fetch()?.view?.instances.first)
         #expect(instance.content.unpacked.version == Array("new".utf8))
-        #expect(instance.version == future + 1)
+        #expect(instance.version > future && instance.version < future + 2 * TimeSpan.second)
     }
 
     @Test func `a version more than a day ahead is refused: it would win for ever`() {

@@ -15,7 +15,7 @@ extension Node {
         case exclusion(InstanceKey?)
         /// The caller publishes the weights of an app together.
         case weight(ShapedWeight?)
-        /// A later `Instance.servingSince`.
+        /// Another `Instance.servingSince`.
         case start(WallTime)
         /// The same write in another version.
         case version(RecordVersion)

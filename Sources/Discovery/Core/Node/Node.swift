@@ -76,10 +76,12 @@ package struct Node {
     /// is looked up once, however often it has changed in this turn.
     package mutating func step(_ batch: borrowing Batch, at moment: Moment, effects: inout [Effect])
     {
+        let expected = cluster.wall(at: moment.monotonic)
         var step = Step(at: cluster.readClock(moment), skewMax: settings.skewMax, random: random)
         swap(&step.effects, &effects)
         swap(&step.journal, &journal)
         begin(&step)
+        if WarmUp.isAhead(expected, of: step.wall) { forgetStartsAhead(in: &step) }
         registry.prefetchRenewed(in: batch)
         let mayHaveWaited = pauses.isJustOver(at: step.now)
         var firstQuery = batch.inputs.count

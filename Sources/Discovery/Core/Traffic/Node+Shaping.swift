@@ -62,12 +62,22 @@ extension Node {
             (old.ownStatus == .waiting && state.status == .up)
             || (old.isCritical && state.registered != old.registered)
             || !old.content.isOfSameProcess(as: state.content)
-        return isRestart ? max(old.servingSince, record.version.time) : old.servingSince
+        return isRestart
+            ? max(old.servingSince, min(record.version.time, step.wall)) : old.servingSince
     }
 
     @inline(__always)
     func statedStart(of state: Record.State, in step: borrowing Step) -> WallTime? {
-        state.servingSince.flatMap { step.isTooFarAhead(RecordVersion(at: $0)) ? nil : $0 }
+        state.servingSince.map { WarmUp.isAhead($0, of: step.wall) ? .epoch : $0 }
+    }
+
+    /// Called when this node's clock has been set back.
+    mutating func forgetStartsAhead(in step: inout Step) {
+        for slot in registry.allSlots
+        where WarmUp.isAhead(registry[slot].servingSince, of: step.wall) {
+            commit(.start(.epoch), to: slot, in: &step)
+        }
+        reviews.addAll()
     }
 
     /// A pass of a check makes no new version of its instance, so a record of any version may bring
@@ -90,8 +100,8 @@ extension Node {
         guard held.liveness == .failing, held.conditions.check?.state == .critical,
             health?.state != .critical,
             let report = checks.entries.entry(of: slot)?.accepted?.health,
-            report.observer == own.origin, report.since.time > held.servingSince
+            report.observer == own.origin, step.wall > held.servingSince
         else { return }
-        commit(.start(report.since.time), to: slot, in: &step)
+        commit(.start(step.wall), to: slot, in: &step)
     }
 }

@@ -105,7 +105,8 @@ extension Node {
             rules[subject.key].flatMap {
                 $0.isOn && $0.rule.window >= rule.window ? $0.rule.since : nil
             }
-            ?? (subject.evacuatedZone == nil ? version : rules.evacuations.nextSince(at: version))
+            ?? (subject.evacuatedZone == nil
+                ? step.version : rules.evacuations.nextSince(at: version))
         return Record(key: subject.key, version: version, kind: .rule(rule), origin: own.origin)
     }
 }

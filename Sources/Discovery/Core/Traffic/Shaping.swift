@@ -12,8 +12,9 @@ final class Shaping: Sendable {
     }
 
     /// See `ShapedWeight.isOfBase`.
-    func isOfBase(subset: Int, servingSince: WallTime) -> Bool {
-        subset == split?.shares.count ?? 0 && warmUp?.applies(toStart: servingSince) != true
+    func isOfBase(subset: Int, servingSince: WallTime, at wall: WallTime) -> Bool {
+        subset == split?.shares.count ?? 0
+            && warmUp?.applies(toStart: servingSince, at: wall) != true
     }
 
     /// The weight of an instance until the next review of its app. It is final for most instances
@@ -26,7 +27,8 @@ final class Shaping: Sendable {
         let whole = min(content.weight, Balancing.weightMax) * unit
         let isLargest = percents.lastIndex(of: percents.max() ?? 0) == subset
         let value = isLargest ? min(whole >> (ZoneShape.warm - step), Balancing.weightMax) : 1
-        return ShapedWeight(value: value, isOfBase: isOfBase(subset: subset, servingSince: start))
+        return ShapedWeight(
+            value: value, isOfBase: isOfBase(subset: subset, servingSince: start, at: wall))
     }
 }
 
@@ -47,10 +49,11 @@ struct AppShape {
 
     private let groups: [ZoneGroup]
     private let shaping: Shaping
+    private let wall: WallTime
 
     /// The instances are taken as `exclusions` will leave them.
     init(_ groups: [ZoneGroup], _ shaping: Shaping, _ exclusions: Exclusions, at wall: WallTime) {
-        (self.groups, self.shaping) = (groups, shaping)
+        (self.groups, self.shaping, self.wall) = (groups, shaping, wall)
         for group in groups {
             let exclusion = exclusions.finder(in: group.name)
             var members: [ZoneShape.Member] = []
@@ -115,7 +118,7 @@ struct AppShape {
         for (group, (zone, weights)) in zip(groups, zip(zones, weights)) {
             for (held, (member, value)) in zip(group.members, zip(zone.members, weights)) {
                 let isOfBase = shaping.isOfBase(
-                    subset: member.subset, servingSince: held.instance.servingSince)
+                    subset: member.subset, servingSince: held.instance.servingSince, at: wall)
                 let weight = ShapedWeight(value: value, isOfBase: isOfBase)
                 if held.instance.shapedWeight != weight { changes.append((held.slot, weight)) }
             }

@@ -17,12 +17,20 @@ struct WarmUp {
         (origin, self.since) = (WallTime(Int64(offset)), since)
     }
 
-    func applies(toStart start: WallTime) -> Bool { start > since }
+    /// A wrong clock has made this time. As a start it would begin a warm-up when it comes, and
+    /// hide every restart until then. So such a time counts as long ago.
+    static func isAhead(_ time: WallTime, of wall: WallTime) -> Bool {
+        time > wall + TimeSpan.minute
+    }
+
+    func applies(toStart start: WallTime, at wall: WallTime) -> Bool {
+        start > (Self.isAhead(since, of: wall) ? .epoch : since)
+    }
 
     /// An instance's step, and whether a later tick changes it. A start that lies more than a
     /// window ahead comes from a wrong clock, and counts as warm.
     func step(ofStart start: WallTime, at wall: WallTime) -> (step: Int, changes: Bool) {
-        guard applies(toStart: start) else { return (ZoneShape.warm, false) }
+        guard applies(toStart: start, at: wall) else { return (ZoneShape.warm, false) }
         let age = tick(at: wall) - (tick(at: start - .nanosecond) + 1)
         let warm = Int64(ZoneShape.warm)
         return (Int(age < -warm - 1 ? warm : min(max(0, age), warm)), age < warm)
