@@ -92,6 +92,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [FaultKind.slowLinks, .brokenNode, .correctedClock])
+    func `the guarantees hold where things work badly`(kind: FaultKind) {
+        for seed in 1...10 as ClosedRange<UInt64> {
+            var options = Options(seed: seed)
+            options.add(kind)
+            let result = Runner.run(options)
+            if result.failure != nil { Issue.record("\(Runner.report(result))") }
+        }
+    }
+
+    @Test func `a node that has missed an open port still learns of its time-out`() {
+        let result = Runner.run(Options(seed: 1841))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `the same seed gives the same trace in two processes`() async throws {
         var digests: Set<String> = []
         for _ in 0..<2 {

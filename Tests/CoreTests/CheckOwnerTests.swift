@@ -37,6 +37,25 @@ import Testing
         }
     }
 
+    @Test func `a stuttering node hides no failure, and earns its checks back`() {
+        for host in hosts { rig.register(host, "/ interval=10s") }
+        rig.run(seconds: 11)
+        for host in hosts.prefix(15) { rig.results[host] = .status(503) }
+        for period in 0..<10 {
+            if period == 7 { rig.runs = [] }
+            rig.cluster.stop("d3")
+            rig.run(seconds: 3.6)
+            rig.cluster.resume("d3")
+            rig.run(seconds: 0.9)
+        }
+        for node in ["d1", "d2", "e1"] { #expect(Set(rig[node].listed) == Set(hosts.suffix(15))) }
+        #expect(owners().values.count { $0 != ["d3"] } == 30)
+        rig.run(seconds: 40)
+        rig.runs = []
+        rig.run(seconds: 11)
+        #expect(Set(owners().values) == [["d1"], ["d2"], ["d3"]])
+    }
+
     /// A stopped process closes no connection, like a machine that loses its power.
     @Test func `within 10 s another node checks what a dead one did, and nothing else moves`() {
         for host in hosts { rig.register(host, "/ interval=1h") }

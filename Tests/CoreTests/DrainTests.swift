@@ -37,6 +37,8 @@ struct DrainTests {
         cluster.settle()
         let request = node.draining("h1")
         for number in 3...13 { _ = node.register("h\(number)") }
+        #expect(node.answers[request] == nil, "the registrations are dropped first")
+        for number in 3...13 { _ = node.draining("h\(number)") }
         cluster.settle()
         let report = node.report(request)
         #expect(report?.told == ["d1"] && report?.untold == ["d2"])

@@ -12,13 +12,6 @@ struct OutboxTests {
         return keys
     }
 
-    private func slots(_ outbox: Outbox) -> [Slot] {
-        var outbox = outbox
-        var slots: [Slot] = []
-        while let slot = outbox.popRenewal() { slots.append(slot) }
-        return slots
-    }
-
     @Test func `an instance that is written again keeps its place, and all who wait for it`() {
         var outbox = Outbox()
         outbox.append(key("h1"), waiting: [1], since: 10)
@@ -31,44 +24,68 @@ struct OutboxTests {
         #expect(outbox.dropWrites() == [] && outbox.isEmpty)
     }
 
-    @Test func `writes are due at once, renewals once enough of them or of time has gathered`() {
-        var outbox = Outbox()
-        func due() -> Instant? { outbox.due(countMax: 3, renewalDelay: 100) }
-        #expect(due() == nil)
-        outbox.renew(5, at: 10)
-        outbox.renew(6, at: 20)
-        outbox.renew(5, at: 30)
-        #expect(due() == 110)
-        outbox.renew(7, at: 30)
-        #expect(due() == .min)
-        outbox.forgetRenewal(7)
-        #expect(due() == 110)
-        outbox.append(key("h1"), since: 40)
-        #expect(due() == .min)
+    @Test func `renewals are due when the first of them is`() {
+        var queue = RenewalQueue()
+        #expect(queue.due == nil)
+        queue.append(5, as: .heartbeat, within: 1_000, at: 10)
+        queue.append(6, as: .heartbeat, within: 100, at: 20)
+        queue.append(5, as: .heartbeat, within: 100, at: 30)
+        #expect(queue.due == 120 && queue.count == 2)
+        for slot in [5, 6] as [Slot] { queue.remove(slot) }
+        #expect(queue.due == nil)
     }
 
-    @Test func `slots that come and go do not pile up while a peer is away`() {
-        var outbox = Outbox()
+    @Test func `slots that come and go keep the others in order while a peer is away`() {
+        var queue = SlotQueue()
         for round in 0..<100_000 as Range<UInt32> {
-            outbox.renew(Slot(round % 500), at: 0)
-            if round % 500 >= 3 { outbox.forgetRenewal(Slot(round % 500)) }
+            queue.append(Slot(round % 500), since: 0)
+            if round % 500 >= 3 { queue.remove(Slot(round % 500)) }
         }
-        #expect(outbox.renewalCount == 3)
-        #expect(slots(outbox).sorted() == [0, 1, 2])
+        #expect(queue.popAll().map(\.slot) == [0, 1, 2])
+    }
+
+    @Test func `queries keep their age when another peer takes them over`() {
+        var (one, other) = (RenewalQueue(), RenewalQueue())
+        one.append(1, as: .query, within: 0, at: 10)
+        other.append(2, as: .query, within: 0, at: 5)
+        other.append(1, as: .query, within: 0, at: 6)
+        one.absorb(other)
+        #expect(one.count == 2 && one.queriesSince == 5)
+        #expect(one.popFirst(of: .query)?.slot == 2)
+        #expect(one.queriesSince == 6)
+    }
+
+    @Test func `urgent writes go first, and outlast an overflow`() {
+        var outbox = Outbox()
+        outbox.append(key("h0"), as: .repair, since: 1)
+        for name in ["h1", "h2", "h3"] { outbox.append(key(name), since: 2) }
+        outbox.append(key("h2"), as: .withdrawal, since: 3)
+        outbox.append(key("h1").drain, since: 4)
+        #expect(keys(outbox) == [key("h1").drain, key("h2"), key("h1"), key("h3"), key("h0")])
+        _ = outbox.dropWrites(keeping: 3)
+        #expect(keys(outbox) == [key("h1").drain, key("h2")])
+    }
+
+    @Test func `each write leaves once, however often its priority changes`() {
+        var (outbox, held, random) = (Outbox(), Set<InstanceKey>(), SplitMix64(seed: 1))
+        for _ in 0..<20_000 {
+            let name = key("h\(random.next() % 50)")
+            outbox.append(name, as: random.next() % 2 == 0 ? .repair : .withdrawal, since: 0)
+            held.insert(name)
+            guard let (sent, _) = outbox.popWrite(of: .withdrawal) else { continue }
+            #expect(held.remove(sent) != nil)
+        }
+        #expect(keys(outbox).count == held.count && Set(keys(outbox)) == held)
     }
 
     @Test func `a peer that takes the place of another one is told what both were to hear`() {
         var (one, other) = (Outbox(), Outbox())
         one.append(key("h1"), waiting: [1], since: 10)
-        one.renew(1, at: 10)
         other.append(key("h2"), since: 5)
         other.append(key("h1"), waiting: [2], since: 5)
-        other.renew(2, at: 5)
-        other.renew(1, at: 5)
         one.absorb(other)
         #expect(keys(one) == [key("h1"), key("h2")])
         #expect(one.releaseWaiting() == [1, 2])
-        #expect(slots(one) == [1, 2])
     }
 
     // MARK: Overflows

@@ -150,7 +150,7 @@ private func leases(slots: UInt32) -> Leases {
         monitor.announce("d1:1")
         monitor.allowChecks { _, _ in nil }
         let cluster = Cluster(id: NodeID(1), settings: NodeSettings(), now: instant(0))
-        monitor.noteNodes(cluster.checkers(isServing: true), at: instant(0))
+        monitor.noteNodes(cluster.checkers(own: .steady), at: instant(0))
         let (state, heartbeats) = (
             state(("discovery.check", "/ failures=1")),
             Heartbeats(lease: 90 * second, now: instant(0))
@@ -239,7 +239,7 @@ private func leases(slots: UInt32) -> Leases {
         let found = PeerReply(node: NodeID(2), outcome: .answered(.later))
         _ = cluster.receive(found, to: cluster.lastCall, records.registry, in: &now)
         now.effects = []
-        cluster.replicate([key("a")], for: RequestID(9), in: &now)
+        cluster.replicate([key("a")], as: .registration, for: RequestID(9), in: &now)
         cluster.sendBatch(to: peer, records, in: &now)
         #expect(cluster.waitingWrites == 1 && now.effects.count == 1)
         let failure = PeerReply(outcome: .failed("cut"))

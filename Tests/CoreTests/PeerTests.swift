@@ -112,13 +112,13 @@ struct PeerTests {
         let settings = ClusterSettings()
         var expected = settings.retryDelay
         for _ in 0..<80 {
-            #expect(subject.peer.retryDelay(settings) == expected)
+            #expect(subject.peer.link.retryDelay(settings) == expected)
             subject.happen(event)
             expected = min(2 * expected, settings.retryDelayMax)
         }
         #expect(expected == settings.retryDelayMax)
         subject.happen(.answered(2))
-        #expect(subject.peer.retryDelay(settings) == settings.retryDelay, "from the beginning")
+        #expect(subject.peer.link.retryDelay(settings) == settings.retryDelay, "from the beginning")
     }
 
     @Test func `a reachable peer that hangs up is asked at once, another one when its time comes`()
@@ -129,7 +129,9 @@ struct PeerTests {
         subject.peer.hungUp(at: Self.now)
         #expect(subject.peer.syncDue == planned)
         subject.happen(.answered(2))
-        subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
+        subject.peer.beganSync(
+            SyncRequest(flight: .init(call: 1, sent: Self.now), kind: .digests), next: .max,
+            at: Self.now)
         let later = Self.now + TimeSpan.second
         subject.peer.hungUp(at: later)
         #expect(subject.peer.syncDue == later)
@@ -138,7 +140,9 @@ struct PeerTests {
     @Test func `whatever asks for it, questions are a tenth of a second apart`() {
         let subject = Subject()
         subject.happen(.answered(2))
-        subject.peer.beganSync(SyncRequest(call: 1, kind: .digests), next: .max, at: Self.now)
+        subject.peer.beganSync(
+            SyncRequest(flight: .init(call: 1, sent: Self.now), kind: .digests), next: .max,
+            at: Self.now)
         for _ in 0..<3 { subject.peer.syncSoon(at: Self.now + .nanosecond) }
         #expect(subject.peer.syncDue == Self.now + 100 * TimeSpan.millisecond)
     }

@@ -1,8 +1,8 @@
 import DiscoveryCore
 import TestSupport
 
-/// Some nodes and recorders on one clock, with a network between them that delivers at once, or
-/// not at all.
+/// Some nodes and recorders on one clock, with a network between them that delivers at once,
+/// late, or not at all.
 final class TestCluster {
     private struct Pending {
         let from: String
@@ -32,6 +32,9 @@ final class TestCluster {
     var withoutWitness: Set<String> = []
     /// Directed pairs of which only the calls of the first fail.
     var firewalls: Set<String> = []
+    /// How long a call of the node takes to arrive; nil if it fails.
+    var transit: (_ from: String, PeerCall) -> TimeSpan? = { _, _ in .zero }
+    private var underWay: [Pending] = []
     /// Further addresses of nodes.
     var aliases: [String: String] = [:]
     /// Every message that left a node.
@@ -125,7 +128,13 @@ final class TestCluster {
                         Sent(
                             from: address, to: call.address, exchange: call.exchange,
                             at: now.monotonic))
-                    deliver(call, from: address, to: node)
+                    switch transit(address, call) {
+                    case nil: fail(call, "lost", node)
+                    case TimeSpan.zero?: deliver(call, from: address, to: node)
+                    case let delay?:
+                        underWay.append(
+                            Pending(from: address, call: call, due: now.monotonic + delay))
+                    }
                 }
                 if node.takeJoined() {
                     isQuiet = false
@@ -143,8 +152,12 @@ final class TestCluster {
             for address in running {
                 if let due = nodes[address]?.node.nextDeadline { next = min(next, due) }
             }
-            for pending in unanswered { next = min(next, pending.due) }
+            for pending in unanswered + underWay { next = min(next, pending.due) }
             move(to: max(next, now.monotonic))
+            while let index = underWay.firstIndex(where: { $0.due <= now.monotonic }) {
+                let sent = underWay.remove(at: index)
+                if let node = nodes[sent.from] { deliver(sent.call, from: sent.from, to: node) }
+            }
             let late = unanswered.filter { $0.due <= now.monotonic }
             unanswered.removeAll { $0.due <= now.monotonic }
             for pending in late {

@@ -1,3 +1,4 @@
+internal import DiscoveryBilibili
 internal import DiscoveryCore
 internal import DiscoveryWire
 
@@ -16,6 +17,9 @@ public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     _ = Result { try JSONTree.read(bytes.span, "a line of an export") }
     _ = Result { try ExchangeReader.exchange(bytes.span) }
     _ = Result { try ExchangeReader.reply(bytes.span) }
+    if case .success(let message) = Result(catching: { try CompressedExchange.unpack(bytes) }) {
+        _ = Result { try ExchangeReader.exchange(message.span) }
+    }
     _ = Result { try SnapshotCoding.read(bytes.span) }
     let stream = AggregatedStream(.init(NodeSettings()))
     for message in bytes.split(separator: 0xFF).map(Array.init) + [bytes] {

@@ -54,4 +54,14 @@ struct NegotiationTests {
         _ = line.call(question)
         #expect(line.contents == [.exchange(question, .v2)], "the version was not the cause")
     }
+
+    @Test func `a refused compressed message is repeated plainly, in the same version`() {
+        let (line, _) = line(to: .v2)
+        line.answer(same, by: 2, speaking: .v2)
+        _ = line.call(question, isCompressed: true)
+        #expect(line.requests.map(\.isCompressed) == [true])
+        line.answer(.refused("got version 31"))
+        #expect(line.requests.map(\.isCompressed) == [false])
+        #expect(line.contents == [.exchange(question, .v2)])
+    }
 }

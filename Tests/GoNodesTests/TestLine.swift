@@ -30,10 +30,13 @@ final class TestLine {
         return line
     }
 
-    func call(_ exchange: Exchange, at address: String = address) -> UInt64 {
+    func call(_ exchange: Exchange, at address: String = address, isCompressed: Bool = false)
+        -> UInt64
+    {
         lastCall += 1
-        let call = PeerCall(
+        var call = PeerCall(
             id: lastCall, address: address, exchange: exchange, timeout: 3 * TimeSpan.second)
+        call.isCompressed = isCompressed
         carryOut(translator.start(call, at: now))
         return lastCall
     }

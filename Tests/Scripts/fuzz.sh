@@ -21,6 +21,9 @@ printf %s '(?i)^(?P<n>a|[^b-d[:digit:]\W]){1,3}?\b\x{e9}*\Q.\E$' >$scratch/corpu
 # A cancel in each version of the exchange.
 printf '\1\1\1\0\0\0\0\0\0\0\1\1e\1a\1z\1h%016d\0\0' 0 >$scratch/corpus/version1
 printf '\2\n\16\32\14\n\10\1e\1a\1z\1h2\0' >$scratch/corpus/version2
+# A heartbeat by digest, and a compressed message.
+printf '\2\n\13\42\11%08d\1' 0 >$scratch/corpus/digest
+gzip <$scratch/corpus/version2 >$scratch/corpus/compressed
 # Two requests of ADS, and the frames of a healthy gRPC server.
 type=type.googleapis.com/envoy.config
 printf '\22\6\62\4gRPC\32\3e/a\42\65%s\377\n\0019\32\3e/a\42\102%s' $type.listener.v3.Listener \

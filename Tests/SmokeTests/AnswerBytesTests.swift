@@ -127,7 +127,8 @@ extension SmokeTests {
                     of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 1, 2/))
             nodes.head.removeSubrange(mark.range)
             let capabilities = try #require(
-                nodes.head.firstRange(of: "\r\nDiscovery-Capabilities: witness, traffic, shaping"))
+                nodes.head.firstRange(
+                    of: "\r\nDiscovery-Capabilities: witness, traffic, shaping, compact"))
             nodes.head.removeSubrange(capabilities)
             try expect(
                 nodes, code: "0",

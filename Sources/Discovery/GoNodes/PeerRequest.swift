@@ -18,8 +18,10 @@ package struct PeerRequest: Equatable, Sendable {
     /// host:port.
     package let address: String
     package let content: Content
-    /// How long the answer may take, nanoseconds.
+    /// How long the request may go without any byte getting through.
     package let timeout: TimeSpan
+    /// As in `PeerCall`.
+    package var isCompressed = false
 
     package init(id: UInt64, address: String, content: Content, timeout: TimeSpan) {
         self.id = id

@@ -46,7 +46,7 @@ package struct Translator {
             case delivering(GoDelivery)
         }
 
-        let call: PeerCall
+        var call: PeerCall
         var stage: Stage
         /// Whether the call was begun again, because a node of another kind answered than before.
         /// That happens at most once per call.
@@ -170,6 +170,13 @@ package struct Translator {
             nodes[call.address]?.version = answer.version
             finish(call, reply(answer, in: version))
         case .exchanging(let version) where Translator.isRefusal(answer.outcome):
+            if case .refused = answer.outcome, call.isCompressed {
+                // The node may be back at a release that reads no compressed message.
+                var plain = call
+                plain.isCompressed = false
+                jobs[call.id]?.call = plain
+                return begin(plain, at: now)
+            }
             if case .refused = answer.outcome, version != .v1 {
                 // The node may be back at release 1.0. Its next response says what it speaks.
                 return send(
@@ -280,10 +287,10 @@ package struct Translator {
     ) {
         lastRequest += 1
         calls[lastRequest] = call.id
-        outputs.append(
-            .request(
-                PeerRequest(
-                    id: lastRequest, address: call.address, content: content, timeout: timeout)))
+        var request = PeerRequest(
+            id: lastRequest, address: call.address, content: content, timeout: timeout)
+        if case .exchange(_, .v2) = content { request.isCompressed = call.isCompressed }
+        outputs.append(.request(request))
     }
 
     private mutating func fail(_ job: Job, _ reason: String, at now: Instant) {

@@ -57,12 +57,12 @@ import Testing
         #expect(Configuration.seedsMax <= ClusterSettings().nodesMax)
     }
 
-    @Test(arguments: [("40s", 10_000, 2000), ("5s", 5000, 2000), ("100ms", 100, 100)])
+    @Test(arguments: [("40s", 40_000, 2000), ("5s", 5000, 2000), ("100ms", 100, 100)])
     func `no request takes longer than httpClient.timeout`(_ row: (String, Int64, Int64)) throws {
         let text = Samples.least + "[httpClient]\ntimeout = \"\(row.0)\""
         let configuration = try Samples.load(text).configuration
         let settings = configuration.node.cluster
-        #expect(settings.entriesTimeout == row.1 * TimeSpan.millisecond)
+        #expect(settings.callDurationMax == row.1 * TimeSpan.millisecond)
         #expect(settings.callTimeout == row.2 * TimeSpan.millisecond)
         let whole = ["40s": 40_000, "5s": 5000, "100ms": 100][row.0, default: 0]
         #expect(configuration.goNodes.fetchAllTimeout == whole * TimeSpan.millisecond)

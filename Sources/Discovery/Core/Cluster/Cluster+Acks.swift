@@ -4,15 +4,17 @@ extension Cluster {
     private static let operatorWait = 2 * TimeSpan.second
 
     /// Replicates a client's writes, and responds once the nodes of the zone have them.
-    mutating func replicate(_ keys: [InstanceKey], for id: RequestID, in step: inout Step) {
+    mutating func replicate(
+        _ keys: [InstanceKey], as priority: Outbox.Priority, for id: RequestID, in step: inout Step
+    ) {
         let wait = settings.acknowledgementWait
         let missing = wait > .zero ? peers.count(where: \.isAwaited) * keys.count : .zero
         guard missing > 0 else {
             step.respond(to: id, .done)
-            return replicate(keys, at: step.now)
+            return replicate(keys, as: priority, at: step.now)
         }
         let number = acks.wait(id, for: missing, until: step.now.addingSaturated(wait))
-        replicate(keys, waiting: number, at: step.now)
+        replicate(keys, as: priority, waiting: number, at: step.now)
     }
 
     /// Replicates an operator's rule, and responds once the peers and the store have it. Returns

@@ -79,7 +79,9 @@ extension Cluster {
     mutating func resumeBootstrap(at now: Instant) {
         guard bootstrap.isRunning else { return }
         for peer in peers.indices
-        where peers[peer].sync == nil && bootstrap.admits(peers[peer].number) {
+        where peers[peer].sync == nil && peers[peer].round == nil
+            && bootstrap.admits(peers[peer].number)
+        {
             peers[peer].syncSoon(at: now)
         }
     }

@@ -1,5 +1,5 @@
 /// Calls to peers, and what follows when a call gets a response or fails. A peer becomes
-/// unreachable when one call fails, and is tried again after `Peer.retryDelay`.
+/// unreachable when one call fails, and is tried again after `PeerLink.retryDelay`.
 extension Cluster {
     /// What the result of a call has shown of its peer.
     struct Contact {
@@ -15,28 +15,39 @@ extension Cluster {
     enum Response {
         case changes(ChangesReply, to: Changes)
         case testimonies([Testimony])
-        /// For `advanceRound`.
-        case sync(SyncRequest.Kind, ExchangeReply)
+        /// For `finishSync`.
+        case sync(SyncRequest, ExchangeReply)
     }
 
-    /// Returns the number of the call.
-    mutating func call(_ peer: Int, _ exchange: Exchange, in step: inout Step) -> UInt64 {
-        let id = nextCall()
+    mutating func call(_ peer: Int, _ exchange: Exchange, in step: inout Step) -> PeerLink.Flight {
         peers[peer].statistics.calls += 1
-        let timeout =
-            switch exchange {
-            case .changes, .compare, .events, .history, .consumers, .inquiries: settings.callTimeout
-            case .entries: settings.entriesTimeout
-            }
-        step.effects.append(
-            .call(
-                PeerCall(id: id, address: peers[peer].address, exchange: exchange, timeout: timeout)
-            ))
-        return id
+        var call = PeerCall(
+            id: nextCall(), address: peers[peer].address, exchange: exchange,
+            timeout: peers[peer].link.patience(settings))
+        // The request waits at the peer behind those of other nodes.
+        if case .entries = exchange { call.timeout += 4 * settings.callTimeout }
+        call.isCompressed = isCompact(peer)
+        step.effects.append(.call(call))
+        return PeerLink.Flight(call: call.id, sent: step.now)
+    }
+
+    /// The limits of the next message to the peer.
+    func limits(for peer: PeerIndex) -> ClusterSettings {
+        var limits = settings
+        limits.batchBytesMax = peers[peer.index].link.batchBytes(settings)
+        return limits
     }
 
     mutating func send(_ inquiries: [Inquiry], to peer: PeerIndex, in step: inout Step) {
-        peers[peer.index].inquiryCall = call(peer.index, .inquiries(inquiries), in: &step)
+        let flight = call(peer.index, .inquiries(inquiries), in: &step)
+        peers[peer.index].inquiry = (flight, inquiries.reduce(0) { $0 + $1.sizeEstimate })
+    }
+
+    mutating func noteDelivery(
+        of size: Int, by flight: PeerLink.Flight, to peer: Int, at now: Instant
+    ) {
+        let windowMax = settings.batchBytesMax * (isDistant(peer) ? PeerLink.flightsMax : 1)
+        peers[peer].link.noteDelivery(of: size, by: flight, windowMax: windowMax, at: now)
     }
 
     /// The peer has closed an idle connection. It may be gone, so it is called at once.
@@ -55,7 +66,7 @@ extension Cluster {
         takeTime(reply.wall, of: peer, in: &step)
         func giveUp(_ reason: String, as objection: Peer.Objection? = nil) {
             // Partly random, so that nodes that have lost the same peer do not all call it at once.
-            let delay = step.random.jittered(peers[peer].retryDelay(settings), downTo: 50)
+            let delay = step.random.jittered(peers[peer].link.retryDelay(settings), downTo: 50)
             let nextTry = step.now.addingSaturated(delay)
             contact.transition =
                 if let objection {
@@ -68,17 +79,18 @@ extension Cluster {
         }
         switch reply.outcome {
         // Perhaps the response was only too large. Other calls show whether the peer is reachable.
-        case .failed where peers[peer].sync == SyncRequest(call: call, kind: .entries):
-            (peers[peer].sync, peers[peer].round) = (nil, nil)
+        case .failed where peers[peer].round?.awaits(call) == true:
             peers[peer].statistics.callsFailed += 1
-            resumeBootstrap(at: step.now)
+            retryPage(of: call, with: peer, at: step.now)
         case .failed(let reason): giveUp(reason)
         case .notAdmitted(let reason) where reply.node != id: giveUp(reason, as: .notAdmitted)
         case .refused(let reason) where reply.node != id && peers[peer].hasNoContent(call):
             giveUp(reason, as: .notUnderstood)
         case .notAdmitted, .refused, .answered:
             takeVersion(of: reply, by: peer, registry, in: &step)
+            let wasSteady = peers[peer].link.isSteady
             contact.transition = peers[peer].answered(as: reply.node, own: id, at: step.now)
+            if peers[peer].link.isSteady != wasSteady { chooseTargets(registry, in: &step) }
             contact.hasResponded = true
             follow(contact.transition, of: peer, "", registry, in: &step)
         }
@@ -104,24 +116,30 @@ extension Cluster {
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
         guard case .answered = reply.outcome else { return }
-        let before = (peers[peer].version, peers[peer].capabilities)
+        func fitness() -> (ExchangeVersion, Capabilities, [String], Bool) {
+            let outlook = peers[peer].outlook
+            return (
+                peers[peer].version, peers[peer].capabilities, outlook?.unsteady ?? [],
+                outlook?.isStuttering == true
+            )
+        }
+        let before = fitness()
         // A bilibili node may have taken the place of another node. The transition that follows
         // chooses the targets anew.
         guard reply.node != nil else { return peers[peer].forgetRelease() }
         peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
         if case .answered(.changes(let changes)) = reply.outcome {
-            peers[peer].missesThisNode = changes.missed.contains(address)
-            peers[peer].missedZones = changes.missedZones
-            peers[peer].lastChangesReply = step.now
+            peers[peer].outlook = Peer.Outlook(
+                time: step.now, missesThisNode: changes.missed.contains(address),
+                missedZones: changes.missedZones, unsteady: changes.unsteady,
+                isStuttering: changes.isStuttering, hasBacklog: changes.backlogZones.contains(zone))
         }
         if reply.version.rawValue < peers[peer].version.rawValue {
             let address = peers[peer].address
             step.log(.earlierVersion(address, reply.version), throttledAs: "version of \(address)")
         }
         peers[peer].version = reply.version
-        if before != (reply.version, peers[peer].capabilities) {
-            chooseTargets(registry, in: &step)
-        }
+        if before != fitness() { chooseTargets(registry, in: &step) }
     }
 
     /// Ends the batch or the request that the peer has responded to.
@@ -130,34 +148,55 @@ extension Cluster {
         in step: inout Step
     ) -> Response? {
         let peer = index.index
-        if peers[peer].batch?.call == call, var batch = peers[peer].batch.take() {
-            if let reason = batch.rejection {
-                drop(batch, at: peer, reason, registry, in: &step)
-            } else if case .answered(.changes(let reply)) = outcome {
-                finish(batch, at: peer, reply, registry, in: &step)
-                return .changes(reply, to: batch.changes)
-            } else if case .refused(let reason) = outcome {
-                let ping = Changes(isSameZone: batch.changes.isSameZone)
-                (batch.rejection, batch.call) = (reason, self.call(peer, .changes(ping), in: &step))
-                peers[peer].batch = batch
-            } else {
-                drop(batch, at: peer, "an unexpected answer", registry, in: &step)
-            }
-        } else if peers[peer].inquiryCall == call {
-            peers[peer].inquiryCall = nil
+        if let position = peers[peer].batches.firstIndex(where: { $0.flight.call == call }) {
+            let batch = peers[peer].batches.remove(at: position)
+            return conclude(batch, to: peer, outcome, registry, in: &step)
+        }
+        if let (flight, size) = peers[peer].inquiry, flight.call == call {
+            peers[peer].inquiry = nil
+            noteDelivery(of: size, by: flight, to: peer, at: step.now)
             guard case .answered(.testimonies(let all)) = outcome else { return .testimonies([]) }
             return .testimonies(all)
-        } else if let request = peers[peer].sync, request.call == call {
+        }
+        if let page = peers[peer].round?.takePage(of: call) {
+            conclude(page, to: peer, outcome, registry, in: &step)
+        } else if let request = peers[peer].sync, request.flight.call == call {
             peers[peer].sync = nil
             if peers[peer].state != .thisNode, case .answered(let reply) = outcome {
-                return .sync(request.kind, reply)
+                return .sync(request, reply)
             }
             stopWaiting(for: peer, at: step.now)
         }
         return nil
     }
 
-    /// Called when a call has shown that the peer is unreachable. Its batch goes back into its
+    private mutating func conclude(
+        _ batch: InFlightBatch, to peer: Int, _ outcome: PeerReply.Outcome, _ registry: Registry,
+        in step: inout Step
+    ) -> Response? {
+        if let reason = batch.rejection {
+            drop(batch, at: peer, reason, registry, in: &step)
+        } else if !batch.changes.isSameZone, !isCompact(peer),
+            batch.changes.renewals.contains(where: { $0.digest != nil })
+        {
+            // An earlier release has taken the peer's place, and has skipped the digests.
+            requeue(batch, of: peer, registry, in: &step)
+        } else if case .answered(.changes(let reply)) = outcome {
+            noteDelivery(of: batch.size, by: batch.flight, to: peer, at: step.now)
+            finish(batch, at: peer, reply, registry, in: &step)
+            return .changes(reply, to: batch.changes)
+        } else if case .refused(let reason) = outcome {
+            var batch = batch
+            let ping = Changes(isSameZone: batch.changes.isSameZone)
+            (batch.rejection, batch.flight) = (reason, call(peer, .changes(ping), in: &step))
+            peers[peer].batches.append(batch)
+        } else {
+            drop(batch, at: peer, "an unexpected answer", registry, in: &step)
+        }
+        return nil
+    }
+
+    /// Called when a call has shown that the peer is unreachable. Its batches go back into its
     /// outbox, and neither clients nor the bootstrap wait for it any more.
     private mutating func abandonCalls(
         to peer: Int, _ transition: Peer.Transition?, _ reason: String, _ registry: Registry,
@@ -165,10 +204,10 @@ extension Cluster {
     ) {
         peers[peer].statistics.callsFailed += 1
         peers[peer].statistics.divergent = 0
-        (peers[peer].sync, peers[peer].inquiryCall) = (nil, nil)
+        (peers[peer].sync, peers[peer].inquiry) = (nil, nil)
         // Another announced node may take the place of an address that has never responded.
         if refusedCount > 0, peers[peer].state == .unknown { areMembersStale = true }
-        requeueBatch(of: peer, registry, in: &step)
+        requeueBatches(of: peer, registry, in: &step)
         // Clients wait only for reachable peers, so later failures find no waiting client.
         if transition != nil { acknowledge(peers[peer].outbox.releaseWaiting(), in: &step) }
         follow(transition, of: peer, reason, registry, in: &step)
@@ -191,7 +230,8 @@ extension Cluster {
         case .refusing(.notUnderstood):
             step.log(.notUnderstood(address, zone: zone, reason: reason))
         // The round was begun with another process. The new one may not know everything yet.
-        case .restarted, .recognisedItself: peers[peer].round = nil
+        case .restarted, .recognisedItself:
+            if peers[peer].round != nil { abortRound(with: peer, at: step.now) }
         }
         // The peer may have missed something. After a restart it begins a round by itself. And
         // behind a load balancer every response may look like a restart, so rounds would never end.

@@ -55,7 +55,7 @@ extension Cluster {
         for peer in peers where !peer.isMember {
             departures.addresses.append(peer.address)
             // A name that is replaced by its addresses was never a node.
-            guard peer.lastAnswered != nil || peer.failures > 0 else { continue }
+            guard peer.lastAnswered != nil || peer.isMissed else { continue }
             step.log(.peerForgotten(peer.address, zone: peer.zone))
         }
         peers.removeAll { !$0.isMember }
@@ -71,7 +71,7 @@ extension Cluster {
             // order gives each a chance, in the place of one that has never responded.
             newcomers.shuffle(using: &step.random)
             peers.removeAll { peer in
-                guard surplus > 0, !peer.isConfigured, peer.state == .unknown, peer.failures > 0,
+                guard surplus > 0, !peer.isConfigured, peer.state == .unknown, peer.isMissed,
                     peer.sync == nil
                 else { return false }
                 surplus -= 1

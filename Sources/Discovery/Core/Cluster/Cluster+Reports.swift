@@ -19,7 +19,8 @@ extension Cluster {
     /// Whether every reachable target has acknowledged everything.
     var isFlushed: Bool {
         peers.allSatisfy {
-            $0.target == nil || !$0.isReachable || ($0.outbox.isEmpty && $0.batch == nil)
+            $0.target == nil || !$0.isReachable
+                || ($0.outbox.isEmpty && $0.renewals.count == 0 && $0.batches.isEmpty)
         }
     }
 
@@ -34,11 +35,13 @@ extension Cluster {
             report.silence = peer.lastAnswered.map { max(.zero, now - $0) }
             report.kind = PeerReport.Kind(peer.node, peer.gaps)
             report.version = peer.node == nil ? nil : peer.version
+            report.roundTrip = peer.link.roundTrip
+            report.isSteady = peer.isReachable && steadiness(of: peer) == .steady
             guard peer.target != nil else { return report }
-            let underWay = peer.batch?.writes ?? []
+            let underWay = peer.batches.flatMap(\.writes)
             report.isTarget = true
             report.writesQueued = peer.outbox.writeCount + underWay.count
-            report.renewalsQueued = peer.outbox.renewalCount
+            report.renewalsQueued = peer.renewals.count
             report.lag = underWay.reduce(peer.outbox.lag(at: now)) { max($0, now - $1.write.since) }
             return report
         }.sorted { $0.address < $1.address }

@@ -20,8 +20,8 @@ extension Cluster {
     }
 
     /// Nil if the zone has no relay yet and no node there is reachable. The relay stays the same
-    /// while it is reachable, unless another node can do more. A new one is chosen by a hash
-    /// that differs from node to node, so that not all nodes choose the same.
+    /// while it is reachable, unless another node is steadier or can do more. A new one is chosen
+    /// by a hash that differs from node to node, so that not all nodes choose the same.
     private func relay(in zone: String) -> Int? {
         let members = peers.indices.filter {
             peers[$0].zone == zone && peers[$0].keepsChanges && !isAlias($0)
@@ -35,7 +35,8 @@ extension Cluster {
             + [Gaps.health, .exchange].map { gap in
                 reachable.filter { !peers[$0].gaps.contains(gap) }
             }
-        let candidates = ranks.first { !$0.isEmpty } ?? reachable
+        let able = ranks.first { !$0.isEmpty } ?? reachable
+        let candidates = steadiestRelays(among: able, to: reachable)
         if let present, candidates.isEmpty || candidates.contains(present) { return present }
         return candidates.min { rank($0) < rank($1) }
     }
@@ -48,8 +49,9 @@ extension Cluster {
     /// Called when the peer stops being a target. Changes that it has not acknowledged go to its
     /// replacement: the new relay of its zone, or the same node under its other address.
     private mutating func handOver(_ peer: Int, _ registry: Registry, in step: inout Step) {
-        requeueBatch(of: peer, registry, in: &step)
+        requeueBatches(of: peer, registry, in: &step)
         var outbox = exchange(&peers[peer].outbox, with: Outbox())
+        let renewals = exchange(&peers[peer].renewals, with: RenewalQueue())
         peers[peer].resends = Outbox()
         peers[peer].statistics.divergent = 0
         let (zone, node) = (peers[peer].zone, peers[peer].node)
@@ -63,6 +65,7 @@ extension Cluster {
         guard let heir else { return abandon(outbox.dropWrites(), at: peer, in: &step) }
         acknowledge(outbox.releaseWaiting(), in: &step)
         peers[heir].outbox.absorb(outbox)
+        peers[heir].renewals.absorb(renewals)
         // The former relay may not have passed on everything. Anti-entropy finds what is missing.
         peers[heir].syncSoon(at: step.now)
     }

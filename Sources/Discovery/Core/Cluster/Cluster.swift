@@ -62,6 +62,7 @@ struct Cluster {
             Peer(
                 number: lastNumber, address: address, zone: zone, isConfigured: isConfigured,
                 at: now))
+        peers[peers.count - 1].link = PeerLink(settings)
         return peers.count - 1
     }
 
@@ -89,6 +90,13 @@ struct Cluster {
             if (peers[other].announced != nil) != isAnnounced { return !isAnnounced }
             return other < index
         }
+    }
+
+    func isDistant(_ peer: Int) -> Bool { peers[peer].isDistant(from: zone) }
+
+    /// Whether bytes are saved at the cost of CPU time.
+    func isCompact(_ peer: Int) -> Bool {
+        isDistant(peer) && peers[peer].capabilities.contains(.compact)
     }
 
     /// One index for each other node.
@@ -131,28 +139,6 @@ struct Cluster {
         }
     }
 
-    /// The nodes that can make checks. `isServing`: whether this one is among them.
-    func checkers(isServing: Bool) -> Roster.Nodes {
-        let ownZone = Roster.zone(zone.utf8.span)
-        var nodes = Roster.Nodes(sizes: [ownZone: 1])
-        nodes.isAlone = peers.allSatisfy { $0.state == .thisNode }
-        if isServing {
-            nodes.members.append(
-                .init(id: id, zone: ownZone, address: address, isWitness: true, callsThisNode: true)
-            )
-        }
-        for peer in others.map({ peers[$0] }) where !peer.gaps.contains(.health) {
-            let zone = Roster.zone(peer.zone.utf8.span)
-            nodes.sizes[zone, default: 0] += 1
-            guard peer.isReachable, let id = peer.node else { continue }
-            nodes.members.append(
-                .init(
-                    id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,
-                    callsThisNode: !peer.missesThisNode))
-        }
-        return nodes
-    }
-
     /// The other zones of which this node reaches no node, sorted. A zone whose nodes are still to
     /// answer their first call is among them, so that a starting node vouches for none.
     var missedZones: [String] {
@@ -168,7 +154,7 @@ struct Cluster {
 
     /// The zones that no reachable peer reaches either, as far as the peers have said.
     func unreachedZones() -> [LostZones.Unreached] {
-        let reporters = peers.filter { $0.isWitness && $0.lastChangesReply != nil }
+        let reporters = peers.filter(\.isWitness).compactMap(\.outlook)
         return missedZones.filter { name in reporters.allSatisfy { $0.missedZones.contains(name) } }
             .map { name in
                 LostZones.Unreached(
@@ -206,9 +192,7 @@ struct Cluster {
     mutating func nextDue() -> Instant? {
         var due = earlier(acks.nextDue, bootstrap.deadline)
         for peer in peers.indices {
-            if maySync(with: peer) { due = earlier(due, peers[peer].syncDue) }
-            due = earlier(due, batchDue(of: peer))
-            if peers[peer].round?.records.isEmpty == false { return .min }
+            due = earlier(due, peers[peer].nextDue(settings, bootstrap, from: zone))
         }
         return due
     }

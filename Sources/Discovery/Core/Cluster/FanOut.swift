@@ -23,7 +23,7 @@ extension Cluster {
         let missesBilibiliNodes = if case .events = query { false } else { true }
         for peer in others {
             if peers[peer].isReachable, !peers[peer].gaps.contains(.exchange) {
-                fanOut.missing[call(peer, query, in: &step)] = peers[peer].address
+                fanOut.missing[call(peer, query, in: &step).call] = peers[peer].address
             } else if !peers[peer].isReachable || missesBilibiliNodes {
                 fanOut.unheard.append(peers[peer].address)
             }
@@ -36,6 +36,6 @@ extension Cluster {
         _ address: String, _ query: Exchange, for fanOut: inout FanOut, in step: inout Step
     ) {
         guard let peer = others.first(where: { peers[$0].address == address }) else { return }
-        fanOut.missing[call(peer, query, in: &step)] = address
+        fanOut.missing[call(peer, query, in: &step).call] = address
     }
 }

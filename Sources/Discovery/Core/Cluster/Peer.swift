@@ -1,7 +1,7 @@
 /// Another node of the cluster as this node sees it, or an address that has never responded.
 ///
-/// The peer derives its state, and the time of its next sync, from the results of calls. Three may
-/// be under way: a batch, a sync request, and inquiries. So a long response delays no write.
+/// The peer derives its state, and the time of its next sync, from the results of calls. Batches,
+/// anti-entropy and inquiries have calls of their own, so a long response delays no write.
 struct Peer {
     enum State: Equatable {
         /// No node has responded at the address yet.
@@ -43,6 +43,20 @@ struct Peer {
         case recognisedItself
     }
 
+    /// What the peer has said of its own links, in its last response to `changes`.
+    struct Outlook {
+        let time: Instant
+        /// Whether its calls to this node fail.
+        let missesThisNode: Bool
+        /// The zones of which it reaches no node.
+        let missedZones: [String]
+        /// The addresses of the nodes to which its links are not steady.
+        let unsteady: [String]
+        let isStuttering: Bool
+        /// Whether many records are still on their way between the peer and this zone.
+        let hasBacklog: Bool
+    }
+
     /// Identifies the peer. Numbers are never used again.
     let number: UInt32
     /// host:port.
@@ -61,34 +75,28 @@ struct Peer {
     /// The exchange version of the last response. Means nothing without `node`.
     var version = ExchangeVersion.v1
     var capabilities: Capabilities = []
-    /// Whether the peer has said that its calls to this node fail.
-    var missesThisNode = false
-    /// The zones of which the peer has said that it reaches no node.
-    var missedZones: [String] = []
-    /// The time of the last response to `changes`, the only one that updates these two. Nil after
-    /// a failed call, because what the peer has said before is outdated when it returns.
-    var lastChangesReply: Instant?
+    /// Nil after a failed call, because what the peer has said before is outdated when it returns.
+    var outlook: Outlook?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
-    /// Failed calls in a row.
-    private(set) var failures = 0
-    /// When the peer responded last.
-    private(set) var lastAnswered: Instant?
+    var link = PeerLink()
     /// When the next sync is due.
     private(set) var syncDue: Instant
-    private var lastSync = Instant.longAgo
+    private(set) var lastSync = Instant.longAgo
     /// The difference between the peer's wall clock and this node's monotonic clock.
     var clockOffset: TimeSpan?
 
     /// What the peer still has to be sent.
     var outbox = Outbox()
+    var renewals = RenewalQueue()
     /// Keys whose health is sent again. They wait here, so that they cannot overflow the outbox.
     var resends = Outbox()
     /// Changes that were sent to the peer and are not acknowledged yet.
-    var batch: InFlightBatch?
+    var batches: [InFlightBatch] = []
     var sync: SyncRequest?
-    var inquiryCall: UInt64?
+    var inquiry: (flight: PeerLink.Flight, size: Int)?
     var round: SyncRound?
+    var pacing = RepairPacing()
     var statistics = PeerStatistics()
 
     /// The shortest pause between two syncs, except within a round.
@@ -105,7 +113,9 @@ struct Peer {
     var isReachable: Bool { state == .reachable }
 
     /// Whether the last call has failed.
-    var isMissed: Bool { failures > 0 }
+    var isMissed: Bool { link.failures > 0 }
+    var lastAnswered: Instant? { link.lastAnswered }
+    var missesThisNode: Bool { outlook?.missesThisNode == true }
 
     var isRefusing: Bool { if case .refusing = state { true } else { false } }
 
@@ -116,7 +126,7 @@ struct Peer {
     /// no node, so changes are kept only until the first call fails.
     var keepsChanges: Bool {
         switch state {
-        case .unknown: isMember && failures == 0
+        case .unknown: isMember && !isMissed
         case .reachable, .unreachable, .refusing: isMember
         case .thisNode: false
         }
@@ -137,24 +147,19 @@ struct Peer {
     }
 
     func awaits(_ call: UInt64) -> Bool {
-        batch?.call == call || sync?.call == call || inquiryCall == call
+        batches.contains { $0.flight.call == call } || sync?.flight.call == call
+            || inquiry?.flight.call == call || round?.awaits(call) == true
     }
 
     /// Whether the call is a ping or a digest, in which a peer can find nothing to object to.
     func hasNoContent(_ call: UInt64) -> Bool {
-        if let sync, sync.call == call { return sync.kind != .entries }
-        return batch?.call == call && batch?.rejection != nil
-    }
-
-    /// How long after a failure the peer is tried again: `retryDelay`, then twice as long each
-    /// time, up to `retryDelayMax`. To be called before `failures` counts the failure.
-    func retryDelay(_ settings: ClusterSettings) -> TimeSpan {
-        min(settings.retryDelay * (1 << min(failures, 10)), settings.retryDelayMax)
+        sync?.flight.call == call
+            || batches.contains { $0.flight.call == call && $0.rejection != nil }
     }
 
     /// Whether the peer has not acknowledged the last write of the key.
     func isPending(_ key: InstanceKey) -> Bool {
-        outbox.holds(key) || batch?.writes.contains { $0.key == key } == true
+        outbox.holds(key) || batches.contains { $0.writes.contains { $0.key == key } }
     }
 
     /// Whether clients get their responses only once the peer has their writes.
@@ -176,8 +181,7 @@ struct Peer {
     /// `node`: the process that responded; `own`: this one.
     mutating func answered(as node: NodeID?, own: NodeID, at now: Instant) -> Transition? {
         let (oldState, oldNode) = (state, self.node)
-        lastAnswered = now
-        failures = 0
+        link.noteResponse(at: now)
         self.node = node
         if node == own {
             state = .thisNode
@@ -194,12 +198,12 @@ struct Peer {
     }
 
     /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
-    mutating func failed(nextTry: Instant) -> Transition? {
-        (syncDue, lastChangesReply) = (nextTry, nil)
-        failures += 1
+    mutating func failed(nextTry: Instant, refusedAt: Instant? = nil) -> Transition? {
+        (syncDue, outlook) = (nextTry, nil)
+        link.noteFailure(nextTry: nextTry, refusedAt: refusedAt)
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable
-        let isNews = oldState == .reachable || (oldState == .unknown && failures == 1)
+        let isNews = oldState == .reachable || (oldState == .unknown && link.failures == 1)
         return isNews ? .lost : nil
     }
 
@@ -208,17 +212,13 @@ struct Peer {
         -> Transition?
     {
         let isNews = state != .refusing(objection)
-        _ = failed(nextTry: nextTry)
-        lastAnswered = now
+        _ = failed(nextTry: nextTry, refusedAt: now)
         state = .refusing(objection)
         return isNews ? .refusing(objection) : nil
     }
 
     /// Forgets all that only a node of this project says of itself.
-    mutating func forgetRelease() {
-        (version, capabilities, missesThisNode) = (.v1, [], false)
-        (missedZones, lastChangesReply) = ([], nil)
-    }
+    mutating func forgetRelease() { (version, capabilities, outlook) = (.v1, [], nil) }
 
     /// The peer closed a connection: it may be gone, so it is asked at once.
     mutating func hungUp(at now: Instant) {

@@ -152,7 +152,7 @@ struct CrashDetector {
         for result in results { step.journal.statistics.count(result) }
         guard let slot = ports.end(id) else { return nil }
         var (open, refused, port): (UInt8, UInt8, UInt16?) = (0, 0, nil)
-        // Results that have waited for the end of a pause say nothing of the present.
+        // Results that have waited for the end of a long pause say nothing of the present.
         for (index, result) in zip(ports[slot].callable.setBits, results)
         where step.input.age == .zero {
             if result == .open { open |= 1 << index }

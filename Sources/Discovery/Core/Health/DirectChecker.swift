@@ -222,15 +222,20 @@ struct DirectChecker {
 
     /// Nil if the result does not matter any more.
     mutating func checked(
-        _ id: UInt64, _ result: CheckRun.Result, _ table: borrowing CheckTable, in step: inout Step
+        _ id: UInt64, _ result: CheckRun.Result, _ table: borrowing CheckTable,
+        listeningSince: Instant, in step: inout Step
     ) -> Result? {
         guard let run = queue.end(id), serials[run.index] == run.serial else { return nil }
-        // A result that has waited for the end of a pause says nothing of the present.
-        if step.input.age > .zero {
+        let (entry, began) = (table[run.index], progress[run.index][run.check].due)
+        // A pause of this node spoils a time-out. Any other result counts unless it is outdated.
+        if step.input.age > .zero, began < listeningSince,
+            result.outcome == .silent || result.outcome == .skipped
+                || began
+                    < max(step.now - PauseDetector.harmlessLength, entry.latest?.reported ?? .min)
+        {
             schedule(run.index, run.check, at: step.now, now: step.now)
             return nil
         }
-        let entry = table[run.index]
         if entry.isImplicit {
             step.journal.statistics.countProbe(result.outcome)
         } else {

@@ -18,7 +18,9 @@ extension HealthMonitor {
     mutating func checked(
         _ id: UInt64, _ result: CheckRun.Result, _ heartbeats: Heartbeats, in step: inout Step
     ) {
-        guard let result = direct.checked(id, result, table, in: &step) else { return }
+        let since = heartbeats.stability.listeningSince
+        guard let result = direct.checked(id, result, table, listeningSince: since, in: &step)
+        else { return }
         take(result, heartbeats, in: &step)
     }
 
@@ -244,7 +246,8 @@ extension HealthMonitor {
                 direct.requireRuns(of: index, entry, since: now, at: now)
             }
         }
-        if entry.port != nil, entry.isWatched, old.timeout == nil {
+        // A peer may have missed that the port once accepted, because no digest covers that.
+        if entry.isImplicit, entry.isWatched, old.timeout == nil {
             table.request(.replicatePort(entry.slot))
         }
         // Release 1.1 asks no other node, and takes an instance out only on a report. It ignores

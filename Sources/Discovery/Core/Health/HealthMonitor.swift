@@ -78,6 +78,11 @@ struct HealthMonitor {
         table.overduePortCount == 0 ? nil : table.entry(of: slot)?.port
     }
 
+    @inline(__always)
+    func hasTTL(_ slot: Slot) -> Bool {
+        table.index(of: slot).flatMap { table.entries[$0]?.hasTTL } == true
+    }
+
     func isFailingOpen(_ app: AppKey) -> Bool { timeouts.failingOpen.contains(app) }
 
     func source(of slot: Slot) -> Source {

@@ -184,7 +184,7 @@ struct IndirectChecker {
     ) -> Suspicion.Agreement {
         let timedOut = statements.filter { $0.testimony[check] == .silent }
         // All nodes name the same one.
-        let owner = view.roster.owner(of: entry) { member in
+        let owner = view.roster.owner(of: entry, prefersSteady: false) { member in
             timedOut.contains { $0.node == member.address }
         }
         let first = timedOut.first { $0.node == owner?.address } ?? timedOut[0]
@@ -281,7 +281,7 @@ struct IndirectChecker {
             (inquiry.isSuspected, inquiry.hasNews) = (isSuspected && alarms(index), hasNews)
             message.append(inquiry)
             items.append(.init(index: index, created: entry.created, since: since))
-            size += inquiry.key.packed.count + 32
+            size += inquiry.sizeEstimate
         }
         if !items.isEmpty { queues[queue].flight = .init(sent: view.time, items: items) }
         queues.removeAll(where: \.isIdle)

@@ -1,5 +1,8 @@
 /// The nodes that can make checks, as one node sees them. Zones are hashes of their names.
 struct Roster {
+    /// The checking node is one of the steadiest.
+    enum Steadiness: Comparable { case stuttering, unsteady, steady }
+
     struct Member: Equatable {
         let id: NodeID
         let zone: UInt64
@@ -7,6 +10,7 @@ struct Roster {
         let isWitness: Bool
         /// False if its calls to this node fail: then this node would never get its results.
         let callsThisNode: Bool
+        var steadiness = Steadiness.steady
     }
 
     /// The cluster at one moment.
@@ -104,21 +108,25 @@ struct Roster {
         }
     }
 
-    /// Rendezvous hashing, so a node that comes or goes moves only its own share.
+    /// Rendezvous hashing, so a node that comes or goes moves only its own share. Nodes may
+    /// disagree on who is steady.
     func owner(
-        of entry: CheckedInstance, among admits: (Member) -> Bool = { _ in true }
+        of entry: CheckedInstance, prefersSteady: Bool = true,
+        among admits: (Member) -> Bool = { _ in true }
     ) -> Member? {
         let hasStandIn = entry.hasStandIn
         if let host = host(of: entry), admits(host), host.isWitness || !hasStandIn { return host }
         let hash = ByteHash.common.wide(entry.key.packed.span)
-        var best: (member: Member, rank: UInt64)?
+        var best: (member: Member, rank: (Steadiness, UInt64))?
         let needsWitness = entry.isImplicit || hasStandIn || entry.key.isOfMachine
         for member in members
         where serves(member, entry) && member.callsThisNode && admits(member)
             && (member.isWitness || !needsWitness)
         {
-            let rank = ByteHash.join(hash, member.id.rawValue)
-            if rank >= best?.rank ?? 0 { best = (member, rank) }
+            let rank = (
+                prefersSteady ? member.steadiness : .steady, ByteHash.join(hash, member.id.rawValue)
+            )
+            if rank >= best?.rank ?? rank { best = (member, rank) }
         }
         return best?.member
     }

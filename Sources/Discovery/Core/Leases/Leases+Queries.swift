@@ -4,6 +4,29 @@ extension Leases {
 
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
+    /// The time up to which this node knows the heartbeats of the instance.
+    func horizon(of slot: Slot, at now: Instant) -> Instant {
+        if stability.horizons.isEmpty || heartbeats[slot].isHere { return now }
+        let zone = zoneNumbers[Int(self[slot].zone)]
+        return stability.horizons.first { $0.zone == zone }?.time ?? now
+    }
+
+    /// By the age of the last heartbeat alone.
+    func lateness(of slot: Slot, at time: Instant) -> Lateness {
+        let age = heartbeats.age(of: slot, at: time)
+        return age >= length(of: slot) ? .ended : age >= overdueAfter(of: slot) ? .overdue : .timely
+    }
+
+    /// Whether the lease is over, and no heartbeat that would have saved it can be on its way.
+    func hasEnded(_ slot: Slot, at now: Instant) -> Bool {
+        lateness(of: slot, at: horizon(of: slot, at: now)) == .ended
+    }
+
+    /// Whether heartbeats that the instance has sent to a peer may be about to arrive.
+    func mayBeCatchingUp(with slot: Slot, at now: Instant) -> Bool {
+        horizon(of: slot, at: now) < now || stability.isAfterPartition(at: now)
+    }
+
     /// Whether the instance has not renewed since the entry was made.
     static func isValid(_ lapse: Lapse, _ leases: [Lease], _ heartbeats: Heartbeats) -> Bool {
         leases[Int(lapse.slot)].state.rawValue >= State.lapsed.rawValue

@@ -13,7 +13,7 @@ struct Leases {
     /// By slot, for the instances that declare a lease of their own. Never walked.
     private(set) var lengths: [Slot: TimeSpan] = [:]
     private(set) var zones: [Zone] = []
-    private var zoneNumbers = ZoneNumbers()
+    private(set) var zoneNumbers = ZoneNumbers()
     /// Zones with overdue instances, and zones that are still protected. A check looks only at
     /// these, however many zones there are.
     private var troubled: [UInt32] = []
@@ -61,9 +61,8 @@ struct Leases {
     mutating func grade(_ slot: Slot, at now: Instant) -> Bool {
         guard case let old = self[slot], old.state != .none else { return false }
         let (last, length) = (heartbeats[slot].time, length(of: slot))
-        var new: Lateness =
-            now - last >= length
-            ? .ended : now - last >= overdueAfter(of: slot) ? .overdue : .timely
+        let proven = lateness(of: slot, at: horizon(of: slot, at: now))
+        var new = min(lateness(of: slot, at: now), max(proven, old.lateness))
         if let gap = stability.gap, last.addingSaturated(max(length, settings.lease)) > gap.began {
             new = min(new, old.lateness)
         }
@@ -277,7 +276,7 @@ struct Leases {
             let zone = Int(troubled[evictionZone])
             if !zones[zone].guardState.isProtected {
                 dropRenewed(from: \.zones[zone].lapsed)
-                if let lapse = zones[zone].lapsed.first {
+                if let lapse = zones[zone].lapsed.first, hasEnded(lapse.slot, at: now) {
                     guard budget.take(of: overall.all.expected, at: now) else { return nil }
                     _ = zones[zone].lapsed.popFirst()
                     return lapse.slot
@@ -318,6 +317,11 @@ struct Leases {
             markTroubled(zone)
         }
         if grade(slot, at: now) { regraded.append(slot) }
+        if lateness(of: slot, at: horizon(of: slot, at: now)) < lateness(of: slot, at: now),
+            age < settings.protectionCeiling
+        {
+            return wheel.schedule(slot.index, at: now + Leases.recheck)
+        }
         let start =
             lengths[slot] == nil || age < length(of: slot) ? renewed : stability.listeningSince
         let end = max(start, renewed).addingSaturated(length(of: slot))

@@ -6,6 +6,8 @@
 struct PauseDetector {
     private struct Pause {
         let end: Instant
+        /// The end of the first of the pauses that have followed each other closely.
+        let firstEnd: Instant
         let length: TimeSpan
         /// Responses to later calls have not waited.
         let lastCall: UInt64
@@ -13,11 +15,17 @@ struct PauseDetector {
 
     /// By then all that waited in the sockets is read.
     private static let aftermath = TimeSpan.second
+    /// A node that has run for so long stutters no more.
+    private static let calmTime = 10 * TimeSpan.second
+    /// What a client or a probe has shown is still true after a pause of this length.
+    static let harmlessLength = 15 * TimeSpan.second
 
     /// How late a step has to be. A busy machine is late too, but by less. With short leases,
     /// shorter pauses matter.
     private let lengthMin: TimeSpan
     private var last: Pause?
+    /// The last pauses, each with the time for which the node has run since.
+    private var recent: [(length: TimeSpan, run: TimeSpan)] = []
     private(set) var lastStep: Instant
 
     init(lease: TimeSpan, now: Instant) {
@@ -29,12 +37,25 @@ struct PauseDetector {
     @inline(__always)
     func isLate(for time: Instant, at now: Instant) -> Bool { time < now - lengthMin }
 
-    /// Returns the length of the pause that has ended now.
+    /// Whether pauses follow each other closely, as in a machine that swaps.
+    var isStuttering: Bool { stutterTime > .zero }
+
+    /// For how long the node has been stuttering.
+    var stutterTime: TimeSpan {
+        guard let last, lastStep < last.end + Self.calmTime else { return .zero }
+        return last.end - last.firstEnd
+    }
+
+    /// Returns how long input may have waited for the pause that has ended now.
     mutating func notePause(lastCall: UInt64, at now: Instant) -> TimeSpan {
-        // Input from an earlier pause may still be waiting.
-        let earlier = isJustOver(at: lastStep) ? last?.length ?? .zero : .zero
-        let length = (now - lastStep).addingSaturated(earlier)
-        last = Pause(end: now, length: length, lastCall: lastCall)
+        let run = lastStep - (last?.end ?? .longAgo)
+        // Input from an earlier pause may wait until the node has run for a second in all.
+        recent = recent.map { ($0.length, $0.run + max(run, Self.aftermath / 16)) }
+            .filter { $0.run < Self.aftermath }
+        recent.append((now - lastStep, .zero))
+        let length = recent.reduce(TimeSpan.zero) { $0.addingSaturated($1.length) }
+        let firstEnd = run < Self.calmTime ? last?.firstEnd ?? now : now
+        last = Pause(end: now, firstEnd: firstEnd, length: length, lastCall: lastCall)
         return length
     }
 
@@ -46,7 +67,15 @@ struct PauseDetector {
     /// How long the input may have waited for the end of a pause.
     func age(of input: Input, at now: Instant) -> TimeSpan {
         guard let last, isJustOver(at: now) else { return .zero }
-        if case .peerReplied(let call, _) = input, call > last.lastCall { return .zero }
-        return last.length
+        let isShort = recent.allSatisfy { $0.length < Self.harmlessLength }
+        switch input {
+        case .peerReplied(let call, _) where call > last.lastCall: return .zero
+        // A stuttering node reads everything just after a pause. Its clients stay with it, so their
+        // heartbeats must count in full.
+        case .requested(_, .renew(let renewal)), .heard(let renewal):
+            return renewal.sender.isClient && isShort && isStuttering ? .zero : last.length
+        case .probed where isShort: return .zero
+        default: return last.length
+        }
     }
 }

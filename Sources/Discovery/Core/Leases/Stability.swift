@@ -1,7 +1,8 @@
 /// Since when this node's view of the clients has been undisturbed.
 ///
 /// A missing heartbeat says nothing about a client while the node could not have received it. So
-/// after a start, a pause or the end of a partition, clients first get time to be heard.
+/// after a start, a pause or the end of a partition, clients first get time to be heard. And a
+/// zone behind a slow link is judged only as far as this node has caught up with it.
 struct Stability {
     /// A time in which this node got no heartbeats, and the end of the grace period after it.
     struct Gap {
@@ -9,7 +10,14 @@ struct Stability {
         var graceEnd: Instant
     }
 
+    /// Later heartbeats from the zone may still be on their way.
+    struct Horizon {
+        let zone: [UInt8]
+        let time: Instant
+    }
+
     private let lease: TimeSpan
+    private(set) var horizons: [Horizon] = []
     /// The last start of this node, or the end of its last pause.
     private(set) var listeningSince: Instant
     /// One lease after the start, or after a long pause. No instance is evicted earlier.
@@ -52,6 +60,8 @@ struct Stability {
     mutating func noteCaughtUp(at now: Instant) {
         if let end = gap?.graceEnd { gap?.graceEnd = min(end, now + 2 * TimeSpan.second) }
     }
+
+    mutating func noteHorizons(_ new: [Horizon]) { horizons = new }
 
     mutating func notePeerReturned(at now: Instant) { peerReturned = now }
 

@@ -98,8 +98,9 @@ struct SuccessorDetector {
         var old = vacancies.first(at: home, after: recently, in: leases)
         if old == nil, age >= 2 * lease { old = vacancies.first(at: home, in: leases) }
         guard let old, new.ownStatus == .up else { return }
-        // The missed peer may still hear it. If not, that peer finds the successor.
-        if missesPeer, !leases.heartbeats[old].isHere { return }
+        // A peer may still get its heartbeats. If not, that peer finds the successor.
+        let mayLackHeartbeats = missesPeer || leases.mayBeCatchingUp(with: old, at: step.now)
+        if mayLackHeartbeats, !leases.heartbeats[old].isHere { return }
         let (predecessor, renewed) = (registry[old], registry.slots[Int(old)].renewed)
         // Instances that started within a lease of each other are one generation: an overlap
         // between them is no deploy.

@@ -12,9 +12,11 @@ package struct Capabilities: OptionSet, Hashable, Sendable {
     package static let traffic = Capabilities(rawValue: 2)
     /// The node keeps splits and warm-ups, and its consumers follow them.
     package static let shaping = Capabilities(rawValue: 4)
+    /// The node takes compressed messages and heartbeats by digest, and reports on its links.
+    package static let compact = Capabilities(rawValue: 8)
 
     /// The capabilities of this release.
-    package static let all: Capabilities = [.witness, .traffic, .shaping]
+    package static let all: Capabilities = [.witness, .traffic, .shaping, .compact]
 
     /// What a node needs to keep the traffic rule with this key.
     init(keeping rule: InstanceKey) {

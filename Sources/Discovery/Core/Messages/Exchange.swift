@@ -44,6 +44,9 @@ package struct Changes: Equatable, Sendable {
         /// that is at least `overdueAfter` old is a query: does the receiver know of a later
         /// one?
         package var silence: TimeSpan
+        /// The `Instance.digest`, which then travels in the place of key and version. Only for a
+        /// node with `Capabilities.compact`.
+        package var digest: UInt64?
 
         package init(key: ByteRange, version: RecordVersion, silence: TimeSpan) {
             self.key = key
@@ -84,7 +87,8 @@ package struct ChangesReply: Equatable, Sendable {
         }
     }
 
-    /// Indexes of renewals whose instance the responder lacks, or holds in an older version.
+    /// Indexes of renewals whose instance the responder lacks, or holds in an older version, and
+    /// of those whose digest it does not know.
     package var wanted: [UInt32] = []
     package var heard: [Heard] = []
     /// Records of the responder that are newer than what it was sent.
@@ -95,6 +99,12 @@ package struct ChangesReply: Equatable, Sendable {
     package var missed: [String] = []
     /// The zones of which the responder reaches no node.
     package var missedZones: [String] = []
+    /// The addresses of the nodes to which the responder's links are not steady.
+    package var unsteady: [String] = []
+    /// Whether the responder is paused again and again, and so gives up its duties.
+    package var isStuttering = false
+    /// The zones that the responder has many records for, or copies the registry from.
+    package var backlogZones: [String] = []
 
     package init() {}
 }

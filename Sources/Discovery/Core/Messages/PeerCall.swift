@@ -13,8 +13,10 @@ package struct PeerCall: Equatable, Sendable {
     /// host:port, as configured or as the node announced itself.
     package var address: String
     package var exchange: Exchange
-    /// How long the node may take to respond.
+    /// How long the call may go without any byte getting through.
     package var timeout: TimeSpan
+    /// Whether large messages are compressed, in both directions.
+    package var isCompressed = false
 
     package init(id: UInt64, address: String, exchange: Exchange, timeout: TimeSpan) {
         self.id = id

@@ -25,6 +25,10 @@ package struct PeerReport: Equatable, Sendable {
     package var lag: TimeSpan = .zero
     /// How long ago the node responded last; nil if it never has.
     package var silence: TimeSpan?
+    /// Nil until it has been measured.
+    package var roundTrip: TimeSpan?
+    /// Whether the node may be a checking node or a relay.
+    package var isSteady = false
     package var statistics = PeerStatistics()
 }
 

@@ -28,7 +28,7 @@ extension Node {
         step.journal.statistics.crashes += 1
         let evidence = Health(.critical, reason: reason, observer: own.origin, since: step.version)
         hold(.init(evidence: evidence, time: step.now), on: slot, in: &step)
-        cluster.replicate([registry[slot].key.health], at: step.now)
+        cluster.replicate([registry[slot].key.health], as: .withdrawal, at: step.now)
     }
 
     mutating func mergeVerdict(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
@@ -99,8 +99,10 @@ extension Node {
                 noteStart(of: slot, before: health, in: &step)
                 commit(.check(health, isHidden: isHidden), to: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
-            case .replicate(let slot): cluster.replicate([registry[slot].key], at: step.now)
-            case .replicateHeartbeat(let slot): cluster.replicateRenewal(of: slot, at: step.now)
+            case .replicate(let slot):
+                cluster.replicate([registry[slot].key], as: .withdrawal, at: step.now)
+            case .replicateHeartbeat(let slot):
+                cluster.replicateRenewal(of: slot, as: .urgent, at: step.now)
             case .replicatePort(let slot):
                 cluster.replicateToCheckers(registry[slot].key, at: step.now)
             case .reviewMachine(let slot, let since):
@@ -113,7 +115,7 @@ extension Node {
                 step.record(
                     .cancelled, old.key, version: old.version, origin: own.origin,
                     text: Array(reason.utf8))
-                cluster.replicate([old.key], at: step.now)
+                cluster.replicate([old.key], as: .withdrawal, at: step.now)
             }
         }
     }
@@ -136,17 +138,28 @@ extension Node {
     }
 
     mutating func checkers() -> Roster.Nodes {
-        cluster.checkers(isServing: !cluster.address.isEmpty && !watches.isStopping)
+        let isServing = !cluster.address.isEmpty && !watches.isStopping
+        return cluster.checkers(own: isServing ? hasResigned() ? .stuttering : .steady : nil)
+    }
+
+    /// A stuttering node gives up its checks once every peer has had the time to learn of it.
+    private mutating func hasResigned() -> Bool {
+        pauses.stutterTime > 4 * HealthMonitor.pingInterval && cluster.hasSubstitute
     }
 
     mutating func testify(_ inquiries: [Inquiry], in step: inout Step) -> [Testimony] {
         var testimonies: [Testimony] = []
+        let hasResigned = hasResigned()
         for (position, inquiry) in inquiries.enumerated() {
             let slot = registry.find(inquiry.key)
             guard
                 var testimony = checks.testify(
                     inquiry, about: slot, leases.heartbeats, at: step.now)
             else { continue }
+            // Pauses spoil each time-out here, so the asking node would wait for ever.
+            if hasResigned, !testimony.isRecent || testimony.findings.contains(.pending) {
+                testimony = Testimony()
+            }
             testimony.inquiry = UInt32(position)
             testimonies.append(testimony)
         }

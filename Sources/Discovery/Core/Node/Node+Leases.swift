@@ -29,6 +29,10 @@ extension Node {
             of: slot, registry, &leases, missesPeer: cluster.missesPeer, in: &step)
     }
 
+    mutating func noteHorizons(at now: Instant) {
+        leases.stability.noteHorizons(cluster.horizons(at: now))
+    }
+
     /// The client has renewed `age` ago, here or at a peer.
     mutating func noteHeartbeat(
         of slot: Slot, age: TimeSpan, from sender: Sender, in step: inout Step
@@ -44,7 +48,10 @@ extension Node {
         }
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
         noteSignOfLife(of: slot, in: &step)
-        cluster.replicateRenewal(of: slot, from: sender, at: step.now)
+        // The checking node of a TTL may be in another zone, and waits only half a second.
+        let mayWait = checks.isEmpty || !checks.hasTTL(slot)
+        let slack = mayWait ? leases.overdueAfter(of: slot) - known : .zero
+        cluster.replicateRenewal(of: slot, from: sender, slack: slack, at: step.now)
     }
 
     /// The client has renewed one check here. Of several TTLs each has its own clock, and those
@@ -92,6 +99,7 @@ extension Node {
 
     private mutating func findOverdue(in step: inout Step) {
         let now = step.now
+        noteHorizons(at: now)
         leases.check(at: now, notes: &step.effects)
         // A start must not take these for alive.
         for slot in leases.newlyQuiet + leases.newlyOverdue { registry.markUnsaved(slot) }

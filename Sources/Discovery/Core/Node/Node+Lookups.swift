@@ -118,7 +118,9 @@ extension Node {
                 var cancel = cancelByID(of: key, held.content, at: step.now)
             else { continue }
             cancel.key = key
-            if case .taken = merge(cancel, in: &step) { cluster.replicate([key], at: step.now) }
+            if case .taken = merge(cancel, in: &step) {
+                cluster.replicate([key], as: .withdrawal, at: step.now)
+            }
         }
     }
 

@@ -148,7 +148,7 @@ extension Node {
         if age < min(leases.overdueAfter(of: slot), settings.overdueAfter) {
             return .stale(records.record(at: slot, step.now))
         }
-        if age < leases.length(of: slot) || leases.stability.isAfterPartition(at: step.now) {
+        if !leases.hasEnded(slot, at: step.now) || leases.stability.isAfterPartition(at: step.now) {
             return .same
         }
         step.log(.evictedElsewhere(record.key, silence: age))

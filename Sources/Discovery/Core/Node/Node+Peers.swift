@@ -15,6 +15,9 @@ extension Node {
             watches.readiness.notePortOpen(at: step.now)
         }
         for peer in peers where cluster.isSyncDue(with: peer, at: step.now) {
+            if cluster.isUnproven(peer), own.slot != nil {
+                cluster.resend(own.key, to: peer, at: step.now)
+            }
             cluster.beginSync(with: peer, records, in: &step)
         }
         for peer in peers where cluster.prepareBatch(for: peer, in: &step) {
@@ -23,7 +26,8 @@ extension Node {
         if checks.isEmpty || !checks.hasInquiries { return }
         for peer in peers {
             let inquiries = checks.nextInquiries(
-                to: cluster.address(of: peer), cluster.settings, leases.heartbeats, at: step.now)
+                to: cluster.address(of: peer), cluster.limits(for: peer), leases.heartbeats,
+                at: step.now)
             if let inquiries { cluster.send(inquiries, to: peer, in: &step) }
         }
     }
@@ -44,6 +48,9 @@ extension Node {
             cluster.noteMerged(merged, record.key, from: peer, at: step.now)
         }
         step.input.isCatchUp = false
+        defer {
+            watches.readiness.noteCopy(until: cluster.copyDeadline(at: step.now), at: step.now)
+        }
         guard cluster.mayContinueRound(with: peer),
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
@@ -68,6 +75,7 @@ extension Node {
             return
         }
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
+        defer { if leases.lateCount > 0 { noteHorizons(at: step.now) } }
         let peer = contact.peer
         if contact.isGivenUp { checks.dropInquiries(to: cluster.address(of: peer)) }
         if let transition = contact.transition {
@@ -87,8 +95,8 @@ extension Node {
             let address = cluster.address(of: peer)
             checks.takeTestimonies(testimonies, from: address, leases.heartbeats, in: &step)
             carryOutCheckActions(in: &step)
-        case .sync(let kind, let reply):
-            cluster.advanceRound(with: peer, after: kind, reply, records, in: &step)
+        case .sync(let request, let reply):
+            cluster.finishSync(request, with: peer, reply, records, in: &step)
         case nil: break
         }
     }
@@ -122,7 +130,8 @@ extension Node {
 
     mutating func take(_ changes: Changes, in step: inout Step) -> ChangesReply {
         var (reply, size) = (ChangesReply(), 0)
-        (reply.refused, reply.missedZones) = (changes.unreadable, cluster.missedZones)
+        (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
+        cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
@@ -141,6 +150,14 @@ extension Node {
             }
         }
         for (index, renewal) in changes.renewals.enumerated() {
+            if let digest = renewal.digest {
+                if let slot = registry.find(digest: digest) {
+                    _ = take(renewal, of: slot, from: changes.sender, in: &step)
+                } else {
+                    reply.wanted.append(UInt32(index))
+                }
+                continue
+            }
             let key = changes.bytes.span.extracting(renewal.key.range)
             guard let slot = registry.find(key) else {
                 let rejected = rejectRemoved(
@@ -186,7 +203,9 @@ extension Node {
     {
         let merged = merge(record, in: &step)
         switch merged {
-        case .taken: cluster.replicate([record.key], from: sender, at: step.now)
+        case .taken:
+            let priority: Outbox.Priority = record.state == nil ? .withdrawal : .registration
+            cluster.replicate([record.key], as: priority, from: sender, at: step.now)
         case .same where record.kind != .evicted:
             // If this node knows the record from anti-entropy, its zone has not got it yet.
             cluster.replicate([record.key], from: sender, at: step.now)

@@ -6,6 +6,7 @@ extension Node {
     /// Whether the node does not listen yet.
     package var isJoining: Bool { cluster.address.isEmpty }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
+    package var isCopying: Bool { watches.readiness.isCopying }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }
 
     // MARK: Sizes

@@ -17,9 +17,9 @@ extension Node {
             }
             let changed = plans.compactMap { carryOut($0, request, in: &step) }
             if request.sender.isClient {
-                cluster.replicate(changed, for: id, in: &step)
+                cluster.replicate(changed, as: .withdrawal, for: id, in: &step)
             } else {
-                cluster.replicate(changed, from: request.sender, at: step.now)
+                cluster.replicate(changed, as: .withdrawal, from: request.sender, at: step.now)
                 step.respond(to: id, .done)
             }
         }

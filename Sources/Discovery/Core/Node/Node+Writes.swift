@@ -28,7 +28,9 @@ extension Node {
             cancelForClient(slot, in: &step)
             keys.append(replaced)
         }
-        cluster.replicate(keys, for: id, in: &step)
+        // A registration with a basis is an update, such as a maintenance.
+        let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
+        cluster.replicate(keys, as: priority, for: id, in: &step)
     }
 
     private mutating func inheritOrders(for registration: Registration, in step: inout Step) {
@@ -162,7 +164,7 @@ extension Node {
         if let record = cancellation.relayedRecord(of: key, held: stored.map { registry[$0] }),
             case .taken = merge(record, in: &step)
         {
-            cluster.replicate([key], from: cancellation.sender, at: step.now)
+            cluster.replicate([key], as: .withdrawal, from: cancellation.sender, at: step.now)
         }
         step.respond(to: id, stored == nil ? .notFound() : .done)
     }
@@ -185,14 +187,14 @@ extension Node {
                 removals.evictionVersion(of: name, at: step.now))
             removals.addCancel(name, version: version, age: .zero, isLasting: false, at: step.now)
         }
-        guard let key else { return cluster.replicate(keys, for: id, in: &step) }
+        guard let key else { return cluster.replicate(keys, as: .withdrawal, for: id, in: &step) }
         guard let stored else {
-            cluster.replicate(keys, at: step.now)
+            cluster.replicate(keys, as: .withdrawal, at: step.now)
             return step.respond(to: id, .notFound())
         }
         cancelForClient(stored, in: &step)
         for name in keys { applyCancelByID(name, in: &step) }
-        cluster.replicate([key] + keys, for: id, in: &step)
+        cluster.replicate([key] + keys, as: .withdrawal, for: id, in: &step)
     }
 
     private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {

@@ -20,6 +20,8 @@ package struct DigestTree {
     /// How many bytes the keys of each bucket take in a message.
     private var sizes: [Int]
     private var links: [Links] = []
+    /// The slots by their digests. A digest covers a version, so no client can make many collide.
+    private var table = KeyTable()
 
     init(buckets: Int) {
         self.buckets = Array(repeating: 0, count: buckets)
@@ -44,6 +46,7 @@ package struct DigestTree {
         if head != DigestTree.none { links[Int(head)].previous = slot.index }
         heads[Int(bucket)] = slot.index
         sizes[Int(bucket)] += key.count + DigestTree.entryBytes
+        table.insert(slot.index, UInt32(truncatingIfNeeded: digest))
         add(digest, to: bucket)
     }
 
@@ -62,11 +65,20 @@ package struct DigestTree {
         if link.next != DigestTree.none { links[Int(link.next)].previous = link.previous }
         links[Int(slot)] = Links()
         sizes[Int(link.bucket)] -= key.count + DigestTree.entryBytes
+        table.remove(slot.index, UInt32(truncatingIfNeeded: digest))
         add(digest, to: link.bucket)
     }
 
     mutating func change(_ slot: Slot, from old: UInt64, to new: UInt64) {
+        guard old != new else { return }
+        table.remove(slot.index, UInt32(truncatingIfNeeded: old))
+        table.insert(slot.index, UInt32(truncatingIfNeeded: new))
         add(old ^ new, to: links[Int(slot)].bucket)
+    }
+
+    /// The tree keeps half of each digest, so `isMatch` has to compare the whole.
+    func find(_ digest: UInt64, where isMatch: (Slot) -> Bool) -> Slot? {
+        table.find(UInt32(truncatingIfNeeded: digest)) { isMatch(Slot($0)) }.map(Slot.init)
     }
 
     func slots(in bucket: UInt16) -> [Slot] {

@@ -68,6 +68,8 @@ extension Registry {
         ruleBucket(bucket).map(traffic.rules.entries(inBucket:)) ?? []
     }
 
+    func find(digest: UInt64) -> Slot? { digests.find(digest) { self[$0].digest == digest } }
+
     func holds(_ key: InstanceKey) -> Bool {
         key.isRule ? traffic.rules[key] != nil : find(key.packed.span) != nil
     }

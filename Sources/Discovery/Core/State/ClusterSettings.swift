@@ -22,7 +22,7 @@ package struct ClusterSettings: Sendable, Equatable {
     /// How long renewals are gathered before they are replicated. Each message costs time, and a
     /// lease is 450 times as long as this.
     package var renewalDelay = 200 * TimeSpan.millisecond
-    /// Writes one outbox may hold. With more it is emptied, and anti-entropy finds what differs.
+    /// Writes one outbox may hold. With more, the least urgent are left to anti-entropy.
     package var outboxMax = 100_000
     /// Writes and renewals in one `Exchange.changes`.
     package var batchCountMax = 1_024
@@ -30,10 +30,10 @@ package struct ClusterSettings: Sendable, Equatable {
     /// large by one record at most.
     package var batchBytesMax = 64 * 1024
 
-    /// How long a node may take to respond to changes, or a digest.
+    /// How long a call to a near node may go without progress; see `PeerLink.patience`.
     package var callTimeout = 2 * TimeSpan.second
-    /// How long a node may take to say what differs in some buckets.
-    package var entriesTimeout = 10 * TimeSpan.second
+    /// How long a call may take in all, whatever progress it makes.
+    package var callDurationMax = 40 * TimeSpan.second
     /// How long a start may wait for the other nodes in all.
     package var joinTimeout = 15 * TimeSpan.second
     /// An unreachable node is called again after this long, then after twice as long, up to the

@@ -28,6 +28,8 @@ package struct Inquiry: Equatable, Sendable {
     /// Whether the sender would testify differently than before.
     package var hasNews = false
 
+    var sizeEstimate: Int { key.packed.count + 32 }
+
     package init(key: InstanceKey, signature: UInt64) {
         self.key = key
         self.signature = signature

@@ -13,7 +13,11 @@ struct Readiness {
     private static let backfillLead = 20 * TimeSpan.second
 
     /// Until when consumers' reads are refused after the start; nil once that is over.
-    private(set) var protectedUntil: Instant?
+    private var protectedUntil: Instant?
+    /// When an unfinished copy of the registry counts as stalled. Until then no timer ends.
+    private var copyDeadline: Instant?
+    /// Until a peer has sent everything, because a stalled copy may go on at any time.
+    private var hasBegunCopy = false
     /// Whether the store had nearly everything that the node held before its start.
     private(set) var hasRestoredAll = false
     /// From when on the node knows all instances: every client has had a lease to renew here, or a
@@ -40,8 +44,11 @@ struct Readiness {
 
     @inline(__always)
     var isProtected: Bool { protectedUntil != nil }
+    var isCopying: Bool { copyDeadline != nil }
+    @inline(__always)
+    var nextDue: Instant? { copyDeadline ?? protectedUntil }
 
-    func isComplete(at now: Instant) -> Bool { completeFrom <= now }
+    func isComplete(at now: Instant) -> Bool { completeFrom <= now && !isCopying }
 
     /// Whether the node holds enough for its next start to respond from.
     func holdsAll(at now: Instant) -> Bool { hasRestoredAll || isComplete(at: now) }
@@ -99,8 +106,16 @@ struct Readiness {
         if all { protectedUntil = nil }
     }
 
+    /// Called as a copy goes on, and with nil at its end. A node that had everything stays ready.
+    mutating func noteCopy(until deadline: Instant?, at now: Instant) {
+        guard hasBegunCopy || isProtected || !holdsAll(at: now) else { return }
+        (copyDeadline, hasBegunCopy) = (deadline, hasBegunCopy || deadline != nil)
+        if let deadline, isInFirstMinute(at: now) { emptyStartEnd = max(emptyStartEnd, deadline) }
+    }
+
     /// Called when a peer has sent everything.
     mutating func noteCaughtUp(in step: inout Step) {
+        (copyDeadline, hasBegunCopy) = (nil, false)
         (completeFrom, emptyStartEnd) = (min(completeFrom, step.now), .min)
         if protectedUntil.take() != nil { step.log(.startupProtectionEnded) }
     }
@@ -108,7 +123,8 @@ struct Readiness {
     mutating func noteLongPause(at now: Instant) { completeFrom = now.addingSaturated(lease) }
 
     mutating func advance(in step: inout Step) {
-        guard let until = protectedUntil, until <= step.now else { return }
+        if copyDeadline ?? .max <= step.now { copyDeadline = nil }
+        guard let until = protectedUntil, until <= step.now, !isCopying else { return }
         protectedUntil = nil
         step.log(.startupProtectionEnded)
     }

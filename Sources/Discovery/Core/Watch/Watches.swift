@@ -54,7 +54,7 @@ struct Watches {
         var due = earlier(polls.nextDue, throttle.nextDue)
         if catalogs.isWatched { due = earlier(due, catalogs.watchers.nextDue) }
         due = earlier(due, earlier(catalogs.viewsEnd, fullCopy.nextDue))
-        return earlier(due, earlier(readiness.protectedUntil, aging.first?.due))
+        return earlier(due, earlier(readiness.nextDue, aging.first?.due))
     }
 
     /// Ends the polls whose time is over, and drops old views.

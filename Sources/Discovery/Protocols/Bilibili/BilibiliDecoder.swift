@@ -32,6 +32,15 @@ package final class BilibiliDecoder {
     private func decode(_ request: borrowing Request, _ route: Route, into batch: inout Batch)
         throws(Rejection) -> Decoded
     {
+        if route == .exchange, request.isGzipped {
+            let (body, query) = (
+                try CompressedExchange.unpack(request.withBody { $0.copied }), [UInt8]()
+            )
+            let (operation, _) = try reader.read(
+                route: route, query: query.span, body: body.span, contentType: nil, holdHeader: nil,
+                into: &batch)
+            return .operation(operation)
+        }
         let isPost = route.isPost
         return try request.withTarget { _, query throws(Rejection) in
             try request.withBody { body throws(Rejection) in

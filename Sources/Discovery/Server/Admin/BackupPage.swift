@@ -49,7 +49,8 @@ final class BackupPage: Sendable {
         // Read first: the store may be merged right after the snapshot.
         let isUnread = store.isUnread
         let snapshot = queue.look { node in
-            node.isJoining || node.isProtectedAtStart ? nil : node.snapshot(at: Clocks.now)
+            node.isJoining || node.isCopying || node.isProtectedAtStart
+                ? nil : node.snapshot(at: Clocks.now)
         }
         guard var snapshot else { return nil }
         if isUnread { snapshot.missing = .max }

@@ -18,7 +18,7 @@ extension Configuration {
         // The limit for all calls. Those that ask for little have shorter limits of their own.
         let limit = Int64(timeout) * TimeSpan.millisecond
         node.cluster.callTimeout = min(node.cluster.callTimeout, limit)
-        node.cluster.entriesTimeout = min(node.cluster.entriesTimeout, limit)
+        node.cluster.callDurationMax = limit
         goNodes.callTimeout = min(goNodes.callTimeout, limit)
         goNodes.fetchAllTimeout = limit
         for key in ["breaker", "host", "url", "app", "key", "secret"] {

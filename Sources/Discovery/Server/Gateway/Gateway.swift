@@ -172,6 +172,7 @@ final class Gateway {
                     operation = .query(query)
                 }
             }
+            if policy.access == .replication { entered.acceptsGzip = request.acceptsGzip }
             if policy.access == .write {
                 operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
             }

@@ -39,6 +39,16 @@ extension MetricsPage {
             "discovery_peer_lag_milliseconds",
             help: "How long the oldest write for the peer has waited.",
             labels: labels, Int(peer.lag / TimeSpan.millisecond))
+        text.gauge(
+            "discovery_peer_steady",
+            help: "1 unless calls to or from the peer have failed lately, or it stutters.",
+            labels: labels, peer.isSteady ? 1 : 0)
+        if let roundTrip = peer.roundTrip {
+            text.gauge(
+                "discovery_peer_round_trip_milliseconds",
+                help: "How long the peer takes to respond to a small message.",
+                labels: labels, Int(roundTrip / TimeSpan.millisecond))
+        }
         if let silence = peer.silence {
             text.gauge(
                 "discovery_peer_silence_milliseconds",

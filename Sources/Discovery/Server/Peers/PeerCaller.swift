@@ -151,10 +151,17 @@ final class PeerCaller {
                 host: address.host, port: address.port, authorities: security?.authorities,
                 dialedPort: security?.port,
                 alias: security == nil ? nil : seeds.names[request.address]),
-            timeoutMilliseconds: Int(clamping: request.timeout / TimeSpan.millisecond),
+            timeoutMilliseconds: Int(
+                clamping: settings.cluster.callDurationMax / TimeSpan.millisecond),
             replyBytesMax: question == .fetchAll
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
         (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
+        call.stallMilliseconds = Int(clamping: request.timeout / TimeSpan.millisecond)
+        if question == .exchange {
+            let distance = max(.zero, request.timeout - settings.cluster.callTimeout)
+            call.distanceMilliseconds = Int(clamping: distance / TimeSpan.millisecond)
+        }
+        if request.isCompressed { call.compress() }
         loop.call(call) { [self, id = request.id] outcome in
             switch outcome {
             case .success(let reply): read(reply, to: id, question)
@@ -184,7 +191,12 @@ final class PeerCaller {
             let answer = PeerAnswer(node: node, wall: date, outcome: .unable("not read yet"))
             return readLater(id, answer, reply.body, wall)
         }
-        let (type, body) = (reply.header("Content-Type") ?? "", reply.body)
+        guard let body = reply.decodedBody(bytesMax: Self.replyBytesMax) else {
+            let reason =
+                "the compressed response is damaged, or larger than \(Self.replyBytesMax) bytes"
+            return answered(id, PeerAnswer(outcome: .noAnswer(reason)))
+        }
+        let type = reply.header("Content-Type") ?? ""
         let outcome = PeerReplyReader.read(
             question, status: status, contentType: type.utf8.span, body: body.span, now: wall,
             limits: limits)

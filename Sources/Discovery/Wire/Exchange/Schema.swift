@@ -29,6 +29,7 @@ enum Schema {
         case isSameZone = 1
         case renewals = 2
         case records = 3
+        case digestRenewals = 4
     }
 
     enum Renewal: UInt8, ProtobufField {
@@ -68,6 +69,9 @@ enum Schema {
         case refused = 4
         case missed = 5
         case missedZones = 6
+        case unsteady = 7
+        case isStuttering = 8
+        case backlogZones = 9
     }
 
     enum Heard: UInt8, ProtobufField {

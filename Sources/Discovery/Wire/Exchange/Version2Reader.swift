@@ -67,6 +67,7 @@ struct Version2Reader {
             case .isSameZone: changes.isSameZone = try value.flag()
             case .renewals: try readRenewal(value.reader(), bytes, into: &changes)
             case .records: try readRecord(value.reader(), bytes, into: &changes.records)
+            case .digestRenewals: try readDigests(value.reader(), bytes, into: &changes)
             }
         }
         changes.unreadable = overLimits
@@ -90,6 +91,19 @@ struct Version2Reader {
         let place = ByteRange(start: changes.bytes.count, count: key.count)
         changes.bytes.append(addingCapacity: key.count) { out in out.write(bytes.extracting(key)) }
         changes.renewals.append(Changes.Renewal(key: place, version: version, silence: silence))
+    }
+
+    private func readDigests(
+        _ list: ProtobufReader, _ bytes: Span<UInt8>, into changes: inout Changes
+    ) throws(Rejection) {
+        var list = list
+        var renewal = Changes.Renewal(
+            key: ByteRange(start: 0, count: 0), version: .zero, silence: .zero)
+        while !list.isAtEnd {
+            renewal.digest = try list.fixed64(bytes)
+            renewal.silence = UInt32(clamping: try list.varint(bytes)) * TimeSpan.millisecond
+            changes.renewals.append(renewal)
+        }
     }
 
     private func compare(
@@ -153,11 +167,11 @@ struct Version2Reader {
             case .newer: try readRecord(value.reader(), bytes, into: &reply.newer)
             case .refused:
                 if let entry = try entry(value.reader(), bytes) { reply.refused.append(entry.key) }
-            case .missedZones:
-                let zone = String(decoding: bytes.copy(try value.range()), as: UTF8.self)
-                reply.missedZones.append(zone)
-            case .missed:
-                reply.missed.append(String(decoding: bytes.copy(try value.range()), as: UTF8.self))
+            case .missedZones: reply.missedZones.append(try name(value, bytes))
+            case .missed: reply.missed.append(try name(value, bytes))
+            case .unsteady: reply.unsteady.append(try name(value, bytes))
+            case .isStuttering: reply.isStuttering = try value.flag()
+            case .backlogZones: reply.backlogZones.append(try name(value, bytes))
             }
         }
         return reply
@@ -252,6 +266,10 @@ struct Version2Reader {
         guard let kind else { return nil }
         let key = kind.key(beside: try RecordReader.key(packed, bytes))
         return Entries.Entry(key: key, version: version, digest: digest)
+    }
+
+    private func name(_ value: ProtobufValue, _ bytes: Span<UInt8>) throws(Rejection) -> String {
+        String(decoding: bytes.copy(try value.range()), as: UTF8.self)
     }
 
     private func milliseconds(_ value: ProtobufValue) throws(Rejection) -> TimeSpan {

@@ -71,7 +71,18 @@ enum Version2Writer {
         out.reserveCapacity(
             out.count + changes.bytes.count + (changes.renewals.count + 1) * renewalBytesMax)
         out.append(Schema.Changes.isSameZone, flag: changes.isSameZone)
-        for renewal in changes.renewals {
+        var rest = changes.renewals[...]
+        while let renewal = rest.first {
+            guard renewal.digest == nil else {
+                out.append(Schema.Changes.digestRenewals) { out in
+                    while let digest = rest.first?.digest {
+                        out.append(fixed64: digest)
+                        out.append(varint: milliseconds(rest.removeFirst().silence))
+                    }
+                }
+                continue
+            }
+            rest.removeFirst()
             out.append(Schema.Changes.renewals) { out in
                 out.append(Schema.Renewal.key, bytes: changes.bytes[renewal.key.range])
                 out.append(Schema.Renewal.version, fixed64: renewal.version)
@@ -111,6 +122,9 @@ enum Version2Writer {
         append(Field.refused, reply.refused, to: &out)
         for address in reply.missed { out.append(Field.missed, bytes: address.utf8) }
         for zone in reply.missedZones { out.append(Field.missedZones, bytes: zone.utf8) }
+        for address in reply.unsteady { out.append(Field.unsteady, bytes: address.utf8) }
+        if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
+        for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }
     }
 
     private static func append(

@@ -6,7 +6,7 @@ package enum CapabilitiesHeader {
     package static let value = names.map(\.name).joined(separator: ", ")
 
     private static let names: [(name: String, capability: Capabilities)] = [
-        ("witness", .witness), ("traffic", .traffic), ("shaping", .shaping),
+        ("witness", .witness), ("traffic", .traffic), ("shaping", .shaping), ("compact", .compact),
     ]
 
     /// Releases before 1.2 send no such header. Names of later ones are skipped.

@@ -6,6 +6,9 @@ final class BoundChecker: Checker {
     let name = "bounds"
     let seesSteps = true
 
+    /// A full window, and three batches of urgent records.
+    private static let batchesMax = 11
+
     func see(_ observation: Observation, _ world: World) -> String? {
         guard case .stepped(let host) = observation, let own = host.own else { return nil }
         let settings = own.settings
@@ -30,13 +33,14 @@ final class BoundChecker: Checker {
         guard cluster.outboxMax < instances else { return nil }
         let now = host.clock.moment(at: world.now)
         // `writesQueued` includes the writes that are under way.
-        let writesMax = cluster.outboxMax + cluster.batchCountMax
+        let writesMax = cluster.outboxMax + Self.batchesMax * cluster.batchCountMax
         for peer in own.node.peerReports(at: now) {
             if peer.writesQueued > writesMax {
                 return "\(host.name) has \(peer.writesQueued) writes for \(peer.address), "
                     + "\(writesMax) are allowed"
             }
-            if peer.renewalsQueued > own.node.instanceCount {
+            // An instance may be queued as urgent, as a heartbeat and as a query.
+            if peer.renewalsQueued > 3 * own.node.instanceCount {
                 return "\(host.name) has \(peer.renewalsQueued) renewals for \(peer.address) of "
                     + "\(own.node.instanceCount) instances"
             }

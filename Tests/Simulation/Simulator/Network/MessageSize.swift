@@ -11,13 +11,22 @@ enum MessageSize {
         guard case .exchange(let exchange) = call.request else { return headerBytes }
         var body: [UInt8] = []
         ExchangeWriter.append(exchange, in: call.version, to: &body)
-        return headerBytes + body.count
+        return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 
     static func of(_ answer: PeerAnswer, to call: NodeCall) -> Int {
         guard case .exchanged(let reply) = answer.outcome else { return headerBytes }
         var body: [UInt8] = []
         ExchangeWriter.append(reply, in: call.version, to: &body)
-        return headerBytes + body.count
+        return size(of: body, compressedFrom: call.isCompressed ? 16_384 : .max)
+    }
+
+    private static func size(of body: [UInt8], compressedFrom bytesMin: Int) -> Int {
+        guard body.count >= bytesMin else { return headerBytes + body.count }
+        var count = compressBound(UInt(body.count))
+        var packed = [UInt8](repeating: 0, count: Int(count))
+        let status = unsafe compress2(&packed, &count, body, UInt(body.count), 1)
+        precondition(status == Z_OK, "out of memory")
+        return headerBytes + Int(count)
     }
 }

@@ -79,8 +79,13 @@ struct Network {
 
     /// How long a message takes, nil if it never arrives. `request`: nil for a response.
     mutating func delay(of request: NodeRequest?, from: Host, to: Host) -> TimeSpan? {
-        if from.defect?.drops(request, .outgoing, &random) == true { return nil }
-        if to.defect?.drops(request, .incoming, &random) == true { return nil }
+        var repeated = TimeSpan.zero
+        for case (let defect?, let way) in [
+            (from.defect, Defect.Direction.outgoing), (to.defect, .incoming),
+        ] {
+            guard let delay = defect.delay(of: request, way, &random) else { return nil }
+            repeated += delay
+        }
         let base =
             from.zone == to.zone
             ? random.time(TimeSpan.millisecond / 20...TimeSpan.millisecond)
@@ -89,7 +94,7 @@ struct Network {
         let isSlow = random.chance(slowness)
         let extra = isSlow ? random.time(.zero...slowestDelay) : .zero
         if isLost || isCut(from: from, to: to) { return nil }
-        return base + extra + from.extraDelay + to.extraDelay
+        return base + extra + repeated + from.extraDelay + to.extraDelay
     }
 
     /// When a second copy of the same message arrives, if the network makes one.

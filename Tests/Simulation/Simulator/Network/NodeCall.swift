@@ -27,4 +27,7 @@ struct NodeCall {
     var timeout: TimeSpan
     /// The version of an exchange.
     var version = ExchangeVersion.v1
+    var isCompressed = false
+    /// When a segment of the request or the response last got through, by the world's time.
+    var lastProgress: TimeSpan?
 }

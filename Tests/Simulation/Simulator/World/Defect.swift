@@ -6,23 +6,31 @@ enum Defect: Equatable {
 
     /// The process is paused most of the time.
     case stutter
-    /// So many of 1,000 messages to or from peers are lost.
+    /// So many of 1,000 packets to or from peers are lost.
     case loss(Int, Direction)
     /// Only calls without records or heartbeats pass, as on a path that drops large packets.
     case pingsOnly(Direction)
     case hungDisk
 
-    /// `request`: nil for a response.
-    func drops(_ request: NodeRequest?, _ direction: Direction, _ random: inout SplitMix64) -> Bool
+    /// How much later a message arrives; nil if it never does. `request`: nil for a response.
+    func delay(of request: NodeRequest?, _ direction: Direction, _ random: inout SplitMix64)
+        -> TimeSpan?
     {
         switch (self, request) {
-        case (.loss(let permille, direction), _): random.chance(permille)
+        case (.loss(let permille, direction), _):
+            // TCP waits twice as long before each repetition.
+            var delay = TimeSpan.zero
+            while delay < TimeSpan.minute, random.chance(permille) {
+                delay = 2 * delay + 200 * TimeSpan.millisecond
+            }
+            // A caller that gives up resets its connection.
+            return delay < 2 * TimeSpan.second ? delay : nil
         case (.pingsOnly(direction), .exchange(.changes(let changes))):
-            changes != Changes(isSameZone: changes.isSameZone)
+            return changes == Changes(isSameZone: changes.isSameZone) ? TimeSpan.zero : nil
         case (.pingsOnly(direction), .exchange(.entries)),
             (.pingsOnly(direction), .exchange(.inquiries)):
-            true
-        default: false
+            return nil
+        default: return .zero
         }
     }
 }
@@ -34,7 +42,7 @@ extension FaultPlan {
     {
         let direction: Defect.Direction = random.chance(500) ? .outgoing : .incoming
         let defects: [Defect] = [
-            .stutter, .stutter, .stutter, .loss(random.number(100...700), direction),
+            .stutter, .stutter, .stutter, .loss(random.number(100...600), direction),
             .pingsOnly(direction), .hungDisk,
         ]
         let defect = defects[random.number(0...defects.count - 1)]

@@ -90,6 +90,7 @@ extension World {
                     id: request.id, address: request.address,
                     request: NodeRequest(request.content), timeout: request.timeout)
                 if case .exchange(_, let version) = request.content { call.version = version }
+                call.isCompressed = request.isCompressed
                 send(call, from: host)
             // The node takes the reply in a step of its own, because this one may have more
             // effects.

@@ -21,6 +21,7 @@ extension World {
         guard var links = slowLinks, caller.incarnation == transfer.caller.incarnation,
             caller.calls[call] != nil, !network.isCut(from: from, to: to)
         else { return }
+        caller.calls[call]?.lastProgress = now
         if transfer.byteCount == 0 {
             return queue.push(transfer.arrival, at: now + links.quality.roundTrip / 2)
         }

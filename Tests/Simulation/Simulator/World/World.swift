@@ -98,6 +98,11 @@ package final class World {
             replied(hosts[host], incarnation, call, reply)
         case .segmentSent(let transfer): advance(transfer)
         case .timedOut(let host, let incarnation, let call):
+            if let open = hosts[host].calls[call], let last = open.lastProgress,
+                last + open.timeout > now
+            {
+                return queue.push(event, at: last + open.timeout)
+            }
             let reply = PeerAnswer(node: nil, outcome: .noAnswer("no answer in time"))
             replied(hosts[host], incarnation, call, reply)
         case .translated(let host, let incarnation, let call, let reply):

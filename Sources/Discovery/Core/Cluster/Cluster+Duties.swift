@@ -1,0 +1,71 @@
+/// Which nodes are fit to be checking nodes and relays. A node that trusts no peer checks all.
+extension Cluster {
+    /// Results of checks travel from the peer to this node, so both directions count.
+    func steadiness(of peer: Peer) -> Roster.Steadiness {
+        if peer.outlook?.isStuttering == true { return .stuttering }
+        let isSteady = peer.link.isSteady && peer.outlook?.unsteady.contains(address) != true
+        return isSteady ? .steady : .unsteady
+    }
+
+    /// Those that are steady, and among them those that get through to their zone.
+    func steadiestRelays(among able: [Int], to members: [Int]) -> [Int] {
+        let steady = able.filter {
+            peers[$0].link.isSteady && peers[$0].outlook?.isStuttering != true
+        }
+        let passingOn = steady.filter { relay in
+            let unsteady = peers[relay].outlook?.unsteady ?? []
+            return members.contains { $0 != relay && !unsteady.contains(peers[$0].address) }
+        }
+        return [passingOn, steady].first { !$0.isEmpty } ?? able
+    }
+
+    /// Whether the peer is reachable, but needs work to show that it is steady.
+    func isUnproven(_ peer: PeerIndex) -> Bool {
+        peers[peer.index].isReachable && peers[peer.index].link.isUnproven
+    }
+
+    /// Whether another node of this zone takes over when this one says that it stutters.
+    var hasSubstitute: Bool {
+        let able = peers.filter { $0.isReachable && $0.gaps.isEmpty }
+        return able.allSatisfy { $0.capabilities.contains(.compact) }
+            && able.contains { $0.zone == zone && $0.outlook?.isStuttering == false }
+    }
+
+    /// Adds what the peers need to know of this node's links.
+    func describeLinks(in reply: inout ChangesReply, at now: Instant) {
+        reply.missedZones = missedZones
+        for peer in peers.indices {
+            if !peers[peer].link.isSteady, reply.unsteady.count < 32, !isAlias(peer) {
+                reply.unsteady.append(peers[peer].address)
+            }
+            if hasBacklog(peer, at: now) { reply.backlogZones.append(peers[peer].zone) }
+        }
+    }
+
+    /// The nodes that can make checks. `own`: nil unless this node is among them.
+    func checkers(own: Roster.Steadiness?) -> Roster.Nodes {
+        let ownZone = Roster.zone(zone.utf8.span)
+        var nodes = Roster.Nodes(sizes: [ownZone: 1])
+        nodes.isAlone = peers.allSatisfy { $0.state == .thisNode }
+        if let own {
+            nodes.members.append(
+                .init(
+                    id: id, zone: ownZone, address: address, isWitness: true, callsThisNode: true,
+                    steadiness: own))
+        }
+        let able = others.map { peers[$0] }.filter { !$0.gaps.contains(.health) }
+        let served = [zone] + able.filter { $0.isWitness && !$0.link.isFlapping }.map(\.zone)
+        for peer in able {
+            let zone = Roster.zone(peer.zone.utf8.span)
+            nodes.sizes[zone, default: 0] += 1
+            guard peer.isReachable, let id = peer.node else { continue }
+            // Each return of a flapping node would put off all decisions about time-outs.
+            if peer.link.isFlapping, served.contains(peer.zone) { continue }
+            nodes.members.append(
+                .init(
+                    id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,
+                    callsThisNode: !peer.missesThisNode, steadiness: steadiness(of: peer)))
+        }
+        return nodes
+    }
+}

@@ -1,0 +1,45 @@
+/// Asks the peers for later heartbeats of overdue instances. That helps if the path by which
+/// heartbeats reach this node is broken, or slow.
+extension Cluster {
+    /// Called when the instances become overdue. Those of this zone, or of a zone without nodes, go
+    /// first, because no horizon protects them.
+    mutating func queryRenewals(of slots: [Slot], _ registry: Registry, at now: Instant) {
+        for peer in peers.indices {
+            queryRenewals(of: slots, at: peer, ownZoneAs: .urgent, registry, now: now)
+        }
+    }
+
+    /// A peer that is no target is asked only about the instances of its own zone, and not while
+    /// the same queries wait for the relay there.
+    mutating func queryRenewals(
+        of slots: [Slot], at peer: Int, ownZoneAs kind: RenewalQueue.Kind, _ registry: Registry,
+        now: Instant
+    ) {
+        let (isTarget, there) = (peers[peer].target != nil, Array(peers[peer].zone.utf8))
+        guard
+            isTarget
+                || peers[peer].isWitness && !horizons(at: now).contains(where: { $0.zone == there })
+        else { return }
+        let remote = slots.isEmpty ? [] : zones.dropFirst()
+        for slot in slots {
+            let key = registry[slot].key
+            let home = key.packed[key.zone.range]
+            guard isTarget || home.elementsEqual(there) else { continue }
+            queue(
+                slot, as: remote.contains { home.elementsEqual($0.utf8) } ? .query : kind,
+                for: peer, at: now)
+        }
+    }
+
+    /// The zones whose relays have owed responses to queries for over a second, and are getting on.
+    func horizons(at now: Instant) -> [Stability.Horizon] {
+        peers.indices.compactMap { peer in
+            guard peers[peer].target == .relay, peers[peer].link.makesProgress(at: now),
+                let since = peers[peer].batches.reduce(
+                    peers[peer].renewals.queriesSince, { earlier($0, $1.queriesSince) }),
+                since + TimeSpan.second < now
+            else { return nil }
+            return Stability.Horizon(zone: Array(peers[peer].zone.utf8), time: since)
+        }
+    }
+}

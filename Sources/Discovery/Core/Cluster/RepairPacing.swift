@@ -1,0 +1,51 @@
+/// When anti-entropy with one peer may use the link.
+struct RepairPacing {
+    /// The first round with a peer is a copy, if it brings many records.
+    private enum Copy: Equatable {
+        case possible
+        case running(deadline: Instant)
+        case over
+    }
+
+    private static let copyRecordsMin = 100
+    /// A copy that brings no record for so long has stalled.
+    private static let copyPatience = 30 * TimeSpan.second
+    /// After so long a comparison runs beside a backlog, so that repair does not starve.
+    private static let waitMax = 30 * TimeSpan.second
+
+    private var copy = Copy.possible
+    /// Since when comparisons have given way to a backlog.
+    private var waitingSince: Instant?
+    /// The digests of all buckets are 32 kB, so no flapping link may fetch them again and again.
+    var notBefore = Instant.min
+
+    /// When the copy counts as stalled; nil if none runs.
+    func copyDeadline(at now: Instant) -> Instant? {
+        if case .running(let deadline) = copy, deadline > now { deadline } else { nil }
+    }
+
+    func isCopying(at now: Instant) -> Bool { copyDeadline(at: now) != nil }
+
+    /// `count`: how many records the round has brought.
+    mutating func noteProgress(of count: Int, at now: Instant) {
+        guard copy != .over, count > Self.copyRecordsMin || copy != .possible else { return }
+        copy = .running(deadline: now + Self.copyPatience)
+    }
+
+    /// `count`: how many buckets are empty here, and not at the peer.
+    mutating func noteLack(of count: Int, at now: Instant) {
+        if copy == .possible { noteProgress(of: count, at: now) }
+    }
+
+    /// Called when a backlog is in the way. Returns when to look again; nil if repair goes ahead.
+    mutating func giveWay(at now: Instant) -> Instant? {
+        let waited = now - (waitingSince ?? now)
+        guard waited < Self.waitMax, !isCopying(at: now) else { return nil }
+        waitingSince = now - waited
+        return now + max(TimeSpan.second / 2, waited / 3)
+    }
+
+    mutating func noteWayFree() { waitingSince = nil }
+
+    mutating func noteRoundFinished() { (copy, waitingSince) = (.over, nil) }
+}

@@ -1,0 +1,48 @@
+import DiscoveryCore
+import DiscoveryWire
+import TestSupport
+import Testing
+
+/// What a node with the capability `compact` reads and writes.
+struct CompactCodingTests {
+    private func heartbeat(_ digest: UInt64) -> Changes.Renewal {
+        var renewal = Changes.Renewal(
+            key: ByteRange(start: 0, count: 0), version: .zero, silence: 300 * TimeSpan.millisecond)
+        renewal.digest = digest
+        return renewal
+    }
+
+    private func bytes(_ changes: Changes) -> [UInt8] {
+        var bytes: [UInt8] = []
+        ExchangeWriter.append(Exchange.changes(changes), in: .v2, to: &bytes)
+        return bytes
+    }
+
+    @Test func `a heartbeat by digest takes ten bytes`() {
+        var changes = Changes(isSameZone: false)
+        changes.renewals = [heartbeat(7)]
+        #expect(bytes(changes) == [2, 0x0A, 14, 8, 0, 0x22, 10, 7, 0, 0, 0, 0, 0, 0, 0, 0xAC, 2])
+    }
+
+    @Test func `heartbeats of both forms keep their positions`() throws {
+        var changes = Changes(isSameZone: false)
+        changes.bytes = [1, 101, 1, 97, 1, 122, 1, 104]
+        let named = Changes.Renewal(
+            key: ByteRange(start: 0, count: 8), version: RecordVersion(5), silence: .zero)
+        changes.renewals = [heartbeat(0), heartbeat(.max), named, heartbeat(3)]
+        let written = bytes(changes)
+        #expect(try ExchangeReader.exchange(written.span) == .changes(changes))
+    }
+
+    @Test func `half a digest is refused`() {
+        let written: [UInt8] = [2, 0x0A, 6, 0x22, 4, 7, 0, 0, 0]
+        #expect(throws: Rejection.self) { try ExchangeReader.exchange(written.span) }
+    }
+
+    @Test func `a response describes the responder's links`() throws {
+        var (reply, written) = (ChangesReply(), [UInt8]())
+        (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
+        ExchangeWriter.append(ExchangeReply.changes(reply), in: .v2, to: &written)
+        #expect(try ExchangeReader.reply(written.span) == .changes(reply))
+    }
+}
