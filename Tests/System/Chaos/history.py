@@ -15,6 +15,11 @@ class Effect(enum.Enum):
     CUT = enum.auto()
     PAUSE = enum.auto()
     KILL = enum.auto()
+    # The node is paused most of the time, or many of its packets to its peers are lost.
+    STUTTER = enum.auto()
+    PACKET_LOSS = enum.auto()
+    # The node's wall clock is an hour ahead.
+    WRONG_CLOCK = enum.auto()
     FULL_DISK = enum.auto()
     DEATH = enum.auto()
     # Cuts after which an app must stay listed: of the calls of `MUTED` to the nodes, and between
@@ -39,6 +44,7 @@ class Effect(enum.Enum):
     SCHEDULE = enum.auto()
 
 
+DEFECTS = (Effect.STUTTER, Effect.PACKET_LOSS)
 # The orders that keep an instance out until they are ended.
 KEEPING_OUT = (Effect.DEREGISTER, Effect.HOLD, Effect.EVACUATE)
 

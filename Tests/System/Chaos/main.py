@@ -93,10 +93,10 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
     pipe.send(outcome)
 
 
-def run_round(seed: int, seconds: int, keep: Path | None) -> Outcome:
-    plan = Plan(seed, seconds, is_mixed=bool(RELEASED_PROGRAM))
+def run_round(seed: int, plan: Plan, keep: Path | None) -> Outcome:
     mix = f", release 1.2 at {' '.join(plan.released)}" if plan.released else ""
-    print(f"seed {seed}: {seconds} s, shape {plan.shape}, crowd {plan.crowd}{mix}", flush=True)
+    print(f"seed {seed}: {plan.seconds} s, shape {plan.shape}, crowd {plan.crowd}{mix}",
+          flush=True)
     receiving, sending = multiprocessing.Pipe(duplex=False)
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder:
         process = multiprocessing.get_context("fork").Process(
@@ -133,15 +133,19 @@ def main() -> int:
         signal.signal(number, lambda caught, _: sys.exit(128 + caught))
     seconds = min(options.seconds, ROUND_SECONDS)
     judgements: Counter[Guarantee] = Counter()
+    owed = set(Guarantee) - {Guarantee.BROKEN}
     for index in range(options.seconds // seconds):
         seed = random.randrange(10**9) if options.seed is None else options.seed + index
-        outcome = run_round(seed, seconds, options.keep)
+        plan = Plan(seed, seconds, is_mixed=bool(RELEASED_PROGRAM))
+        if plan.shape == "ailing":
+            owed.add(Guarantee.BROKEN)
+        outcome = run_round(seed, plan, options.keep)
         judgements += outcome.verdict.judgements
         if failed := bool(outcome.errors or outcome.verdict.violations):
             print(f"repeat with: {repetition(seed, seconds)}")
             break
     word = "FAILED" if failed else "passed"
-    if not failed and not all(judgements[each] for each in Guarantee):
+    if not failed and not all(judgements[each] for each in owed):
         word = "FAILED, stalls or too short a run have left a guarantee unjudged"
     print(f"chaos {word}: {report.summary(index + 1, judgements, len(outcome.verdict.violations))}")
     return 0 if word == "passed" else 1

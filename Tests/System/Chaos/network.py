@@ -9,8 +9,9 @@ import subprocess
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from cast import HOSTS, SUBNET, ip_of
+from cast import HOSTS, NODES, SUBNET, ZONES, ip_of, within, zone_of
 from history import Link
+from slow_link import Quality, SlowLink, open_device
 
 NEW_MOUNTS = 0x00020000
 NEW_NETWORK = 0x40000000
@@ -74,19 +75,42 @@ class Network:
         with self.on(host):
             Path("/proc/sys/net/ipv4/tcp_orphan_retries").write_text("1")
 
+    def slow_down(self, quality: Quality) -> None:
+        """Routes the packets between the nodes of different zones over a slow link."""
+        devices = [open_device(f"from-{zone}") for zone in ZONES]
+        for setting in Path("/proc/sys/net/ipv4/conf").glob("*/rp_filter"):
+            setting.write_text("0")
+        for table, zone in enumerate(ZONES, start=1):
+            command("ip", "-batch", "-", script="\n".join([
+                f"link set from-{zone} up",
+                *(f"rule add iif {node} table {table}" for node in within(zone, NODES)),
+                *(f"route add {ip_of(node)}/32 dev from-{zone} table {table}"
+                  for node in NODES if zone_of(node) != zone), ""]))
+        self.link = SlowLink([(device, device) for device in devices], quality)
+
+    def lose_packets(self, node: str | None) -> None:
+        """Drops three of eight packets from the node to its peers."""
+        peers = ", ".join(map(ip_of, NODES))
+        self.filter("losses", f"""
+            ip saddr {ip_of(node)} ip daddr {{ {peers} }} iifname {node} ip id & 7 > 4 drop
+            """ if node else "")
+
     def cut(self, links: Iterable[Link]) -> None:
         """Drops the packets of these calls and of their replies, and of no others."""
         pairs = ", ".join(f"{ip_of(caller)} . {ip_of(called)}" for caller, called in links)
         rules = f"""
             ip saddr . ip daddr {{ {pairs} }} tcp dport < {FIRST_CALLER_PORT} drop
             ip daddr . ip saddr {{ {pairs} }} tcp sport < {FIRST_CALLER_PORT} drop"""
+        self.filter("cuts", rules if pairs else "")
+
+    def filter(self, table: str, rules: str) -> None:
         command("nft", "-f", "-", script=f"""
-            table ip chaos
-            delete table ip chaos
-            table ip chaos {{
-                chain cuts {{
+            table ip {table}
+            delete table ip {table}
+            table ip {table} {{
+                chain faults {{
                     type filter hook forward priority 0
-                    {rules if pairs else ""}
+                    {rules}
                 }}
             }}
             """)

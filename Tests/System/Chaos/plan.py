@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 from cast import (
     BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, LONE_MACHINE, MACHINES, MUTED, NODES, RACK,
     SCALED_DOWN, ZONES, Instance, State, draw_instances, within)
-from history import Effect, Fault, Link
+from history import DEFECTS, Effect, Fault, Link
+from slow_link import Quality
 
 # Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
 # than the deadlines that are judged in it.
@@ -46,6 +47,10 @@ class Plan:
         self.draw.shuffle(self.idle)
         self.shape = self.draw.choice(
             [each for each in SHAPES if each != "outages" or seconds >= ROUND_SECONDS])
+        if seed % 4 == 0 and seconds >= ROUND_SECONDS and not is_mixed:
+            self.shape = "ailing"
+        # The link between the zones; None: it is perfect.
+        self.link = Quality(100, 1, 10) if self.shape == "ailing" else None
         # Instances in each zone that only dilute the others, so that self-preservation stays off.
         self.crowd = 0 if self.shape == "outages" else self.draw.choice([0, 80])
         ordered = [self.take(kind)
@@ -81,6 +86,15 @@ class Plan:
             self.cut(14, 21, f"a1 from {LONE_MACHINE}", both_ways(["a1"], [LONE_MACHINE]))
             self.add_episode(36, 51, ["all machines"])
             self.add_episode(54, end, ["lost zone"])
+            return
+        if self.shape == "ailing":
+            self.faults.append(Fault(0.5, 8, Effect.WRONG_CLOCK, draw.choice(NODES)))
+            self.faults.append(Fault(40, end - 5, draw.choice(DEFECTS), draw.choice(NODES)))
+            # So many that the broken node is the checking node of some.
+            for instance in [each for each in self.idle if each.kind.is_probed][::2]:
+                self.idle.remove(instance)
+                self.fail(instance, 42, end - 5)
+            self.add_episode(begin, begin + 10, ["zones"])
             return
         if self.shape == "long":
             self.add_episode(begin, end, [draw.choice(SPLITS)])
@@ -160,9 +174,10 @@ class Plan:
 
     def draw_turns(self) -> list[float]:
         """When a lever's order is given and ended: first in the calm, and then in each episode."""
+        counts = [3, 4] if self.shape == "ailing" else [1, 1, 2]
         return sorted([self.draw.uniform(1, 3)] + [
             self.draw.uniform(*episode)
-            for episode in self.episodes for _ in range(self.draw.choice([1, 1, 2]))])
+            for episode in self.episodes for _ in range(self.draw.choice(counts))])
 
     def add_family(self, family: str, begin: float, end: float) -> None:
         draw = self.draw

@@ -36,7 +36,8 @@ class Launcher:
 
 
 class Node:
-    def __init__(self, name: str, launcher: Launcher, program: str) -> None:
+    def __init__(self, name: str, launcher: Launcher, program: str,
+                 has_own_clock: bool = False) -> None:
         self.name, self.launcher, self.program = name, launcher, program
         self.disk = launcher.folder / name
         self.disk.mkdir()
@@ -55,12 +56,26 @@ class Node:
             f"registry.lease_seconds = {LEASE}",
             f'dns = {{ listen = "{ip}:{DNS_PORT}", udp_bytes_max = 4096 }}',
             *(f"{protocol}.enabled = true" for protocol in ("consul", "envoy", "eureka"))]))
+        self.clock = launcher.folder / f"{name}.clock" if has_own_clock else None
+        self.set_clock(ahead=False)
         self.process = self.launch()
         self.is_killed = False
 
     def launch(self) -> subprocess.Popen[bytes]:
-        return self.launcher.start(
-            self.name, self.name, "serve", "--config", str(self.settings), program=self.program)
+        words = [self.program, "serve", "--config", str(self.settings)]
+        if self.clock:
+            # libfaketime changes the environment of its first process, where Swift would then miss
+            # its arguments. So that process is a second `env`.
+            library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+            words = ["env", f"LD_PRELOAD={library}", f"FAKETIME_TIMESTAMP_FILE={self.clock}",
+                     "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1", "env", *words]
+        return self.launcher.start(self.name, self.name, *words[1:], program=words[0])
+
+    def set_clock(self, ahead: bool) -> None:
+        if self.clock:
+            draft = self.clock.with_suffix(".draft")
+            draft.write_text("+1h\n" if ahead else "+0\n")
+            draft.replace(self.clock)
 
     def require_alive(self) -> None:
         if not self.is_killed and self.process.poll() is not None:

@@ -26,6 +26,8 @@ ZONE_LOST = 5 + 30 + SLACK
 MOMENT = FAILURES * INTERVAL + 2 * TIMEOUT + SLACK
 # For this long, a wrong list counts as the harm of a healing.
 AFTERMATH = 15
+# How much later than beside a stopped node the lists may be right beside a broken one.
+BROKEN_NODE = 30
 
 
 class Guarantee(enum.Enum):
@@ -36,6 +38,7 @@ class Guarantee(enum.Enum):
     NEWEST = "newest write wins"
     ORDERS = "operator actions hold"
     DEAD = "dead instances attract no traffic"
+    BROKEN = "a partly broken node"
 
 
 @dataclass(frozen=True)
@@ -57,7 +60,9 @@ def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, S
     forgetful = cluster.killed[node] & during(
         history.faults_of(node, Effect.FULL_DISK)).extended(STORE_RETRY)
     for index, turn in enumerate(turns):
-        if turn.node:
+        # An instance that starts by a wrong clock counts as warm.
+        if turn.node and not (lever.route == "warm-up" and cluster.wrong_clock & between(
+                turn.ordered, turn.acknowledged)):
             last = onward(turn.acknowledged) & ~union(
                 onward(later.ordered) for later in turns[index + 1:])
             spread = (last & cluster.whole & ~cluster.stalled).lasted(BACK_AFTER_HEALING)
@@ -153,6 +158,8 @@ class Promises:
                      "fails, and is listed beyond the deadline")
         yield demand(Guarantee.DEAD, self.unreachable(node), False,
                      "is unreachable, and is listed beyond the deadline")
+        yield demand(Guarantee.BROKEN, self.overlooked(node), False,
+                     "fails, and is listed beyond the deadline beside a broken node")
         yield from self.newest()
         yield demand(Guarantee.ORDERS, self.ordered_out(), False, "is listed against an order")
 
@@ -210,6 +217,17 @@ class Promises:
         deadline, more = (OUT_BY_TTL, TTL + 5) if self.kind.beats else (OUT_BY_PROBE, TIMEOUT + 5)
         unsteady = (~cluster.whole).extended(60)
         return failing.lasted(deadline) & ~unsteady | failing.lasted(deadline + more)
+
+    def overlooked(self, node: str) -> Spans:
+        """Another node is broken, and the rest have had time to find the failure."""
+        life, cluster = self.life, self.cluster
+        if not self.kind.is_probed:
+            return NEVER
+        one_broken = union(
+            cluster.broken[each] & cluster.connected(tuple(set(NODES) - {each}))
+            for each in NODES if each != node)
+        failing = life.evident & self.undisturbed & cluster.linked(life.instance.machine, NODES)
+        return (one_broken & failing).lasted(OUT_BY_PROBE + BROKEN_NODE) & ~cluster.stalled
 
     def unreachable(self, node: str) -> Spans:
         """The instance has timed out for so long that not even a mass time-out keeps it listed."""

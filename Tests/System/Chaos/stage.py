@@ -11,7 +11,7 @@ import ads
 from callers import Callers
 from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
 from clock import Clock
-from history import EDGE, Effect, Fault, History, Link
+from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from network import Network, command
 from operators import Operators
 from plan import Plan
@@ -24,6 +24,8 @@ from web import Connection, Refused
 
 # For the set-up, and for the last lists. Only a very busy machine needs more than a few.
 PATIENCE_SECONDS = 60
+# A stuttering node runs in the last second of each period.
+STUTTER_PERIOD = 5
 
 
 class Stage:
@@ -32,6 +34,10 @@ class Stage:
     def __init__(self, plan: Plan, program: str, folder: Path) -> None:
         self.plan, self.clock, self.network = plan, Clock(), Network()
         command("mount", "-t", "tmpfs", "-o", "size=256m", "chaos", str(folder))
+        # libfaketime leaves files there when its process is killed.
+        command("mount", "-t", "tmpfs", "chaos", "/dev/shm")
+        if plan.link:
+            self.network.slow_down(plan.link)
         self.launcher = Launcher(program, self.network, folder)
         self.history = History(plan.instances, plan.seconds)
         self.readers = [Reader(node, self.clock, self.history) for node in NODES]
@@ -49,7 +55,9 @@ class Stage:
     def set_up(self, clients: Clients, released_program: str) -> None:
         for name in NODES:
             program = released_program if name in self.plan.released else self.launcher.program
-            self.nodes[name] = Node(name, self.launcher, program)
+            self.nodes[name] = Node(name, self.launcher, program, has_own_clock=any(
+                (each.effect, each.subject) == (Effect.WRONG_CLOCK, name)
+                for each in self.plan.faults))
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.wait_for(self.strangers)
@@ -121,6 +129,8 @@ class Stage:
         self.callers.play()
         self.pods.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
+        moments |= {moment for fault in plan.faults if fault.effect is Effect.STUTTER
+                    for moment in range(int(fault.begin), int(fault.end))}
         for moment in sorted(each for each in moments if each < plan.seconds):
             clock.sleep(moment - clock.now())
             self.step(moment)
@@ -148,6 +158,8 @@ class Stage:
                 self.providers[fault.subject].order(fault.effect, begins=False)
             elif fault.effect is Effect.EVACUATE:
                 self.evacuate(fault, begins=False)
+            elif fault.effect is Effect.PACKET_LOSS:
+                self.network.lose_packets(None)
         failures = {each.subject: each.state for each in self.active
                     if each.effect is Effect.FAILURE}
         for name, provider in self.providers.items():
@@ -159,7 +171,10 @@ class Stage:
             self.network.cut(links)
             self.links = links
         for name, node in self.nodes.items():
-            node.set(killed=self.has(Effect.KILL, name), paused=self.has(Effect.PAUSE, name),
+            halts = self.has(Effect.STUTTER, name) and (moment + 1) % STUTTER_PERIOD >= 1
+            node.set_clock(ahead=self.has(Effect.WRONG_CLOCK, name))
+            node.set(killed=self.has(Effect.KILL, name),
+                     paused=halts or self.has(Effect.PAUSE, name),
                      full=self.has(Effect.FULL_DISK, name))
         end = self.clock.now()
         # A slow step only widens what is recorded of a cut, but blurs a failure or a death.
@@ -183,11 +198,13 @@ class Stage:
             self.providers[fault.subject].order(fault.effect)
         elif fault.effect is Effect.EVACUATE:
             self.evacuate(fault, begins=True)
+        elif fault.effect is Effect.PACKET_LOSS:
+            self.network.lose_packets(fault.subject)
         elif fault.effect is Effect.SCHEDULE:
             self.clock.spawn(self.operators.schedule)
         elif fault.effect is Effect.DRAIN:
-            awake = [name for name in NODES
-                     if not self.has(Effect.KILL, name) and not self.has(Effect.PAUSE, name)]
+            awake = [name for name in NODES if not any(
+                self.has(effect, name) for effect in (Effect.KILL, Effect.PAUSE, *DEFECTS))]
             self.clock.spawn(partial(self.drain, fault, awake[int(fault.begin) % len(awake)]))
 
     def evacuate(self, fault: Fault, begins: bool) -> None:
@@ -220,7 +237,8 @@ class Stage:
             (begin, stop) for reader in self.readers for begin, stop in reader.slow
             # A node that starts lets its callers wait until it has joined.
             if not any(each.begin < stop and begin < each.end + 2 * (each.effect is Effect.KILL)
-                       for each in history.faults_of(reader.node, Effect.PAUSE, Effect.KILL))]
+                       for each in history.faults_of(
+                           reader.node, Effect.PAUSE, Effect.KILL, Effect.STUTTER))]
         return History(
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),

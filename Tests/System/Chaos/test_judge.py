@@ -218,6 +218,11 @@ class Judges(unittest.TestCase):
         history = turned([Turn(True, 2, "a2", 2.1), Turn(False, 25)])
         self.assertEqual(misled(history, lambda node, time: time < 25 or node == "b1"), set())
 
+    def test_a_broken_node_must_not_hide_a_failure(self) -> None:
+        history = history_of(ERRORS, Fault(9, 60, Effect.STUTTER, "a3"))
+        self.assertEqual(broken(history, missing(45, 60, *set(NODES) - {"a3"})), set())
+        self.assertEqual(broken(history, missing(58, 60)), {Guarantee.BROKEN})
+
     def test_a_stall_is_not_the_fault_of_a_node(self) -> None:
         history = history_of()
         self.assertEqual(broken(history, missing(22, 26)), {Guarantee.NO_LOSS})

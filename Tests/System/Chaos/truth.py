@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from cast import (
     LEASE, MACHINES, NODES, SHARED_MACHINES, TIMEOUT, TTL, ZONES, Instance, State, within, zone_of)
-from history import EDGE, KEEPING_OUT, Effect, Fault, History, Link, Order, Reply, Write
+from history import DEFECTS, EDGE, KEEPING_OUT, Effect, Fault, History, Link, Order, Reply, Write
 from spans import ALWAYS, NEVER, Spans, at_least, between, intersection, onward, union
 
 # Seconds that a store may take to sync a write, and to try again after a full disk.
@@ -35,7 +35,12 @@ class Cluster:
             for link in fault.links:
                 self.cut[link] |= between(fault.begin, fault.end)
         self.killed = {node: self.away(node, Effect.KILL) for node in NODES}
-        self.up = {node: ~(self.killed[node] | self.away(node, Effect.PAUSE)) for node in NODES}
+        self.broken = {node: during(history.faults_of(node, *DEFECTS)) for node in NODES}
+        # A broken node counts as a stopped one, so the others owe all that they would owe then.
+        self.up = {node: ~(self.killed[node] | self.away(node, Effect.PAUSE) | self.broken[node])
+                   for node in NODES}
+        self.wrong_clock = during(
+            [each for each in history.faults if each.effect is Effect.WRONG_CLOCK]).extended(2)
         self.whole = self.connected(NODES)
         self.mass_time_out = {zone: self.may_time_out(zone) for zone in ZONES}
 
@@ -149,6 +154,8 @@ class Life:
         late = NEVER
         for beat in self.beats:
             late |= between(beat.begin, beat.end + (2 * TIMEOUT if beat.reply is Reply.NONE else 0))
+            if self.cluster.broken[beat.node] & between(beat.begin, beat.end):
+                late |= between(beat.begin, beat.end + TTL)
             for pause in self.cluster.history.faults_of(beat.node, Effect.PAUSE):
                 if beat.begin < pause.end and beat.end > pause.begin:
                     late |= between(pause.end - 0.5, pause.end + 1)
