@@ -89,7 +89,8 @@ all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
 .PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
-    trial profiled package-tools image-tools try try-build trial-folder test-all test-build
+    trial profiled package-tools image-tools try try-build trial-folder test-all test-build \
+    bench-zones
 
 # List the targets.
 help:
@@ -190,8 +191,8 @@ chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 	    Tests/System/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
 .build-interop/installed: Tests/System/Interop/install.sh
-	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 luajit nftables \
-	    python3-dnspython python3-pip python3-pytest python3-yaml unbound
+	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 libfaketime luajit \
+	    nftables python3-dnspython python3-pip python3-pytest python3-yaml unbound
 	Tests/System/Interop/install.sh '$(abspath .build-interop)'
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
@@ -231,8 +232,8 @@ lint:
 	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null && \
 	    command -v mypy >/dev/null && [ -d /usr/lib/python3/dist-packages/dns ] || \
 	    { $(APT_INSTALL) flake8 shellcheck mypy python3-dnspython; }
-	flake8 --max-line-length 100 Tests/System
-	mypy --strict --cache-dir=/dev/null Tests/System/Chaos
+	flake8 --max-line-length 100 Tests/System bench/Zones
+	mypy --strict --cache-dir=/dev/null Tests/System/Chaos bench/Zones
 	shellcheck $(call scripts,sh)
 	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
 	    command -v eslint >/dev/null || { $(APT_INSTALL) eslint; }; \
@@ -252,6 +253,11 @@ bench: profiled
 bench-release: profiled $(call released_program,$(lastword $(RELEASED)))
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load versus --other $(lastword $^)
+
+# Compare two zones behind slow links with those of the last release. Needs root and git history.
+bench-zones: build $(call released_program,$(lastword $(RELEASED)))
+	@command -v ip >/dev/null && command -v python3 >/dev/null || $(APT_INSTALL) iproute2 python3
+	bench/Zones/run.sh .build/release/discovery $(lastword $^)
 
 # Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.
 soak: profiled
