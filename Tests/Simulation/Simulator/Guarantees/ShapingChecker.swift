@@ -70,8 +70,9 @@ final class ShapingChecker: Checker {
         let total = Double(subsets.values.joined().reduce(0) { $0 + $1.weight })
         guard whole > 0 else { return nil }
         // Each weight is rounded, which matters once a subset has ten times the instances of
-        // another.
-        let tolerance = max(0.0051, Double(subsets.values.joined().count) / total / 2)
+        // another. A weight of 0 becomes 1.
+        let rounding = subsets.values.joined().reduce(0.0) { $0 + ($1.weight == 1 ? 1 : 0.5) }
+        let tolerance = max(0.0051, rounding / total)
         return subsets.compactMap { subset, instances in
             let wanted = counting[subset] == nil ? 0 : Double(split.percents[subset]) / whole
             let share = Double(instances.reduce(0) { $0 + $1.weight }) / total
