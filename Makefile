@@ -313,18 +313,22 @@ simulate: deps
 mutations: deps
 	Tests/Simulation/Mutations/mutate.sh
 
+# With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
+INSTALLED = $(if $(FROM_TESTS),.build-all/debug,.build/release)
+BUILD_INSTALLED = $(if $(FROM_TESTS),$(call all,build),$(SWIFT) build -c release $(BUILD_FLAGS))
+
 # Install program, man page and shell completions under PREFIX (default /usr/local).
-install: build
-	$(SWIFT) build -c release --product generate-manual $(BUILD_FLAGS)
+install: $(if $(FROM_TESTS),deps,build)
+	$(BUILD_INSTALLED) --product generate-manual
 	mkdir -p .build/share
-	.build/release/generate-manual .build/release/discovery -o .build/share
-	for shell in bash zsh fish; do .build/release/discovery --generate-completion-script $$shell \
+	$(INSTALLED)/generate-manual $(INSTALLED)/discovery -o .build/share
+	for shell in bash zsh fish; do $(INSTALLED)/discovery --generate-completion-script $$shell \
 	    >.build/share/$$shell || exit 1; done
 	@root='$(DESTDIR)$(PREFIX)'; folder=$$root; \
 	while [ ! -e "$$folder" ]; do folder=$$(dirname "$$folder"); done; \
 	[ -w "$$folder" ] || sudo='$(SUDO)'; \
 	put() { $$sudo install -D -m "$$1" "$$2" "$$root/$$3" && echo "$$root/$$3"; }; \
-	put 0755 .build/release/discovery bin/discovery && \
+	put 0755 $(INSTALLED)/discovery bin/discovery && \
 	put 0644 .build/share/discovery.1 share/man/man1/discovery.1 && \
 	put 0644 .build/share/bash share/bash-completion/completions/discovery && \
 	put 0644 .build/share/zsh share/zsh/site-functions/_discovery && \
