@@ -107,6 +107,11 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    @Test func `a failure that the checking node has forgotten ends at the other nodes too`() {
+        let result = Runner.run(Options(seed: 7019))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `the same seed gives the same trace in two processes`() async throws {
         var digests: Set<String> = []
         for _ in 0..<2 {

@@ -48,6 +48,9 @@ extension Node {
         case (.same, .newer): merged = .taken
         case (.same, .older): merged = .stale(records.record(at: slot, step.now))
         case (.stale, .newer), (.taken, .older): cluster.replicate([record.key], at: step.now)
+        // The sender has evicted the instance with its failure, and so would report no recovery.
+        case (.taken, .same) where state.health == nil && !state.source.isEmpty:
+            if registry[slot].isCritical { cluster.replicateToCheckers(record.key, at: step.now) }
         default: break
         }
         // Evidence that came while the instance was evicted was dropped. The peers send it back.
