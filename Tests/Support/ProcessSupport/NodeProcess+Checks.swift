@@ -5,7 +5,7 @@ extension NodeProcess {
         try register(host, [("addrs", address), ("metadata", #"{"discovery.check":"\#(check)"}"#)])
     }
 
-    /// The evidence against the only instance of demo.app; empty if it passes.
+    /// Why the only instance of demo.app fails its check; empty if it passes.
     func mark() throws -> String {
         let text = try get(Self.fetch("demo.app")).text
         return text.firstMatch(of: /"discovery.health":"([^"]*), seen by/).map { String($0.1) }

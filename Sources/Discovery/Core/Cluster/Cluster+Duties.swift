@@ -7,7 +7,7 @@ extension Cluster {
         return isSteady ? .steady : .unsteady
     }
 
-    /// Those that are steady, and among them those that get through to their zone.
+    /// The candidates for relay: steady peers, preferably with a steady link inside their zone.
     func steadiestRelays(among able: [Int], to members: [Int]) -> [Int] {
         let steady = able.filter {
             peers[$0].link.isSteady && peers[$0].outlook?.isStuttering != true

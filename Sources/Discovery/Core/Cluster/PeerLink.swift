@@ -27,8 +27,8 @@ struct PeerLink {
     /// A link that has delivered nothing for so long after a failure is cut, and not slow.
     private static let stallTime = 15 * TimeSpan.second
 
-    /// Of small calls, and at most a second. It falls at once and rises slowly, so that the pauses
-    /// of a peer do not pass for distance.
+    /// The round trip of small calls, up to a second. It falls at once and rises slowly, so that
+    /// the pauses of a peer do not pass for distance.
     private(set) var roundTrip: TimeSpan?
     /// The bytes that may be under way, before compression.
     private(set) var window: Int
