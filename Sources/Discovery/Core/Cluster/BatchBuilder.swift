@@ -98,11 +98,16 @@ struct BatchBuilder {
         batch.changes.renewals.reserveCapacity(expected)
         batch.changes.bytes.reserveCapacity(min(expected * Self.keyBytesUsual, bytesMax))
         while hasRoom(upTo: end), let (slot, since) = peer.renewals.popFirst(of: kind) {
-            if kind == .query {
-                guard records.leases.isOverdue(slot) else { continue }
+            if kind != .query {
+                addRenewal(of: slot, records)
+            } else if records.leases.isOverdue(slot) {
                 batch.queriesSince = batch.queriesSince ?? since
+                addRenewal(of: slot, records)
+            } else if records.checks.entry(of: slot)?.ttlLeft(records.leases.heartbeats, at: now)
+                ?? .max < CheckedInstance.queryLead
+            {
+                addRenewal(of: slot, age: Changes.Renewal.ageMax, records)
             }
-            addRenewal(of: slot, records)
         }
         let count = batch.changes.renewals.count
         if kind == .urgent { batch.heartbeats = count..<count }
@@ -117,13 +122,18 @@ struct BatchBuilder {
             batch.changes.records.append(record)
             charge(record.sizeEstimate)
         }
+        addRenewal(of: slot, age: records.leases.heartbeats.age(of: slot, at: now), records)
+    }
+
+    @inline(__always)
+    private mutating func addRenewal(of slot: Slot, age: TimeSpan, _ records: RecordSource) {
         let instance = records.registry[slot]
         let packed = instance.key.packed
         var renewal = Changes.Renewal(
             key: ByteRange(start: batch.changes.bytes.count, count: packed.count),
-            version: instance.version, silence: records.leases.heartbeats.age(of: slot, at: now))
+            version: instance.version, silence: age)
         // A query needs its key, because the peer may hold a newer version or a tombstone.
-        if usesDigests, renewal.silence < records.leases.overdueAfter(of: slot) {
+        if usesDigests, age < min(records.leases.overdueAfter(of: slot), Changes.Renewal.ageMax) {
             renewal.digest = instance.digest
         }
         batch.changes.renewals.append(renewal)

@@ -7,6 +7,27 @@ extension Cluster {
         for peer in peers.indices {
             queryRenewals(of: slots, at: peer, ownZoneAs: .urgent, registry, now: now)
         }
+        let others = withholdingPeers.filter { peers[$0].target == nil && !lags($0, at: now) }
+        queryRenewals(of: slots, at: others, now: now)
+    }
+
+    /// The peers of other zones that respond, but say that their own calls to this node fail. Their
+    /// clients' heartbeats get here only in responses.
+    var withholdingPeers: [Int] {
+        peers.indices.filter {
+            peers[$0].zone != zone && peers[$0].outlook?.unsteady.contains(address) == true
+        }
+    }
+
+    mutating func queryRenewals(of slots: [Slot], at asked: [Int], now: Instant) {
+        for peer in asked {
+            for slot in slots { queue(slot, as: .query, for: peer, at: now) }
+        }
+    }
+
+    /// Whether queries wait for the relay of the peer's zone.
+    private func lags(_ peer: Int, at now: Instant) -> Bool {
+        horizons(at: now).contains { $0.zone.elementsEqual(peers[peer].zone.utf8) }
     }
 
     /// A peer that is no target is asked only about the instances of its own zone, and not while
@@ -16,10 +37,7 @@ extension Cluster {
         now: Instant
     ) {
         let (isTarget, there) = (peers[peer].target != nil, Array(peers[peer].zone.utf8))
-        guard
-            isTarget
-                || peers[peer].isWitness && !horizons(at: now).contains(where: { $0.zone == there })
-        else { return }
+        guard isTarget || peers[peer].isWitness && !lags(peer, at: now) else { return }
         let remote = slots.isEmpty ? [] : zones.dropFirst()
         for slot in slots {
             let key = registry[slot].key

@@ -5,7 +5,8 @@ struct RenewalQueue {
         /// A node is about to judge the instance.
         case urgent
         case heartbeat
-        /// Asks for a later heartbeat of an overdue instance. Dropped if one arrives meanwhile.
+        /// Asks for a later heartbeat of an instance that is overdue, or whose TTL is about to
+        /// expire. Dropped if a heartbeat arrives meanwhile.
         case query
     }
 

@@ -69,6 +69,18 @@ struct CheckTable {
     @inline(__always)
     func index(of slot: Slot) -> Int? { isEmpty ? nil : indices[slot] }
 
+    /// The instances that this node checks, and whose TTL is about to expire. For a caller that
+    /// comes once a second, an instance whose TTL has expired is among them every fifth time.
+    func slotsAwaitingHeartbeat(_ heartbeats: Heartbeats, at now: Instant) -> [Slot] {
+        entries.compactMap { entry in
+            guard let entry, entry.isOwned, let left = entry.ttlLeft(heartbeats, at: now) else {
+                return nil
+            }
+            if left <= .zero { return left / TimeSpan.second % 5 == 0 ? entry.slot : nil }
+            return left < CheckedInstance.queryLead ? entry.slot : nil
+        }
+    }
+
     func entry(of slot: Slot) -> CheckedInstance? { index(of: slot).map { self[$0] } }
 
     subscript(index: Int) -> CheckedInstance {

@@ -7,6 +7,9 @@ struct CheckedInstance {
         let reported: Instant
     }
 
+    /// So long before a TTL expires, the peers that may withhold a heartbeat are asked for it.
+    static let queryLead = 3 * TimeSpan.second
+
     let slot: Slot
     let key: InstanceKey
     let checks: [Check]
@@ -172,11 +175,14 @@ struct CheckedInstance {
         checks.indices.contains { heartbeats.age(of: slot, check: $0, at: now) < checks[$0].ttl }
     }
 
+    /// The time until the first TTL expires, below zero once it has. Nil without a TTL check.
+    func ttlLeft(_ heartbeats: Heartbeats, at now: Instant) -> TimeSpan? {
+        checks.indices.lazy.filter { checks[$0].kind == .ttl }
+            .map { checks[$0].ttl - heartbeats.age(of: slot, check: $0, at: now) }.min()
+    }
+
     func hasExpiredTTL(_ heartbeats: Heartbeats, at now: Instant) -> Bool {
-        checks.indices.contains {
-            checks[$0].kind == .ttl
-                && heartbeats.age(of: slot, check: $0, at: now) >= checks[$0].ttl
-        }
+        ttlLeft(heartbeats, at: now) ?? .max <= .zero
     }
 
     /// Derives `machine` and `caller`. The machine is the one that the first probe calls, or else

@@ -37,6 +37,9 @@ package enum ExchangeReply: Equatable, Sendable {
 
 package struct Changes: Equatable, Sendable {
     package struct Renewal: Equatable, Sendable {
+        /// The greatest `silence` on the wire. It makes a query of the renewal of any instance.
+        static let ageMax = UInt32.max * TimeSpan.millisecond
+
         /// A packed instance key in `Changes.bytes`.
         package var key: ByteRange
         package var version: RecordVersion

@@ -127,6 +127,7 @@ extension Node {
                     cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
                 }
                 if !checks.isEmpty { checks.reviewOwners(among: checkers(), in: &step) }
+                queryWithheldHeartbeats(at: step.now)
                 reviewLegacyPeers(in: &step)
             }
             checks.advance(leases.heartbeats, in: &step)
@@ -135,6 +136,14 @@ extension Node {
         checks.reviewTimeouts(registry, leases, in: &step)
         carryOutCheckActions(in: &step)
         for slot in checks.takeNewlyFailed() { removeIfSucceeded(slot, in: &step) }
+    }
+
+    /// An indirect check asks only the nodes of the instance's zone, but a client may have failed
+    /// over to a node of another zone.
+    private mutating func queryWithheldHeartbeats(at now: Instant) {
+        guard case let peers = cluster.withholdingPeers, !peers.isEmpty else { return }
+        let slots = checks.entries.slotsAwaitingHeartbeat(leases.heartbeats, at: now)
+        cluster.queryRenewals(of: slots, at: peers, now: now)
     }
 
     mutating func checkers() -> Roster.Nodes {

@@ -178,6 +178,12 @@ extension Node {
             if let age = take(renewal, of: slot, from: changes.sender, in: &step) {
                 reply.heard.append(ChangesReply.Heard(renewal: UInt32(index), silence: age))
             }
+            // Only the record has the heartbeats of TTL checks that are renewed one by one.
+            if renewal.silence >= Changes.Renewal.ageMax, version == renewal.version,
+                !leases.heartbeats.checkAges(of: slot, at: step.now).isEmpty
+            {
+                sendBack(records.record(at: slot, step.now))
+            }
         }
         return reply
     }
@@ -189,9 +195,11 @@ extension Node {
         _ renewal: Changes.Renewal, of slot: Slot, from sender: Sender, in step: inout Step
     ) -> TimeSpan? {
         let overdueAfter = leases.overdueAfter(of: slot)
-        guard renewal.silence < overdueAfter else {
+        guard renewal.silence < min(overdueAfter, Changes.Renewal.ageMax) else {
             let age = leases.heartbeats.age(of: slot, at: step.now)
-            return age < overdueAfter ? age : nil
+            // A copy looks later with each way that it travels, which would prolong a TTL.
+            let isFit = renewal.silence < Changes.Renewal.ageMax || leases.heartbeats[slot].isHere
+            return age < overdueAfter && isFit ? age : nil
         }
         noteHeartbeat(of: slot, age: renewal.silence, from: sender, in: &step)
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }

@@ -22,13 +22,6 @@ final class BrokenNodeChecker: Checker {
     init(_ facts: Facts) { self.facts = facts }
 
     func see(_ observation: Observation, _ world: World) -> String? {
-        // No node of the instance's zone gets such heartbeats, and only those nodes are asked.
-        if case .received(let host, _, let request) = observation,
-            host.defect == .pingsOnly(.outgoing),
-            case .provider(let index, _) = request.sender, world.providers[index].zone != host.zone
-        {
-            wrongSince = wrongSince.filter { $0.key.provider != index || $0.key.isListed }
-        }
         guard case .stepped = observation, world.phase == .faults, world.now >= nextLook else {
             return nil
         }
