@@ -111,7 +111,22 @@ struct SlowLinkTests {
             #expect(hosts.dropFirst().allSatisfy { far.held($0)?.liveness == .healthy })
         }
         #expect(far.node.overdueCount > 100, "the link is too thin")
-        #expect(far.held("h0")?.liveness != .healthy)
+        #expect(far.held("h0") == nil)
+    }
+
+    @Test func `a thin link keeps no dead instance of another zone, and a cut evicts none`() {
+        let hosts = register(0..<150)
+        run(seconds: 30, renewing: hosts)
+        slowDown(to: 2 * TimeSpan.second)
+        run(seconds: 120, renewing: hosts)
+        let local = key("local", zone: "sh002")
+        _ = (far.register("local", zone: "sh002"), far.renew("local", zone: "sh002"))
+        run(seconds: 92, renewing: hosts)
+        #expect(far.node.overdueCount > 50, "the link is too thin")
+        #expect(far.node.held(local) == nil)
+        cluster.cut("d1", "e1")
+        run(seconds: 200, renewing: hosts)
+        #expect(hosts.allSatisfy { far.held($0) != nil })
     }
 
     @Test func `the end of a partition lets no newcomer replace a healthy instance`() {

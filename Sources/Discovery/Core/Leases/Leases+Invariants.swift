@@ -20,15 +20,15 @@ extension Leases {
                 wheel.isScheduled(UInt32(slot)) == (lease.state != .expired),
                 "a lease is in the wheel until it has expired")
         }
-        precondition(all == overall.all, "renewals miscounted")
+        precondition(all == overall.counts.all, "renewals miscounted")
         precondition(
-            neverRenewed == overall.neverRenewed, "instances that never renewed miscounted")
+            neverRenewed == overall.counts.neverRenewed, "instances that never renewed miscounted")
         let held = leases.filter { $0.state != .none }
         precondition(held.count { $0.state != .fresh } == lateCount, "late leases miscounted")
         precondition(zones.reduce(0) { $0 + $1.count } == held.count, "members miscounted")
         precondition(lapsed == lapsedCount, "lapsed leases miscounted")
         precondition(
-            zones.reduce(0) { $0 + $1.guardState.all.expected } == all.expected,
+            zones.reduce(0) { $0 + $1.guardState.counts.all.expected } == all.expected,
             "zones miscounted")
     }
 }

@@ -11,6 +11,19 @@ extension Leases {
         return stability.horizons.first { $0.zone == zone }?.time ?? now
     }
 
+    /// The leases that are overdue only as long as their zone's queries are unanswered. Walks all
+    /// leases while a zone has a horizon. During a gap, `Lease.lateness` does not tell them apart.
+    var behindHorizons: [Lease] {
+        guard !stability.horizons.isEmpty, stability.gap == nil else { return [] }
+        let lags = zones.indices.map { zone in
+            stability.horizons.contains { $0.zone == zoneNumbers[zone] }
+        }
+        return leases.filter {
+            $0.state.rawValue >= State.overdue.rawValue && $0.lateness == .timely
+                && $0.exemption == nil && lags[Int($0.zone)]
+        }
+    }
+
     /// By the age of the last heartbeat alone.
     func lateness(of slot: Slot, at time: Instant) -> Lateness {
         let age = heartbeats.age(of: slot, at: time)

@@ -86,7 +86,7 @@ struct Leases {
         let needsRecheck = lapsedCount > 0 || overall.isProtected || isAnyZoneProtected
         var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
         // No protection begins before `evictsFrom`, so the overdue instances are counted then.
-        if recheck == nil, lastCheck < stability.evictsFrom, overall.all.overdue > 0 {
+        if recheck == nil, lastCheck < stability.evictsFrom, overall.counts.all.overdue > 0 {
             recheck = stability.evictsFrom
         }
         return earlier(earlier(wheel.nextDue, recheck), stability.gap?.graceEnd)
@@ -193,11 +193,8 @@ struct Leases {
     ) {
         let lease = leases[Int(slot)]
         if lease.exemption != nil { return }
-        change(&overall.all)
-        change(&zones[Int(lease.zone)].guardState.all)
-        if lease.hasRenewed { return }
-        change(&overall.neverRenewed)
-        change(&zones[Int(lease.zone)].guardState.neverRenewed)
+        overall.counts.change(hasRenewed: lease.hasRenewed, change)
+        zones[Int(lease.zone)].guardState.counts.change(hasRenewed: lease.hasRenewed, change)
     }
 
     /// Ends the lease of a removed instance. Does nothing for an instance without a lease.
@@ -231,7 +228,10 @@ struct Leases {
         // While nothing is evicted, no protection has to begin.
         let percent = settings.overduePercentMax
         let canBegin = now >= stability.evictsFrom
-        if let note = overall.settle(percentMax: percent, canBegin: canBegin, scope: .overall) {
+        let queued = behindHorizons
+        if let note = overall.settle(
+            except: queued, percentMax: percent, canBegin: canBegin, scope: .overall)
+        {
             notes.append(.note(note))
             if !overall.isProtected { stability.noteSelfPreservationEnded(at: now) }
         }
@@ -240,7 +240,7 @@ struct Leases {
             let index = Int(zone)
             let name = zoneNumbers[index]
             if let note = zones[index].guardState.settle(
-                percentMax: percent, canBegin: canBegin,
+                except: queued.filter { $0.zone == zone }, percentMax: percent, canBegin: canBegin,
                 scope: .zone(String(decoding: name, as: UTF8.self)))
             {
                 notes.append(.note(note))
@@ -250,7 +250,7 @@ struct Leases {
             }
             if zones[index].guardState.isProtected {
                 isAnyZoneProtected = true
-            } else if zones[index].guardState.all.overdue == 0 {
+            } else if zones[index].guardState.counts.all.overdue == 0 {
                 zones[index].isTroubled = false
                 if zones[index].count == 0 { free(index) }
             }
@@ -267,7 +267,7 @@ struct Leases {
         }
         dropRenewed(from: \.expired)
         if let lapse = expired.first {
-            guard budget.take(of: overall.all.expected, at: now) else { return nil }
+            guard budget.take(of: overall.counts.all.expected, at: now) else { return nil }
             _ = expired.popFirst()
             return lapse.slot
         }
@@ -277,7 +277,7 @@ struct Leases {
             if !zones[zone].guardState.isProtected {
                 dropRenewed(from: \.zones[zone].lapsed)
                 if let lapse = zones[zone].lapsed.first, hasEnded(lapse.slot, at: now) {
-                    guard budget.take(of: overall.all.expected, at: now) else { return nil }
+                    guard budget.take(of: overall.counts.all.expected, at: now) else { return nil }
                     _ = zones[zone].lapsed.popFirst()
                     return lapse.slot
                 }

@@ -9,13 +9,15 @@ enum SelfPreservation {
 
     /// How many instances of a scope are overdue. Counted from live leases, so an eviction lowers
     /// `expected` at once.
-    struct State {
+    struct Counts {
         var all = Numbers()
         /// Those of `all` that have registered but never renewed.
         var neverRenewed = Numbers()
-        /// Whether too many were overdue at the last `settle`.
-        private(set) var isExceeded = false
-        private(set) var isProtected = false
+
+        mutating func change(hasRenewed: Bool, _ change: (inout Numbers) -> Void) {
+            change(&all)
+            if !hasRenewed { change(&neverRenewed) }
+        }
 
         /// The instances whose missing renewals say something about the network. A deployment that
         /// crashes in a loop leaves some that have never renewed: they are no reason to keep dead
@@ -26,12 +28,23 @@ enum SelfPreservation {
                 expected: all.expected - neverRenewed.expected,
                 overdue: all.overdue - neverRenewed.overdue)
         }
+    }
+
+    struct State {
+        var counts = Counts()
+        /// Whether too many were overdue at the last `settle`.
+        private(set) var isExceeded = false
+        private(set) var isProtected = false
 
         /// Decides again whether the scope is protected. Returns a note if that has changed.
+        /// `queued`: leases that do not count as overdue, because their heartbeats may be queued.
         mutating func settle(
-            percentMax: Int, canBegin: Bool, scope: @autoclosure () -> ProtectionScope
+            except queued: [Leases.Lease], percentMax: Int, canBegin: Bool,
+            scope: @autoclosure () -> ProtectionScope
         ) -> Note? {
-            let (expected, overdue) = (significant.expected, significant.overdue)
+            var known = counts
+            for lease in queued { known.change(hasRenewed: lease.hasRenewed) { $0.overdue -= 1 } }
+            let (expected, overdue) = (known.significant.expected, known.significant.overdue)
             let allowed = SelfPreservation.allowedOverdue(of: expected, percentMax: percentMax)
             isExceeded = overdue > allowed
             let isNow = isExceeded && (canBegin || isProtected)
