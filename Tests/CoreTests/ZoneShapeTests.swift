@@ -16,12 +16,12 @@ struct ZoneShapeTests {
 
     private func draw(_ random: inout SplitMix64, subsets: Int) -> [Member] {
         func number(below end: Int) -> Int { Int(random.next() % UInt64(end)) }
-        let standings: [Member.Standing] = [.healthy, .healthy, .unhealthy, .excluded, .unlisted]
+        let roles: [Member.Role] = [.counted, .counted, .listed, .excluded, .unlisted]
         return (0...number(below: 30)).map { _ in
             Member(
                 weight: [1, 10, 10, 250, Balancing.weightMax][number(below: 5)],
                 subset: number(below: subsets), step: number(below: 4),
-                standing: standings[number(below: 5)])
+                role: roles[number(below: 5)])
         }
     }
 
@@ -45,13 +45,13 @@ struct ZoneShapeTests {
     }
 
     @Test func `a subset without a healthy member leaves its share to the others`() {
-        let dead = [Member(weight: 10, subset: 0, standing: .unhealthy)]
+        let dead = [Member(weight: 10, subset: 0, role: .listed)]
         let all = dead + members(1, subset: 1) + members(1, subset: 2)
         #expect(weights(all, [50, 10, 40]) == [1, 25, 100])
     }
 
     @Test func `a zone without a healthy member splits its listed ones`() {
-        let all = [0, 1].map { Member(weight: 10, subset: $0, standing: .unhealthy) }
+        let all = [0, 1].map { Member(weight: 10, subset: $0, role: .listed) }
         #expect(weights(all, [20, 80]) == [25, 100])
     }
 
@@ -71,7 +71,7 @@ struct ZoneShapeTests {
     }
 
     @Test func `an old instance that is not healthy holds no new one back`() {
-        let old = [Member(weight: 10, standing: .unhealthy)]
+        let old = [Member(weight: 10, role: .listed)]
         #expect(weights(members(1, step: 0) + old) == [100, 100])
     }
 
@@ -95,7 +95,7 @@ struct ZoneShapeTests {
             let weights = shape.weights(unit: 100)
             #expect(weights.allSatisfy { (1...Balancing.weightMax).contains($0) })
             #expect(weights == reversed.weights(unit: 100).reversed())
-            #expect((1...ZoneShape.fullCapacity).contains(shape.capacity) && shape.load >= 100)
+            #expect((1...ZoneShape.fullCapacity).contains(shape.capacity) && shape.load() >= 100)
         }
     }
 

@@ -112,6 +112,9 @@ struct DrainCommand: ClientCommand {
         let time = DurationText.text(milliseconds: length.milliseconds)
         try CommandOutput.write(
             line: Message.shown("\(instance.hostname) takes no traffic for \(time)"))
+        for warning in answer.data["warnings"].items {
+            try CommandOutput.write(line: Message.shown("warning: \(warning.text)"))
+        }
         try DrainCommand.show(answer.data)
     }
 

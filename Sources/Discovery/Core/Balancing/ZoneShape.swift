@@ -6,10 +6,11 @@
 /// its weight changes.
 struct ZoneShape {
     struct Member {
-        enum Standing {
-            case healthy
-            /// Listed, but unknown or unreachable.
-            case unhealthy
+        enum Role {
+            /// Listed and healthy, or listed while the app fails open.
+            case counted
+            /// Listed, and counted only in a zone without a counted member.
+            case listed
             /// Healthy, and unlisted only because its subset has 0 %.
             case excluded
             case unlisted
@@ -20,9 +21,9 @@ struct ZoneShape {
         var subset = 0
         /// From 0, which has an eighth of the weight, to `warm`. Each step doubles the weight.
         var step = ZoneShape.warm
-        var standing = Standing.healthy
+        var role = Role.counted
 
-        var isListed: Bool { standing == .healthy || standing == .unhealthy }
+        var isListed: Bool { role == .counted || role == .listed }
     }
 
     private struct Subset {
@@ -62,12 +63,11 @@ struct ZoneShape {
     /// exempt: these subsets keep their weights.
     private let sharesSum: Int64
 
-    /// `percents`: by subset. Only healthy members count, unless the zone has none.
+    /// `percents`: by subset.
     init(_ members: [Member], percents: [Int64]) {
-        let counting: Member.Standing =
-            members.contains { $0.standing == .healthy } ? .healthy : .unhealthy
+        let counting: Member.Role = members.contains { $0.role == .counted } ? .counted : .listed
         var subsets = percents.map { _ in Subset() }
-        for member in members where member.standing == counting {
+        for member in members where member.role == counting {
             subsets[member.subset].counted[member.step] += member.weight
         }
         for index in subsets.indices where subsets[index].counts {
@@ -120,10 +120,15 @@ struct ZoneShape {
         return max(1, Int64(aged * percent * Int128(Self.fullCapacity) / whole))
     }
 
-    /// The largest share of any member, in percent of its share without the split.
-    var load: Int64 {
-        let excluded = members.reduce(0) { $0 + ($1.standing == .excluded ? $1.weight : 0) }
-        let total = Int128(subsets.reduce(excluded) { $0 + $1.counted.wrappedSum() })
+    /// The own weights of the members that count.
+    var countedWeight: Int64 { subsets.reduce(0) { $0 + $1.counted.wrappedSum() } }
+    /// The own weights of the healthy members that have 0 %.
+    var excludedWeight: Int64 { members.reduce(0) { $0 + ($1.role == .excluded ? $1.weight : 0) } }
+
+    /// The largest share of any member, in percent of its share without the split. `taken`: the
+    /// weight whose requests the zone takes over from other zones.
+    func load(taking taken: Int64 = 0) -> Int64 {
+        let total = Int128(countedWeight + excludedWeight + taken)
         return subsets.filter { $0.share > 0 }.map { subset in
             let own = Int128(subset.counted.wrappedSum()) * Int128(sharesSum)
             return Int64(clamping: total * Int128(100 * subset.share) / own)

@@ -232,12 +232,15 @@ struct TimeoutReview {
         let isMember = Dictionary(
             uniqueKeysWithValues: cases.map { ($0.entry.slot, !$0.isSettled) })
         var (members, probed): ([FailOpen.Member], [(index: Int, answered: Instant)]) = ([], [])
-        for member in app.zones.lazy.flatMap(\.members) where member.instance.isInService {
-            let (instance, slot) = (member.instance, member.slot)
+        // An instance that a traffic rule keeps out relieves no other instance.
+        for member in app.zones.lazy.flatMap(\.members) where member.instance.exclusion == nil {
+            let (instance, slot, standing) = (
+                member.instance, member.slot, member.instance.standing
+            )
             var heard: Instant?
             if let isMember = isMember[slot] {
-                if !isMember { continue }
-            } else if instance.liveness == .healthy {
+                if !isMember || standing == .withdrawn { continue }
+            } else if standing == .healthy {
                 // An instance that cannot time out is not about to.
                 heard = heartbeats[slot].isTracked ? heartbeats[slot].time : .max
                 if let index = table.index(of: slot), case let entry = table[index],
@@ -246,7 +249,7 @@ struct TimeoutReview {
                     heard = entry.lastHeard(heartbeats)
                     if entry.hasProbe { probed.append((index, entry.lastAnswer)) }
                 }
-            } else if instance.liveness != .unknown {
+            } else if standing != .unknown {
                 continue
             }
             members.append(.init(weight: instance.boundedWeight, heard: heard))

@@ -136,25 +136,14 @@ package final class Instance: Sendable {
         return status == .up ? .serving : .waiting
     }
 
+    package var standing: Standing {
+        if details == nil { return status == .up ? .healthy : .withdrawn }
+        return Standing(status == .up ? [] : availability.causes, liveness)
+    }
+
     /// Whether the instance is unreachable, and listed because its app fails open.
     package var isFailingOpen: Bool {
-        liveness == .unreachable && status == .up && !key.isOfMachine
-    }
-
-    /// Whether the instance takes traffic, or nothing but a traffic rule keeps it out.
-    package var isUpUnlessExcluded: Bool {
-        status == .up || (exclusion != nil && availability.causes.count == 1)
-    }
-
-    /// Whether the instance would take traffic if it were healthy, and no traffic rule kept it out.
-    var isInService: Bool {
-        status == .up
-            || availability.causes.allSatisfy { cause in
-                switch cause {
-                case .crash, .check, .evacuation, .split: true
-                case .client, .maintenance, .override, .drain, .machine: false
-                }
-            }
+        status == .up && standing == .failingOpen && !key.isOfMachine
     }
 
     static func hash(

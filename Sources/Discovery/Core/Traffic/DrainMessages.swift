@@ -40,6 +40,7 @@ package struct DrainReport: Equatable, Sendable {
     package var untold: [String] = []
     /// Whether this node has written the drain to its store; nil without a store.
     package var isStored: Bool?
+    package var warnings: [String] = []
 }
 
 /// One line of `/discovery/drains`.

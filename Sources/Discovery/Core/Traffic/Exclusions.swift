@@ -75,10 +75,7 @@ extension [ZoneGroup] {
     /// Which instances of this app could take traffic and count for traffic decisions: the healthy
     /// ones, or all if none of them is healthy.
     var countsForTraffic: (Instance) -> Bool {
-        func isHealthy(_ one: Instance) -> Bool {
-            one.liveness == .healthy && one.isUpUnlessExcluded
-        }
-        let hasHealthy = contains { $0.members.contains { isHealthy($0.instance) } }
-        return hasHealthy ? isHealthy : \.isUpUnlessExcluded
+        let hasHealthy = contains { $0.members.contains { $0.instance.standing == .healthy } }
+        return { hasHealthy ? $0.standing == .healthy : $0.standing.isUp }
     }
 }

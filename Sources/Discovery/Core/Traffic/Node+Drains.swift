@@ -22,7 +22,10 @@ extension Node {
         let record = Record(
             key: key.drain, version: step.nextVersion(after: known?.record.version),
             kind: .rule(drain), origin: own.origin)
-        let report = DrainReport(key: key, end: step.wall + length)
+        var report = DrainReport(key: key, end: step.wall + length)
+        if !drain.isEnd, registry.isLastHealthy(key) {
+            report.warnings = ["this was the app's last healthy instance that took traffic"]
+        }
         give(record, drain, report, for: id, in: &step)
     }
 

@@ -82,7 +82,7 @@ extension Node {
                     }
                 }
                 if rule == nil, returning.count < TrafficReviews.urgentCommitsMin,
-                    instance.isUpUnlessExcluded
+                    instance.standing.isUp
                 {
                     returning.append((member.slot, nil))
                 } else {

@@ -65,6 +65,14 @@ extension Registry {
                 + "anyway, give force=true")
     }
 
+    /// Whether a drain of the instance leaves its app only instances that may be dead.
+    func isLastHealthy(_ key: InstanceKey) -> Bool {
+        guard let slot = find(key), self[slot].status == .up, self[slot].standing == .healthy,
+            upCount(beside: slot) > 0
+        else { return false }
+        return apps[Int(app(of: slot))].zones.reduce(0) { $0 + $1.healthy.count } == 1
+    }
+
     /// The drains in force, in the order of their keys.
     func drainEntries(at now: Moment) -> [DrainEntry] {
         traffic.rules.drains.filter(\.isOn).map { entry in

@@ -54,14 +54,20 @@ struct AppShape {
     /// The instances are taken as `exclusions` will leave them.
     init(_ groups: [ZoneGroup], _ shaping: Shaping, _ exclusions: Exclusions, at wall: WallTime) {
         (self.groups, self.shaping, self.wall) = (groups, shaping, wall)
-        for group in groups {
-            let exclusion = exclusions.finder(in: group.name)
+        let finders = groups.map { exclusions.finder(in: $0.name) }
+        let failsOpen = zip(groups, finders).contains { group, exclusion in
+            group.members.contains {
+                $0.instance.standing == .failingOpen && exclusion($0.instance) == nil
+            }
+        }
+        for (group, exclusion) in zip(groups, finders) {
             var members: [ZoneShape.Member] = []
             members.reserveCapacity(group.count)
             for instance in group.members.lazy.map(\.instance) {
                 var member = ZoneShape.Member(weight: instance.boundedWeight)
                 member.subset = shaping.split?.subset(of: instance.content) ?? 0
-                member.standing = Self.standing(of: instance, exclusion(instance))
+                member.role = Self.role(
+                    instance.standing, exclusion(instance), failsOpen: failsOpen)
                 if member.isListed,
                     let ramp = shaping.warmUp?.step(ofStart: instance.servingSince, at: wall)
                 {
@@ -74,17 +80,26 @@ struct AppShape {
         }
     }
 
-    private static func standing(of instance: Instance, _ exclusion: InstanceKey?)
-        -> ZoneShape.Member.Standing
+    /// While an app fails open, all its listed instances count. Otherwise a fault of the network
+    /// would send everything to a canary.
+    private static func role(_ standing: Standing, _ exclusion: InstanceKey?, failsOpen: Bool)
+        -> ZoneShape.Member.Role
     {
-        guard instance.isUpUnlessExcluded else { return .unlisted }
-        let isHealthy = instance.liveness == .healthy
-        guard let exclusion else { return isHealthy ? .healthy : .unhealthy }
-        return isHealthy && exclusion.isOfSplit ? .excluded : .unlisted
+        guard standing.isUp else { return .unlisted }
+        guard let exclusion else { return standing == .healthy || failsOpen ? .counted : .listed }
+        return standing == .healthy && exclusion.isOfSplit ? .excluded : .unlisted
     }
 
-    /// See `ZoneShape.load`.
-    var load: Int64 { zones.map(\.load).max() ?? 100 }
+    /// See `ZoneShape.load`. The callers of a zone that the split empties use all other zones.
+    var load: Int64 {
+        let weights = zones.map(\.countedWeight)
+        let moved = zip(zones, weights).reduce(0) { $0 + ($1.1 == 0 ? $1.0.excludedWeight : 0) }
+        let total = Int128(max(1, weights.reduce(0, +)))
+        return zip(zones, weights).map {
+            $0.load(taking: Int64(Int128(moved) * Int128($1) / total))
+        }
+        .max() ?? 100
+    }
 
     /// The weights by zone, in the largest unit with which clients can still calculate, or else 1.
     func weights(under schedule: ZoneSchedule?) -> (unit: Int64, weights: [[Int64]]) {

@@ -46,7 +46,7 @@ package struct SplitEffect: Sendable {
     ) {
         var sums = split.percents.map { _ in (count: 0, before: Int64(0), after: Int64(0)) }
         for (member, (before, after)) in zip(group.members, zip(before, after))
-        where member.instance.isUpUnlessExcluded {
+        where member.instance.standing.isUp {
             let subset = split.subset(of: member.instance.content)
             let sum = sums[subset]
             sums[subset] = (sum.count + 1, sum.before + before, sum.after + after)

@@ -25,7 +25,7 @@ struct TrafficPreview {
                 for instance in group.members.lazy.map(\.instance) {
                     let isOut = exclusion(instance) != nil
                     if isOut { excludedCount += 1 }
-                    own.append(!isOut && instance.isUpUnlessExcluded ? instance.boundedWeight : 0)
+                    own.append(!isOut && instance.standing.isUp ? instance.boundedWeight : 0)
                     if counts(instance) { living += own[own.count - 1] }
                 }
                 weights.append(own)
@@ -163,7 +163,7 @@ struct TrafficPreview {
             let used = Set(callers.flatMap { $0.after.map(\.zone) })
             let lacking = app.zones.filter { zone in
                 !zone.members.contains {
-                    $0.instance.isUpUnlessExcluded && $0.instance.content.hasIPAddress
+                    $0.instance.standing.isUp && $0.instance.content.hasIPAddress
                 }
             }.map(\.name)
             effect.apps.append(
@@ -178,7 +178,7 @@ struct TrafficPreview {
 extension App {
     /// The zones that would take traffic without any evacuation.
     fileprivate var usableZoneCount: Int {
-        zones.count { $0.members.contains { $0.instance.isUpUnlessExcluded } }
+        zones.count { $0.members.contains { $0.instance.standing.isUp } }
     }
 }
 

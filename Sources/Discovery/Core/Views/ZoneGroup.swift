@@ -100,14 +100,14 @@ struct ZoneGroup: Sendable {
         case .up: serve(instance, by: difference)
         case .waiting:
             waitingCount += difference
-            if instance.isUpUnlessExcluded { excludedCount += Int32(difference) }
+            if instance.standing.isUp { excludedCount += Int32(difference) }
         }
     }
 
     private mutating func serve(_ instance: Instance, by difference: Int) {
         let weight = isWeighed ? Int64(difference) * instance.boundedWeight : 0
         (up.count, up.weight) = (up.count + difference, up.weight + weight)
-        guard instance.liveness == .healthy else { return }
+        guard instance.standing == .healthy else { return }
         (healthy.count, healthy.weight) = (healthy.count + difference, healthy.weight + weight)
     }
 

@@ -90,7 +90,7 @@ struct EndpointChoice: Hashable {
         let all = view.zones.flatMap(\.blocks).flatMap { block in
             (0..<block.count).map { block[$0] }
         }
-        .filter { $0.liveness == .healthy && $0.isUpUnlessExcluded }.compactMap(endpoint)
+        .filter { $0.standing == .healthy }.compactMap(endpoint)
         let evacuated = all.filter { $0.instance.exclusion?.isOfSplit != true }
         return evacuated.isEmpty ? all : evacuated
     }

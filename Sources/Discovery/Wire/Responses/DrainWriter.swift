@@ -12,6 +12,10 @@ enum DrainWriter {
         out.append(#","untold":"#)
         out.append(list: report.untold.map { Array($0.utf8) })
         if let isStored = report.isStored { out.append(#","stored":\#(isStored)"#) }
+        if !report.warnings.isEmpty {
+            out.append(#","warnings":"#)
+            out.append(list: report.warnings.map { Array($0.utf8) })
+        }
         out.append("}}")
     }
 

@@ -63,7 +63,9 @@ final class DeadTrafficChecker: Checker {
         if dead.count == listed.count {
             return "lists only dead instances, and keeps out \(Names.text(living.key))"
         }
-        if healthy.count * 4 >= all.count,
+        // Instances that a traffic rule keeps out have no part in failing open.
+        let excluded = Set(all.map(\.key).filter { world.instance($0, on: host)?.exclusion != nil })
+        if healthy.count(where: { !excluded.contains($0.key) }) * 4 >= all.count - excluded.count,
             let gone = dead.first(where: { isUnreachable($0, at: host, world) })
         {
             return "lists \(Names.text(gone.key)), whose machine has had no power for "

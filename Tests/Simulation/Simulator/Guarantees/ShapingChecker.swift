@@ -47,11 +47,12 @@ final class ShapingChecker: Checker {
         if let odd = listed.first(where: { ($0.shapedWeight != nil) != isShaped }) {
             return "gives \(Names.text(odd.key)) the weight \(odd.weight)"
         }
+        let failsOpen = listed.contains { $0.liveness == .unreachable }
         let zones = Dictionary(grouping: listed) { $0.key.packed[$0.key.zone.range] }
         return zones.values.compactMap { instances in
             let subsets = Dictionary(grouping: instances) { split?.subset(of: $0.content) ?? 0 }
             return subsets.values.compactMap { unfinishedRamp(among: $0, at: host, world) }.min()
-                ?? split.flatMap { wrongShare(of: $0, subsets) }
+                ?? split.flatMap { wrongShare(of: $0, subsets, failsOpen: failsOpen) }
         }.min()
     }
 
@@ -63,9 +64,11 @@ final class ShapingChecker: Checker {
         }
     }
 
-    private func wrongShare(of split: Split, _ subsets: [Int: [Instance]]) -> String? {
+    private func wrongShare(of split: Split, _ subsets: [Int: [Instance]], failsOpen: Bool)
+        -> String?
+    {
         let healthy = subsets.filter { $0.value.contains { $0.liveness == .healthy } }
-        let counting = healthy.isEmpty ? subsets : healthy
+        let counting = healthy.isEmpty || failsOpen ? subsets : healthy
         let whole = Double(counting.keys.reduce(0) { $0 + split.percents[$1] })
         let total = Double(subsets.values.joined().reduce(0) { $0 + $1.weight })
         guard whole > 0 else { return nil }
