@@ -28,6 +28,8 @@ package enum Note: Sendable {
     case removed(InstanceKey)
     /// Clients will use the default instead of this weight. Reported at most once a minute.
     case invalidWeight(InstanceKey, [UInt8])
+    /// This part of the instance's name, or its version, begins or ends with white space.
+    case padded(InstanceKey, field: String)
     /// A peer has sent a cancel with a newer version, but the client registered here after
     /// that cancel. The instance stays, and gets a new version.
     case survivedCancel(Instance)

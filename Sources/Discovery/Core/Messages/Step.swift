@@ -9,6 +9,8 @@ struct Journal {
     /// See `Node.retiredBytes`.
     var retiredBytes = 0
     fileprivate var throttle = LogThrottle<String>()
+    /// Apart from `throttle`, because clients choose the apps, and could use up its subjects.
+    fileprivate var appThrottle = LogThrottle<AppKey>(linesMax: 5, repeatsMax: 1)
     /// When the next rejected register may become an event.
     fileprivate var nextRejection = Instant.min
 
@@ -75,6 +77,11 @@ struct Step {
     /// Logs one note a minute for each subject.
     mutating func log(_ note: Note, throttledAs subject: String) {
         if journal.throttle.admits(subject, at: now) { log(note) }
+    }
+
+    /// Logs one note a minute for each cause, and a few for each app.
+    mutating func log(_ note: Note, about app: AppKey, cause: some Hashable) {
+        if journal.appThrottle.admits(app, hash: cause.hashValue, at: now) { log(note) }
     }
 
     /// Keeps an event. `time`: nil for now.

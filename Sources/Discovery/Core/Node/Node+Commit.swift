@@ -93,7 +93,7 @@ extension Node {
         case .write(let record, _, let spec, _) where !old.holdsSame(spec.content, spec.status):
             publish(app, version: record.version, in: &step)
             step.log(.replaced(new))
-            step.logInvalidWeight(of: new)
+            step.logSlips(of: new)
             step.record(
                 old.content.hasSameAddresses(as: spec.content) ? .changed : .moved, record.key,
                 version: record.version, origin: record.origin, text: old.changes(to: new))
@@ -242,8 +242,18 @@ extension Node {
 }
 
 extension Step {
-    mutating func logInvalidWeight(of instance: Instance) {
+    /// Warns of what a client has probably not meant.
+    mutating func logSlips(of instance: Instance) {
+        let key = instance.key
+        func look(at text: ArraySlice<UInt8>, _ field: String) {
+            if text.isPadded { log(.padded(key, field: field), about: key.app, cause: field) }
+        }
+        look(at: key.packed[key.env.range], "env")
+        look(at: key.packed[key.appid.range], "appid")
+        look(at: key.packed[key.zone.range], "zone")
+        look(at: key.packed[key.hostname.range], "hostname")
+        look(at: instance.content.programVersion, "version")
         guard let weight = instance.shown.invalidWeight else { return }
-        log(.invalidWeight(instance.key, weight), throttledAs: "weight")
+        log(.invalidWeight(key, weight), throttledAs: "weight")
     }
 }

@@ -53,7 +53,7 @@ extension Node {
         publish(app, version: record.version, in: &step)
         regrade(slot, in: &step)
         step.log(.added(instance))
-        step.logInvalidWeight(of: instance)
+        step.logSlips(of: instance)
         step.record(
             .registered, key, version: record.version, origin: record.origin,
             at: isReturning ? nil : state.registered)

@@ -68,6 +68,9 @@ extension Node {
                             + "together with what is stored already"))
             }
             content = content.withoutDrainMark.withOwnWeight
+            if request.sender.isClient, case .merged = change.metadata {
+                content = content.followingVersion(after: old.content)
+            }
             if request.sender.isClient, settings.isHealthAware { content = withStandIns(content) }
             var state = Record.State(
                 content: content, status: change.status ?? old.ownStatus,

@@ -40,7 +40,8 @@ extension Record {
         guard lead > RecordVersion.raiseMax else { return nil }
         let entries = amended.content.unpacked.metadata.filter { amendment.keys.contains($0.key) }
         let others = state.content.unpacked.metadata.filter { !amendment.keys.contains($0.key) }
-        let content = state.content.merging(others + entries, keepsOld: false)
+        let content = state.content.merging(others + entries, keepsOld: false)?
+            .followingVersion(after: state.content)
         var orders = OrderLog(state, version: held.version, known: OrderLog())
         orders.merge(OrderLog(amended, version: version, known: orders))
         let status = amendment.hasStatus ? amended.clientStatus : state.clientStatus

@@ -55,18 +55,21 @@ package struct Split: Equatable, Sendable {
         percents = self.shares.map(\.percent) + [remainder]
     }
 
-    /// The instance's value of the key; empty if it has none. Allocates nothing.
+    /// The instance's value of the key, trimmed; empty if it has none. Allocates nothing.
     package func value(of content: InstanceContent) -> ArraySlice<UInt8> {
         switch key {
-        case .version: content.programVersion
-        case .metadata(let name): content.value(forKey: name.span) ?? []
+        case .version: content.effectiveVersion
+        case .metadata(let name): content.value(forKey: name.span)?.trimmed ?? []
         }
     }
 
     /// The index of the instance's subset in `percents`.
     package func subset(of content: InstanceContent) -> Int {
-        let value = value(of: content)
-        return shares.firstIndex { $0.value.holdsSame(as: value.span) } ?? shares.count
+        subset(ofValue: value(of: content))
+    }
+
+    func subset(ofValue value: ArraySlice<UInt8>) -> Int {
+        shares.firstIndex { $0.value[...].trimmed == value } ?? shares.count
     }
 
     /// Such as `version 2=5`.

@@ -62,7 +62,7 @@ struct RequestShares {
     /// metadata, the values of that key stand in for the versions.
     func bySubset(of instances: [Instance], _ split: Split?) -> JSONTree {
         let keys = Dictionary(grouping: instances) { instance in
-            let value = split?.value(of: instance.content) ?? instance.content.programVersion
+            let value = split?.value(of: instance.content) ?? instance.content.effectiveVersion
             return String(decoding: value, as: UTF8.self)
         }.mapValues { $0.map(\.key) }
         let largest = keys.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }

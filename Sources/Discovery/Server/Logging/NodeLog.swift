@@ -18,6 +18,10 @@ struct NodeLog: Sendable {
             logger.warning(
                 "a weight is no whole number above 0, so clients use \(Balancing.weightUsual)",
                 metadata: fields)
+        case .padded(let key, let field):
+            logger.warning(
+                "a name or a version has white space at one of its ends: correct it at the provider",
+                metadata: fields(of: key).merging(["field": "\(field)"]) { $1 })
         case .survivedCancel(let instance):
             logger.info(
                 """

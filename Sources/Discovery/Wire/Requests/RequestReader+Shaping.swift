@@ -67,9 +67,9 @@ extension RequestReader {
 
     private func share(_ text: [UInt8]) throws(Rejection) -> Split.Share {
         let mark = text.lastIndex(of: UInt8(ascii: "=")) ?? 0
-        let value = Self.trimmed(text[..<mark])
-        var number = Self.trimmed(text[mark...].dropFirst())
-        if number.last == UInt8(ascii: "%") { number = Self.trimmed(number.dropLast()) }
+        let value = Array(text[..<mark].trimmed)
+        var number = Array(text[mark...].dropFirst().trimmed)
+        if number.last == UInt8(ascii: "%") { number = Array(number.dropLast().trimmed) }
         guard value.count <= KeyField.bytesMax, KeyField.isSound(value.span), !number.isEmpty,
             case .value(let percent) = WholeNumber.read(number.span), (0...100).contains(percent)
         else {

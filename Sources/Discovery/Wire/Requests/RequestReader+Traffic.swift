@@ -97,8 +97,8 @@ extension RequestReader {
         for item in items {
             let text = array(item)
             let mark = text.lastIndex(of: UInt8(ascii: "=")) ?? 0
-            let zone = Self.trimmed(text[..<mark])
-            let number = Self.trimmed(text[mark...].dropFirst())
+            let zone = Array(text[..<mark].trimmed)
+            let number = Array(text[mark...].dropFirst().trimmed)
             guard zone.count <= limits.keyBytesMax, KeyField.isSound(zone.span), !number.isEmpty,
                 case .value(let weight) = WholeNumber.read(number.span),
                 (0...OperatorRule.weightMax).contains(weight)
@@ -117,12 +117,6 @@ extension RequestReader {
             throw Rejection("all weights are 0, so the callers would have nowhere to go")
         }
         return shares.sorted { $0.zone.lexicographicallyPrecedes($1.zone) }
-    }
-
-    static func trimmed(_ text: ArraySlice<UInt8>) -> [UInt8] {
-        var text = text.drop { $0 == 0x20 }
-        while text.last == 0x20 { text.removeLast() }
-        return Array(text)
     }
 
     private func has(_ name: FieldName) -> Bool { fields.pairs.contains { $0.name == name } }
