@@ -164,7 +164,7 @@ private func leases(slots: UInt32) -> Leases {
         }
         var actions: [String] = []
         while let action = monitor.nextAction() {
-            if case .show(0, let health?, isHidden: false) = action {
+            if case .show(0, let health?, isHidden: false, _) = action {
                 actions.append(String(decoding: health.markText, as: UTF8.self))
             } else {
                 actions.append(String("\(action)".prefix { $0 != "(" }))

@@ -36,7 +36,7 @@ struct EventText {
             return "out of traffic\(detail)" + (node.isEmpty ? "" : ", seen by \(node)")
         case "recovered": return "no longer critical, because its client renewed or registered"
         case "warning": return "warning\(detail), seen by \(node)"
-        case "passing": return "its checks pass, seen by \(node)"
+        case "passing": return "its checks pass" + (node.isEmpty ? "" : ", seen by \(node)")
         case "rule_set": return "\(rule) set\(origin)\(detail)"
         case "rule_cleared": return "\(rule) cleared\(origin)\(detail)"
         case "rule_expired": return "\(rule) expired"

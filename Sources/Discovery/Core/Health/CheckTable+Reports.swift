@@ -111,7 +111,6 @@ extension CheckTable {
         show(index, in: &step) {
             ($0.accepted, $0.failingSince) = ($0.latest, isSameFailure ? $0.failingSince : now)
         }
-        if health.state != old.acceptedState { step.record(health, of: old.key) }
     }
 
     /// A report that a partition has delayed moves no traffic until a new run agrees. If a run
@@ -204,19 +203,5 @@ extension CheckTable {
             else { return nil }
             return CheckHeader(check: position, name: header.name, value: header.value)
         }
-    }
-}
-
-extension Step {
-    mutating func record(_ health: Health, of key: InstanceKey) {
-        let kind: Event.Kind =
-            switch health.state {
-            case .passing: .passing
-            case .warning: .warning
-            case .critical: .critical
-            }
-        record(
-            kind, key, version: health.since, origin: health.observer, text: health.reason.text,
-            at: health.since.time)
     }
 }

@@ -35,16 +35,8 @@ extension CheckTable {
         set(timeout, of: index, in: &step)
     }
 
-    /// Each node concludes by itself, so only the checking node records the event.
     mutating func set(_ timeout: Timeout?, of index: Int, in step: inout Step) {
-        let old = self[index]
         show(index, in: &step) { $0.timeout = timeout }
-        let new = self[index]
-        guard old.isOwned, new.state != old.state else { return }
-        let health = Health(
-            new.state, reason: new.health?.reason ?? .none,
-            observer: timeout?.health.observer ?? origin, since: step.version)
-        step.record(health, of: old.key)
     }
 
     /// Takes what the nodes find together at the port of an overdue instance.
@@ -56,9 +48,6 @@ extension CheckTable {
         port?.take(finding, refusal: .init(health: refusal, reported: step.now))
         guard port?.finding != old.port?.finding else { return }
         show(index, in: &step) { $0.port = port }
-        guard old.isOwned, self[index].state != old.state else { return }
-        let recovery = Health(.passing, reason: .none, observer: origin, since: step.version)
-        step.record(port?.refusal?.health ?? recovery, of: old.key)
     }
 
     /// Takes over the time-out that another node has found, or this node before its restart.

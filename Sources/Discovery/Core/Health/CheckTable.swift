@@ -4,8 +4,8 @@
 /// The table changes no instance. It queues `Action`s, which the node carries out.
 struct CheckTable {
     enum Action {
-        /// Consumers are to see this. `Health`: nil if the checks pass.
-        case show(Slot, Health?, isHidden: Bool)
+        /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the history.
+        case show(Slot, Health?, isHidden: Bool, news: Health?)
         /// The record of the instance has changed, although its version has not.
         case persist(Slot)
         case replicate(Slot)
@@ -116,15 +116,35 @@ struct CheckTable {
     /// Changes an entry, and has consumers see the result.
     mutating func show(_ index: Int, in step: inout Step, _ change: (inout CheckedInstance) -> Void)
     {
-        let (old, hadFailed) = (self[index].states, self[index].hasFailed)
+        let old = self[index]
         update(index, change)
         let entry = self[index]
-        if entry.isOwned, entry.hasFailed, !hadFailed { newlyFailed.append(entry.slot) }
+        if entry.isOwned, entry.hasFailed, !old.hasFailed { newlyFailed.append(entry.slot) }
         let shown = entry.state == .passing ? nil : entry.health
-        request(.show(entry.slot, shown, isHidden: entry.isHidden))
-        if entry.states == old { return }
+        let news = news(from: old, to: entry, in: step)
+        request(.show(entry.slot, shown, isHidden: entry.isHidden, news: news))
+        if entry.states == old.states { return }
         let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: .zero)
         step.log(.checksChanged(entry.key, health))
+    }
+
+    /// A report has the same version at all nodes, so each node records it. Each node concludes a
+    /// time-out by itself, so only the checking node records that, unless it has only adopted it.
+    private func news(from old: CheckedInstance, to new: CheckedInstance, in step: borrowing Step)
+        -> Health?
+    {
+        guard new.state != old.state || (new.probing == .fails && old.probing != .fails) else {
+            return nil
+        }
+        let (shown, reason) = (
+            new.state == .passing ? nil : new.health, new.health?.reason ?? .none
+        )
+        if let report = new.accepted?.health, report != old.accepted?.health {
+            return Health(new.state, reason: reason, observer: report.observer, since: report.since)
+        }
+        guard old.isOwned, old.created != step.now else { return nil }
+        return Health(
+            new.state, reason: reason, observer: shown?.observer ?? origin, since: step.version)
     }
 
     /// Takes what a registration has brought besides its content.

@@ -1,5 +1,5 @@
 /// The three ways in which the registry's instances change: `insert`, `commit` and `remove`. Each
-/// stores, lets consumers know, and keeps the other parts in step.
+/// stores, lets consumers know, and keeps the other parts in step. `commit` also records the event.
 extension Node {
     /// A change of an instance that stays. A new condition is one more case.
     enum Change {
@@ -7,8 +7,10 @@ extension Node {
         case write(Record, Record.State, InstanceSpec, servingSince: WallTime)
         case drain(isOn: Bool)
         case crash(Health?)
-        case check(Health?, isHidden: Bool)
-        case machine(MachineRecords?)
+        /// `news`: what has changed the state; nil if nothing has, or another node records that.
+        case check(Health?, isHidden: Bool, news: Health?)
+        /// `news`: the same for the machine's record.
+        case machine(MachineRecords?, news: Health?)
         /// An observation has changed that is no condition.
         case liveness
         /// The key of the rule.
@@ -53,10 +55,10 @@ extension Node {
             draft.conditions.isDrained = isOn
             legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
         case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
-        case .check(let health, let isHidden):
+        case .check(let health, let isHidden, _):
             (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
             draft.projection.isOut = false
-        case .machine(let machine): draft.conditions.machine = machine
+        case .machine(let machine, _): draft.conditions.machine = machine
         case .liveness: break
         case .weight(let weight): draft.conditions.weight = weight
         case .start(let time): draft.servingSince = time
@@ -88,15 +90,13 @@ extension Node {
         registry.replace(slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown)
         step.journal.retiredBytes += old.byteCount
         watches.dropCatalog(of: app)
+        step.record(change, from: old, to: new)
 
         switch change {
         case .write(let record, _, let spec, _) where !old.holdsSame(spec.content, spec.status):
             publish(app, version: record.version, in: &step)
             step.log(.replaced(new))
             step.logSlips(of: new)
-            step.record(
-                old.content.hasSameAddresses(as: spec.content) ? .changed : .moved, record.key,
-                version: record.version, origin: record.origin, text: old.changes(to: new))
         case .drain, .exclusion:
             cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
             publish(app, version: step.version, in: &step)
@@ -133,7 +133,7 @@ extension Node {
             noteTrafficChange(of: app, at: step.now)
         }
         if old.key.isOfMachine {
-            applyMachineRecord(old.key, old.content, new.content, in: &step)
+            applyMachineRecord(old.key, old.content, new.content, news: change.news, in: &step)
         }
     }
 
@@ -158,7 +158,10 @@ extension Node {
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
-        if record.key.isOfMachine { applyMachineRecord(record.key, spec.content, in: &step) }
+        if record.key.isOfMachine {
+            let news = Health(writeOf: record.version, at: record.origin)
+            applyMachineRecord(record.key, spec.content, news: news, in: &step)
+        }
         return slot
     }
 
@@ -189,7 +192,10 @@ extension Node {
         }
         publish(app, version: cancelled, in: &step)
         watches.prune(app, &registry)
-        if old.key.isOfMachine { applyMachineRecord(old.key, old.content, in: &step) }
+        if old.key.isOfMachine {
+            let news = Health(writeOf: cancelled ?? old.version, at: [])
+            applyMachineRecord(old.key, old.content, news: news, in: &step)
+        }
     }
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if

@@ -58,9 +58,6 @@ extension Node {
         commit(.crash(evidence), to: slot, in: &step)
         reviewLiveness(of: slot, in: &step)
         step.log(.critical(instance.key, evidence))
-        step.record(
-            .critical, instance.key, version: instance.version, origin: evidence.observer,
-            text: evidence.reason.text, at: evidence.since.time)
     }
 
     /// Called when the client was heard, here or at a peer. Ends an earlier verdict.
@@ -86,7 +83,6 @@ extension Node {
         leases.setExemption(instance.key.isOfNode ? .node : nil, of: slot)
         commit(.crash(nil), to: slot, in: &step)
         step.log(.recovered(instance.key))
-        step.record(.recovered, instance.key, version: instance.version)
     }
 
     // MARK: Checks
@@ -95,9 +91,9 @@ extension Node {
     mutating func carryOutCheckActions(in step: inout Step) {
         while let action = checks.nextAction() {
             switch action {
-            case .show(let slot, let health, let isHidden):
+            case .show(let slot, let health, let isHidden, let news):
                 noteStart(of: slot, before: health, in: &step)
-                commit(.check(health, isHidden: isHidden), to: slot, in: &step)
+                commit(.check(health, isHidden: isHidden, news: news), to: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):
                 cluster.replicate([registry[slot].key], as: .withdrawal, at: step.now)

@@ -39,9 +39,18 @@ extension Orders {
     var isOverriddenOut: Bool { override.map { !$0.elementsEqual("UP".utf8) } ?? false }
 
     private static func reportsFailure(_ content: InstanceContent) -> Bool {
-        if content.value(for: clientStatusKey) != nil { return true }
-        let (reports, failure) = (content.value(for: reportsKey) ?? [], #""status":"critical""#)
-        return reports.indices.contains { reports[$0...].starts(with: failure.utf8) }
+        content.value(for: clientStatusKey) != nil || content.reportedState == .critical
+    }
+}
+
+extension InstanceContent {
+    /// The worst state that a Consul client has reported of its TTL checks.
+    var reportedState: Health.State {
+        let reports = value(for: Orders.reportsKey) ?? []
+        return [.critical, .warning].first { state in
+            let member = #""status":"\#(state.name)""#
+            return reports.indices.contains { reports[$0...].starts(with: member.utf8) }
+        } ?? .passing
     }
 }
 
