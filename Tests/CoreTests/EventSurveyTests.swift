@@ -20,6 +20,6 @@ import Testing
     }
 
     @Test func `a second crash of the same registration is an event of its own`() {
-        #expect(times(ofCrashesAt: [TimeSpan.minute, 0]) == [TimeSpan.minute, 0])
+        #expect(times(ofCrashesAt: [TimeSpan.minute, 0]) == [0, TimeSpan.minute])
     }
 }

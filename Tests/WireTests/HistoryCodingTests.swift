@@ -28,7 +28,7 @@ import Testing
         var history = HistoryPage(end: position)
         let key = OperatorRule.Subject.zone([0x7A]).key.instance
         history.events = [Event(kind: .ruleSet, key: key, version: 1, time: .epoch, author: client)]
-        (history.hasGap, history.hasMore) = (true, true)
+        (history.hasGap, history.hasMore, history.completeSince) = (true, true, WallTime(7))
         var consumers = ConsumerPage(watchedSince: WallTime(5))
         consumers.rows = [app, AppKey(packed: [0, 0])].map {
             ConsumerPage.Row(Consumer(of: $0, client: client, host: "é"), lastRead: WallTime(6))

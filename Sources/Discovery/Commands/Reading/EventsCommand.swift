@@ -137,9 +137,14 @@ struct EventPrinter {
     init(isJSON: Bool) { self.isJSON = isJSON }
 
     func warnIfForgotten(milliseconds: Int, by page: JSONTree) {
+        let asked = time(nil) - milliseconds / 1_000
         let begin = Int(page["remembered_since"].integer / 1_000_000_000)
-        guard begin > time(nil) - milliseconds / 1_000 else { return }
-        warn("the nodes remember nothing from before \(LocalTime.text(begin))")
+        if begin > asked { warn("the nodes remember nothing from before \(LocalTime.text(begin))") }
+        let complete = Int(page["complete_since"].integer / 1_000_000_000)
+        guard complete > max(asked, begin) else { return }
+        warn(
+            "events and authors from before \(LocalTime.text(complete)) may be missing, because a "
+                + "node has left, or has started without its history")
     }
 
     mutating func show(_ pages: [JSONTree]) throws(CommandFailure) {

@@ -5,6 +5,8 @@ extension Cluster {
         var addresses: [String] = []
         /// The zones of those that were evicted while unreachable, and so may still run.
         var unreachableZones: [String] = []
+        /// Whether a node has left, and not only an address.
+        var hasNode = false
     }
 
     private struct Member {
@@ -54,6 +56,11 @@ extension Cluster {
         chooseTargets(registry, in: &step)
         for peer in peers where !peer.isMember {
             departures.addresses.append(peer.address)
+            if let node = peer.node, node != id,
+                !peers.contains(where: { $0.isMember && $0.node == node })
+            {
+                departures.hasNode = true
+            }
             // A name that is replaced by its addresses was never a node.
             guard peer.lastAnswered != nil || peer.isMissed else { continue }
             step.log(.peerForgotten(peer.address, zone: peer.zone))

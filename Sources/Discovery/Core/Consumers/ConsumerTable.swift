@@ -15,7 +15,8 @@ struct ConsumerTable {
     private static let lossBuckets = 1_024
 
     private let hash: ByteHash
-    private let began: Instant
+    /// The start of this node, or the last time that a peer has left with its consumers.
+    private var began: Instant
     private(set) var entries = PagedArray<Entry?>()
     private var tags: [Tags] = []
     private var vacant: [Int] = []
@@ -30,6 +31,8 @@ struct ConsumerTable {
     init(hashSeed: UInt64, at now: Instant) { (hash, began) = (ByteHash(seed: hashSeed), now) }
 
     var count: Int { places.count }
+
+    mutating func noteDeparture(at now: Instant) { began = now }
 
     // MARK: Reads
 

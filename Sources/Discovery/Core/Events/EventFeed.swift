@@ -92,9 +92,12 @@ struct EventFeed {
         (staleCount, nextDeadline) = (0, .max)
     }
 
-    /// Called when the ring has been numbered anew.
-    mutating func restart(in step: inout Step) {
-        history.restart()
+    /// Called when a peer has left the cluster, and has taken its events along.
+    mutating func noteDeparture(at wall: WallTime) { history.noteLoss(until: wall) }
+
+    /// Called when the ring has been numbered anew. `hasStored`: the store has had events.
+    mutating func restart(hasStored: Bool, in step: inout Step) {
+        history.restart(with: step.journal.events, hasStored: hasStored)
         refuseAll(.refused(.notReady, "this node has just read its store: ask again"), in: &step)
     }
 
@@ -149,7 +152,8 @@ struct EventFeed {
         }
         return FeedPage(
             events: events, cursor: cursor, hasGap: hasGap, hasMore: hasMore,
-            unheard: history.unheard, rememberedSince: history.rememberedSince(in: ring))
+            unheard: history.unheard, rememberedSince: history.rememberedSince(in: ring),
+            completeSince: min(history.completeSince, step.wall))
     }
 
     /// Where a reader goes on in this ring, and whether it may have missed events before that.

@@ -3,46 +3,36 @@
 struct EventSurvey {
     let request: RequestID
     let query: EventQuery
-    private(set) var events: [Event]
-    /// The places of the events. Never walked: the order differs from run to run.
-    private var places: [Event.Identity: Int] = [:]
+    private var ring = EventRing()
+    private var index = EventIndex(EventRing())
     fileprivate var fanOut = FanOut()
     /// See `Batch.places`. The calls go on if the client hangs up, and so does the survey.
     fileprivate var permit: (any Sendable)?
 
-    /// `events`: what this node remembers itself.
+    /// `events`: what this node remembers itself, the latest first.
     init(request: RequestID, query: EventQuery, events: [Event]) {
-        self.request = request
-        self.query = query
-        self.events = []
-        for event in events {
-            // An eviction may happen again to the same version.
-            let known = places[event.identity].map { self.events[$0].time }
-            if known == event.time { continue }
-            // A restarted node has a crash in its store, and dates it anew when a peer sends it.
-            if event.kind == .critical, let known,
-                (known - event.time).magnitude < TimeSpan.second
-            {
-                continue
-            }
-            places[event.identity] = self.events.count
-            self.events.append(event)
-        }
+        (self.request, self.query) = (request, query)
+        for event in events.reversed() { _ = index.add(event, from: nil, to: &ring) }
+    }
+
+    /// The oldest first.
+    var events: [Event] {
+        ring.events(from: 0).sorted { ($0.time, $0.version) < ($1.time, $1.version) }
     }
 
     func report(rows: [EventReport.Row], isSelfPreserving: Bool) -> EventReport {
         EventReport(
-            events: events.sorted { ($0.time, $0.version) < ($1.time, $1.version) },
-            unheard: fanOut.unheard.sorted(), rows: rows, isSelfPreserving: isSelfPreserving)
+            events: events, unheard: fanOut.unheard.sorted(), rows: rows,
+            isSelfPreserving: isSelfPreserving)
     }
 
-    /// Adds what another node remembers. Of the same event the one that says more is kept.
-    mutating func add(_ event: Event) {
-        guard let place = places[event.identity] else {
-            places[event.identity] = events.count
-            return events.append(event)
+    /// Adds what a peer remembers, the latest first, by the rules of `HistoryExchange`.
+    mutating func add(
+        _ events: some BidirectionalCollection<Event>, from peer: UInt64, _ registry: Registry
+    ) {
+        for event in events.reversed() where !event.isRefuted(by: registry) {
+            _ = index.add(event, from: peer, to: &ring)
         }
-        if event.saysMore(than: events[place]) { events[place] = event }
     }
 }
 
@@ -73,12 +63,12 @@ struct EventQueries {
     func awaits(_ call: UInt64) -> Bool { open.contains { $0.fanOut.awaits(call) } }
 
     /// Returns the survey if this was the last response that it waited for.
-    mutating func take(_ reply: PeerReply, to call: UInt64) -> EventSurvey? {
+    mutating func take(_ reply: PeerReply, to call: UInt64, _ registry: Registry) -> EventSurvey? {
         guard let index = open.firstIndex(where: { $0.fanOut.awaits(call) }) else { return nil }
         var survey = open.remove(at: index)
         let address = survey.fanOut.take(call)
         if case .answered(.events(let events)) = reply.outcome {
-            for event in events.prefix(Self.eventsPerResponseMax) { survey.add(event) }
+            survey.add(events.prefix(Self.eventsPerResponseMax), from: call, registry)
         } else if let address {
             survey.fanOut.unheard.append(address)
         }

@@ -19,6 +19,9 @@ struct HistoryExchange {
     /// See `EventPosition.run`.
     private(set) var run: UInt64
     private let began: WallTime
+    /// Every node has all its events since this time. Before, a node was started without its
+    /// history, or was a member that has left.
+    private(set) var completeSince: WallTime
     /// How far this node has the events of its peers. The latest to respond is last.
     private var positions: [EventPosition] = []
     private var round: Round?
@@ -30,7 +33,7 @@ struct HistoryExchange {
     /// The addresses of the peers in the last round. Never walked.
     private var members: Set<String> = []
 
-    init(run: UInt64, at wall: WallTime) { (self.run, began) = (run, wall) }
+    init(run: UInt64, at wall: WallTime) { (self.run, began, completeSince) = (run, wall, wall) }
 
     var isRunning: Bool { round != nil }
 
@@ -40,8 +43,13 @@ struct HistoryExchange {
         max(ring.forgottenUntil, min(began, ring.earliest ?? began))
     }
 
-    /// Called when the ring has been numbered anew.
-    mutating func restart() { (run, settled) = (run &+ 1, 0) }
+    /// Called when the ring has got the events of the store, and has been numbered anew.
+    mutating func restart(with ring: EventRing, hasStored: Bool) {
+        (run, settled) = (run &+ 1, 0)
+        if hasStored, completeSince == began { completeSince = rememberedSince(in: ring) }
+    }
+
+    mutating func noteLoss(until time: WallTime) { completeSince = max(completeSince, time) }
 
     /// Responds to a peer.
     func page(after positions: [EventPosition], of ring: EventRing) -> HistoryPage {
@@ -52,7 +60,7 @@ struct HistoryExchange {
         var page = HistoryPage(end: EventPosition(run: run, number: end))
         page.events = (first..<end).map { ring[$0] }
         page.hasGap = known.map { $0 < first } ?? (first > 0 || ring.forgottenUntil > .min)
-        page.hasMore = end < ring.total
+        (page.hasMore, page.completeSince) = (end < ring.total, completeSince)
         return page
     }
 
@@ -94,6 +102,7 @@ struct HistoryExchange {
     ) {
         let run = page.end.run
         let known = positions.firstIndex { $0.run == run }.map { positions.remove(at: $0).number }
+        noteLoss(until: min(page.completeSince, step.wall))
         // A new run of an earlier member may follow one whose last events nobody has.
         var isLoss = known == nil ? members.contains(address) : page.hasGap
         if known == nil, page.hasGap, let first = page.events.first {
@@ -119,7 +128,7 @@ struct HistoryExchange {
 
 extension Event {
     /// Whether a node that was cut off has evicted an instance that has been here all the time.
-    fileprivate func isRefuted(by registry: Registry) -> Bool {
+    func isRefuted(by registry: Registry) -> Bool {
         guard kind == .evicted, let held = registry.instance(key) else { return false }
         return held.version >= version && held.registered < time
     }

@@ -23,8 +23,8 @@ struct EventIndex {
     /// peer's event is dropped although readers may lack it.
     mutating func add(_ event: Event, from peer: UInt64?, to ring: inout EventRing) -> Bool {
         let hash = key(of: event, in: ring)
-        if let known = entries[hash], known.peer != peer,
-            ring[known.number].identity == event.identity
+        if let known = entries[hash], ring[known.number].identity == event.identity,
+            known.peer != peer || Self.isSameCrash(event, ring[known.number])
         {
             if peer == nil { entries[hash]?.peer = nil }
             // A crash has the version of its instance, so a later crash looks like the known one.
@@ -44,6 +44,11 @@ struct EventIndex {
         entries[hash] = Entry(number: ring.total, peer: peer)
         ring.append(event)
         return true
+    }
+
+    /// A restarted node has a crash in its store, and dates the crash anew when a peer sends it.
+    private static func isSameCrash(_ one: Event, _ other: Event) -> Bool {
+        one.kind == .critical && (one.time - other.time).magnitude < TimeSpan.second
     }
 
     /// Two nodes may give their writes the same version. The second then has a key of its own.

@@ -17,6 +17,8 @@ package struct HistoryPage: Equatable, Sendable {
     /// Whether earlier events are left out that the asking node has not had.
     package var hasGap = false
     package var hasMore = false
+    /// As in `FeedPage`. Release 1.3 does not say it.
+    package var completeSince = WallTime.epoch
 
     package init(end: EventPosition) { self.end = end }
 }
@@ -66,4 +68,6 @@ package struct FeedPage: Sendable {
     package var unheard: [String]
     /// The nodes remember nothing from before this time.
     package var rememberedSince: WallTime
+    /// Before this time, events and authors may be missing that only one node has had.
+    package var completeSince = WallTime.epoch
 }

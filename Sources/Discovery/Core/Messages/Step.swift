@@ -2,7 +2,7 @@
 struct Journal {
     var statistics = NodeStatistics()
     var events = EventRing()
-    /// Nil until a peer has reported an event, so that writes cost nothing for it until then.
+    /// Nil until an event may come twice, so that writes cost nothing for it until then.
     var index: EventIndex?
     /// Grows whenever an event may be missing from the ring, so that readers can be told.
     var losses = 0
@@ -90,6 +90,10 @@ struct Step {
         silence: TimeSpan = .zero, text: [UInt8] = [], at time: WallTime? = nil
     ) {
         if input.isCatchUp { return journal.losses += 1 }
+        // A crash that is so old may be in the ring already, from the store.
+        if kind == .critical, journal.index == nil, wall - (time ?? wall) > 2 * TimeSpan.second {
+            journal.index = EventIndex(journal.events)
+        }
         journal.add(
             Event(
                 kind: kind, key: key, version: version, time: (time ?? wall),

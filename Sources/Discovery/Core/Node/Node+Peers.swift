@@ -4,7 +4,7 @@ extension Node {
     mutating func advanceCluster(in step: inout Step) {
         if cluster.needsMembers {
             let departures = cluster.updateMembers(registry, own: own.key, in: &step)
-            noteMembers(after: departures, at: step.now)
+            noteMembers(after: departures, at: step.moment)
         }
         if cluster.hasDeadlines { cluster.expireAcks(until: step.now, in: &step) }
         let peers = (0..<cluster.peerCount).lazy.map(PeerIndex.init)
@@ -32,7 +32,12 @@ extension Node {
         }
     }
 
-    mutating func noteMembers(after departures: Cluster.Departures, at now: Instant) {
+    mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
+        let now = moment.monotonic
+        if departures.hasNode {
+            feed.noteDeparture(at: moment.wall)
+            consumers.noteDeparture(at: now)
+        }
         for address in departures.addresses { checks.dropInquiries(to: address) }
         for zone in departures.unreachableZones { checks.noteForgottenNode(in: zone) }
         checks.noteNodes(checkers(), at: now)
@@ -66,7 +71,9 @@ extension Node {
 
     mutating func receive(_ reply: PeerReply, to call: UInt64, in step: inout Step) {
         if eventQueries.awaits(call) {
-            if let survey = eventQueries.take(reply, to: call) { respond(to: survey, in: &step) }
+            if let survey = eventQueries.take(reply, to: call, registry) {
+                respond(to: survey, in: &step)
+            }
             return
         }
         if feed.awaits(call) { return feed.take(reply, to: call, &cluster, registry, in: &step) }

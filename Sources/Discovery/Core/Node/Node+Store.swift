@@ -23,7 +23,7 @@ extension Node {
         let now = step.now
         store.restore(stored.events, into: &step.journal.events)
         step.journal.index = nil
-        feed.restart(in: &step)
+        feed.restart(hasStored: !stored.events.isEmpty, in: &step)
         step.input.isCatchUp = true
         // No row is refused for its version: this machine's clock may be the wrong one.
         let skewMax = exchange(&step.skewMax, with: .max)

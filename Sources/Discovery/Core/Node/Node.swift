@@ -189,7 +189,7 @@ package struct Node {
         if new.zone == settings.zone { settings.cluster.configured = new.cluster.configured }
         watches.setPollHold(new.pollHold)
         let departures = cluster.reconfigure(settings.cluster, registry, own: own.key, in: &step)
-        noteMembers(after: departures, at: step.now)
+        noteMembers(after: departures, at: step.moment)
     }
 
     // MARK: Time

@@ -14,6 +14,9 @@ enum HistoryCoding {
         out.append(Field.end) { append(page.end, to: &$0) }
         out.append(Field.hasGap, flag: page.hasGap)
         out.append(Field.hasMore, flag: page.hasMore)
+        if page.completeSince != .epoch {
+            out.append(Field.completeSince, fixed64: page.completeSince)
+        }
     }
 
     private static func append(_ position: EventPosition, to out: inout [UInt8]) {
@@ -43,6 +46,7 @@ enum HistoryCoding {
             case .end: page.end = try position(value.reader(), bytes)
             case .hasGap: page.hasGap = try value.flag()
             case .hasMore: page.hasMore = try value.flag()
+            case .completeSince: page.completeSince = try value.wallTime()
             }
         }
         guard page.events.count <= min(HistoryPage.eventsMax, page.end.number) else {

@@ -240,6 +240,7 @@ enum Schema {
         case end = 2
         case hasGap = 3
         case hasMore = 4
+        case completeSince = 5
     }
 
     enum ConsumerFilter: UInt8, ProtobufField {

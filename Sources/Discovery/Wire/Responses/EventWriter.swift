@@ -59,6 +59,8 @@ enum EventWriter {
         out.append(#","cursor":"\#(page.cursor.text)","gap":\#(page.hasGap)"#)
         out.append(#","more":\#(page.hasMore),"remembered_since":"#)
         out.append(number: page.rememberedSince)
+        out.append(#","complete_since":"#)
+        out.append(number: page.completeSince)
         out.append(#","unheard":"#)
         out.append(list: page.unheard.map { Array($0.utf8) })
         out.append("}}")
