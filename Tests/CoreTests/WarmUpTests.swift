@@ -76,6 +76,7 @@ struct WarmUpTests {
         start()
         _ = node.register("1-0", metadata: [("colour", "red")])
         #expect(node.held("1-0")?.weight == 1_000)
+        node.wait(TimeSpan.second)
         _ = node.register("1-0", release: "2")
         _ = node.register("1-1", addrs: ["http://2.2.2.2:80"])
         #expect(["1-0", "1-1"].allSatisfy { node.held($0)?.weight ?? 1_000 < 1_000 })
@@ -166,5 +167,52 @@ struct WarmUpTests {
         _ = node.register("new")
         #expect(weights(of: "new") == [125, 250, 500, 1_000])
         #expect(node.held("early")?.servingSince == .epoch)
+    }
+
+    @Test(arguments: [false, true])
+    func `a longer warm-up takes over the one that is under way`(wasOfEnv: Bool) {
+        node.deploy("1", count: 3)
+        node.steer(wasOfEnv ? .envWarmUp(Array("dev".utf8)) : subject, .warmUp(180))
+        _ = node.register("new")
+        node.steer(subject, .warmUp(600))
+        #expect(node.held("new")?.weight == 125 && node.held("1-0")?.weight == 1_000)
+    }
+
+    @Test func `a process that restarts in place warms up, and a client that repeats itself not`() {
+        start()
+        _ = node.register("1-0", metadata: [("discovery.eureka.dirty", "2")])
+        #expect(weights(of: "1-0") == [125, 250, 500, 1_000])
+        _ = node.register("1-0", metadata: [("discovery.eureka.dirty", "3")])
+        #expect(node.held("1-0")?.weight == 1_000)
+    }
+
+    @Test func `a script that repeats a permanent instance starts no warm-up`() {
+        _ = node.register("database", metadata: [("discovery.lease", "permanent")])
+        start()
+        _ = node.register("database", metadata: [("discovery.lease", "permanent")])
+        #expect(node.held("database")?.weight == 1_000)
+    }
+
+    @Test(arguments: ["split", "drain", "evacuation"])
+    func `an instance that starts out of traffic warms up with its first request`(rule: String) {
+        start()
+        let (split, machine) = (
+            OperatorRule.Subject.split(appKey("a.b")),
+            OperatorRule.Subject.machine("cold", in: "sh001")
+        )
+        switch rule {
+        case "split": node.steer(split, .split(["2": 0]))
+        case "drain": _ = node.draining("cold", zone: "sh001")
+        default: node.steer(machine, .forAnHour, isForced: true)
+        }
+        _ = node.register("cold", release: "2")
+        node.wait(TimeSpan.minute)
+        #expect(!node.hostsInTraffic().contains("cold"))
+        switch rule {
+        case "split": node.steer(split, .end)
+        case "drain": _ = node.undraining("cold")
+        default: node.steer(machine, .end)
+        }
+        #expect(weights(of: "cold") == [125, 250, 500, 1_000])
     }
 }

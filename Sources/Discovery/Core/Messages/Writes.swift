@@ -32,6 +32,8 @@ package struct Registration: Sendable {
     package var endsMaintenance = false
     /// Whether a TTL that has run out waits for a heartbeat, and does not take this for one.
     package var keepsExpiredTTL = false
+    /// Whether the instance's own process has sent this, although the instance is permanent.
+    package var isFromProcess = false
     /// Set if this only amends the instance in that version, which keeps the source and the time
     /// of its register. Refused if the instance has changed since.
     package var basis: RecordVersion?

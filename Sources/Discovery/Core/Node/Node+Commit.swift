@@ -33,7 +33,8 @@ extension Node {
         var renewed: WallTime?
         switch change {
         case .write(let record, let state, let spec, let servingSince):
-            (draft.spec, draft.version, draft.servingSince) = (spec, record.version, servingSince)
+            (draft.spec, draft.version) = (spec, record.version)
+            draft.servingSince = max(old.servingSince, servingSince)
             (draft.registered, draft.upSince) = (state.registered, state.upSince)
             draft.origin = registry.internOrigin(record.origin)
             draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
@@ -78,13 +79,15 @@ extension Node {
         // No review has kept the weight of an unlisted instance up to date.
         if old.isHidden { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
+        followStart(of: &draft, at: slot, by: change, in: step)
         legacy.annotate(&draft, registry.traffic.rules)
         let new = Instance(draft)
         let (isStored, isShown) =
             switch change {
             case .liveness: (false, false)
             case .start: (true, false)
-            case .exclusion, .weight: (new.version != old.version, true)
+            case .exclusion, .weight:
+                (new.version != old.version || new.servingSince != old.servingSince, true)
             default: (true, true)
             }
         registry.replace(slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown)
@@ -150,6 +153,7 @@ extension Node {
         draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
         draft.conditions.machine = registry.machine(of: record.key, spec.content)
         draft.conditions.exclusion = registry.exclusion(of: record.key, spec.content, in: app)
+        draft.conditions.awaitsTraffic = !draft.conditions.isEmpty && awaitsTraffic(draft)
         draft.conditions.weight = provisionalWeight(of: draft, in: app, step)
         legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(

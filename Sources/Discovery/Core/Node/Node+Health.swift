@@ -92,7 +92,6 @@ extension Node {
         while let action = checks.nextAction() {
             switch action {
             case .show(let slot, let health, let isHidden, let news):
-                noteStart(of: slot, before: health, in: &step)
                 commit(.check(health, isHidden: isHidden, news: news), to: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):

@@ -76,6 +76,12 @@ extension Node {
         if hasOrders, !keepOrders(orders, in: &state, of: registration, version: version) {
             return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
         }
+        // Scripts and importers repeat the registrations of permanent instances at any time.
+        if let stored, let old, registration.basis == nil,
+            registration.isFromProcess || !leases.isPermanent(stored), old.isRestarted(by: state)
+        {
+            state.servingSince = step.wall
+        }
         let spec =
             hasOrders ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
         let passed = mayDeclare ? stored.map { checks.entries.passedChecks(of: $0) } ?? [] : []

@@ -16,6 +16,8 @@ package struct Conditions: Equatable, Sendable {
     package var weight: ShapedWeight?
     /// Follows from the others, from the lease, and from whether the instance's zone is lost.
     package var liveness = Liveness.healthy
+    /// The instance has been out of traffic since its process started or failed.
+    package var awaitsTraffic = false
 
     package init() {}
 
@@ -26,7 +28,7 @@ package struct Conditions: Equatable, Sendable {
         else {
             return false
         }
-        return !isDrained && !isHidden && liveness == .healthy
+        return !isDrained && !isHidden && liveness == .healthy && !awaitsTraffic
     }
 
     /// The evidence to show; nil if there is none. A crash outweighs the results of checks.

@@ -100,13 +100,17 @@ extension Node {
         let known = rules.siblings(of: subject) ?? rules.rivals(of: subject)
         let version = step.nextVersion(after: known.map(\.record.version).max())
         var rule = request.rule
-        // A longer warm-up begins anew, or it would slow down instances that are warm already.
-        rule.since =
-            rules[subject.key].flatMap {
-                $0.isOn && $0.rule.window >= rule.window ? $0.rule.since : nil
-            }
-            ?? (subject.evacuatedZone == nil
-                ? step.version : rules.evacuations.nextSince(at: version))
+        var old = rules[subject.key].flatMap { $0.isOn ? $0 : nil }
+        if case .warmUp(let app) = subject { old = rules.warmUp(of: app) }
+        if let old = old?.rule {
+            // A longer warm-up takes over those under way, and slows down no instance that is warm.
+            let underWay = RecordVersion(at: step.wall - old.window)
+            rule.since = rule.window > old.window ? max(old.since, underWay) : old.since
+        } else {
+            rule.since =
+                subject.evacuatedZone == nil
+                ? step.version : rules.evacuations.nextSince(at: version)
+        }
         return Record(key: subject.key, version: version, kind: .rule(rule), origin: own.origin)
     }
 }

@@ -68,9 +68,8 @@ struct AppShape {
                 member.subset = shaping.split?.subset(of: instance.content) ?? 0
                 member.role = Self.role(
                     instance.standing, exclusion(instance), failsOpen: failsOpen)
-                if member.isListed,
-                    let ramp = shaping.warmUp?.step(ofStart: instance.servingSince, at: wall)
-                {
+                let start = instance.conditions.awaitsTraffic ? wall : instance.servingSince
+                if member.isListed, let ramp = shaping.warmUp?.step(ofStart: start, at: wall) {
                     member.step = ramp.step
                     if ramp.changes { isWarming = true }
                 }

@@ -87,7 +87,7 @@ struct ConsulAgent {
             let former = found.replaced + (found.instance.map { [$0] } ?? [])
             var registration = try checks.registration(
                 of: key, as: .service(id), service.parts, context)
-            registration.replaces = former.map(\.key)
+            (registration.replaces, registration.isFromProcess) = (former.map(\.key), true)
             registration.follows = found.elsewhere.map(\.key)
             // To Consul a maintenance is one of the checks.
             registration.endsMaintenance =
