@@ -71,14 +71,18 @@ extension SideBySideTests {
                 return texts.map { $0.replacing(/"(latest|renew)_timestamp":\d+/, with: "") }
             }
             let (before, exported) = (try bodies(), try run("export", node))
+            try run("warm-up set demo.app --env dev --over 1h", node)
+            try run("split set demo.app --env dev --to 2=25", node)
+            #expect(try bodies().dropFirst() == before.dropFirst(), "no share has changed")
+            try run("warm-up clear demo.app --env dev", node)
             try run(Self.canary, node)
-            let shaped = [1_000, 1_000, 1_000, 158]
+            let shaped = [19, 19, 19, 3]
             #expect(try node.get(Self.polls).text.contains(#""discovery.weight":"10 158""#))
             for name in ["Passing", "weight"] {
                 #expect(numbers(name, in: try node.get(consul).text) == shaped)
             }
-            #expect(try node.get(eureka).text.contains("<weight>158</weight>"))
-            #expect(try node.get("/eureka/apps").text.contains("<weight>158</weight>"))
+            #expect(try node.get(eureka).text.contains("<weight>3</weight>"))
+            #expect(try node.get("/eureka/apps").text.contains("<weight>3</weight>"))
             let envoy = try node.post(
                 "/v3/discovery:endpoints", #"{"resource_names":["demo.app"]}"#)
             #expect(envoy.text.contains(/"load_?[bB]alancing_?[wW]eight":158\b/))

@@ -6,8 +6,25 @@ internal import DiscoveryWire
 enum CallerView {
     /// The instances with their final weights for a caller in `zone`. Without a zone all instances,
     /// with their own weights.
+    /// A split or a warm-up changes the weights only if it changes the shares.
     static func rows(
         _ data: JSONTree, zone: String?, where isUsable: (JSONTree) -> Bool = { _ in true }
+    ) -> [(instance: JSONTree, weight: Int64)] {
+        let (shaped, own) = (
+            rows(data, zone: zone, by: weight, isUsable),
+            rows(data, zone: zone, by: ownWeight, isUsable)
+        )
+        let isSame = zip(shaped, own).allSatisfy {
+            $0.weight * own[0].weight == $1.weight * shaped[0].weight
+        }
+        if isSame { return own }
+        let scale = WeightScale(reducing: shaped.map(\.weight))
+        return shaped.map { ($0.instance, scale.scaled($0.weight)) }
+    }
+
+    private static func rows(
+        _ data: JSONTree, zone: String?, by weight: (JSONTree) -> Int64,
+        _ isUsable: (JSONTree) -> Bool
     ) -> [(instance: JSONTree, weight: Int64)] {
         let zones = data["instances"].members.map { group in
             (
@@ -48,5 +65,14 @@ enum CallerView {
 
     private static func weight(_ instance: JSONTree) -> Int64 {
         Balancing.weight(instance["metadata"]["weight"].text.utf8.span)
+    }
+
+    /// The weight without a split and a warm-up.
+    private static func ownWeight(_ instance: JSONTree) -> Int64 {
+        guard let mark = instance["metadata"][ShapedWeight.markKey].textIfAny else {
+            return weight(instance)
+        }
+        let own = Array(mark.utf8.prefix { $0 != 0x20 })
+        return Balancing.weight(own.span)
     }
 }

@@ -29,6 +29,8 @@ struct App {
     var isOverloaded = false
     /// The factor for own weights that the last review has chosen; see `AppShape.units`.
     var weightUnit = UInt8(AppShape.units[0])
+    /// The scale that the last review has chosen; see `ShapedWeight.reduced`.
+    var weightScale: WeightScale?
     /// Whether the zones add up their weights, which only a spill-over needs.
     var weighsZones = false {
         didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }

@@ -82,7 +82,7 @@ package final class Instance: Sendable {
         let records = draft.conditions.machine?.records.map(\.contentHash) ?? []
         var hash = Instance.hash(key, draft.spec.content, status)
         if let weight = draft.conditions.weight {
-            hash = ByteHash.join(hash, UInt64(weight.value))
+            hash = ByteHash.join(hash, UInt64(weight.value) | UInt64(weight.reduced ?? 0) << 32)
         }
         contentHash = (states.map { UInt64($0.rawValue) } + records).reduce(hash, ByteHash.join)
     }

@@ -11,6 +11,9 @@ package struct ShapedWeight: Equatable, Sendable {
     /// In one zone, all such instances with equal own weights have equal shaped weights. It is in
     /// no hash, because it matters only when a weight differs.
     package let isOfBase: Bool
+    /// `value` by the app's `WeightScale`. Nil if the own weights give the same shares, or if the
+    /// instance is not listed.
+    package var reduced: Int64?
 }
 
 extension InstanceContent {

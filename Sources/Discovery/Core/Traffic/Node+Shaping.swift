@@ -22,6 +22,7 @@ extension Node {
     ) -> (changes: [(slot: Slot, weight: ShapedWeight?)], hasNewSchedule: Bool) {
         let (zones, shaping) = (registry.apps[Int(app)].zones, registry.apps[Int(app)].shaping)
         guard let shaping else {
+            registry.setWeightUnit(AppShape.units[0], scale: nil, of: app)
             let shaped = zones.lazy.flatMap(\.members).filter { $0.instance.shapedWeight != nil }
             return (shaped.map { ($0.slot, nil) }, registry.take(nil, for: app))
         }
@@ -31,8 +32,9 @@ extension Node {
         }
         let hasNewSchedule = registry.take(shape, for: app)
         let (unit, weights) = shape.weights(under: registry.apps[Int(app)].schedule)
-        registry.setWeightUnit(unit, of: app)
-        return (shape.changes(to: weights), hasNewSchedule)
+        let scale = shape.scale(of: weights, unit: unit)
+        registry.setWeightUnit(unit, scale: scale, of: app)
+        return (shape.changes(to: weights, scale), hasNewSchedule)
     }
 
     @inline(__always)
@@ -42,6 +44,7 @@ extension Node {
         -> ShapedWeight?
     {
         registry.apps[Int(app)].shaping?.provisionalWeight(
-            of: draft, unit: Int64(registry.apps[Int(app)].weightUnit), at: step.wall)
+            of: draft, unit: Int64(registry.apps[Int(app)].weightUnit),
+            scale: registry.apps[Int(app)].weightScale, at: step.wall)
     }
 }

@@ -19,8 +19,9 @@ final class Shaping: Sendable {
 
     /// The weight of an instance until the next review of its app. It is final for most instances
     /// of the subset with the largest share. Other subsets need the sums of the zone, and get 1.
-    func provisionalWeight(of draft: Instance.Draft, unit: Int64, at wall: WallTime) -> ShapedWeight
-    {
+    func provisionalWeight(
+        of draft: Instance.Draft, unit: Int64, scale: WeightScale?, at wall: WallTime
+    ) -> ShapedWeight {
         let (content, start) = (draft.spec.content, draft.servingSince)
         let (subset, percents) = (split?.subset(of: content) ?? 0, split?.percents ?? [100])
         let step = warmUp?.step(ofStart: start, at: wall).step ?? ZoneShape.warm
@@ -28,7 +29,8 @@ final class Shaping: Sendable {
         let isLargest = percents.lastIndex(of: percents.max() ?? 0) == subset
         let value = isLargest ? min(whole >> (ZoneShape.warm - step), Balancing.weightMax) : 1
         return ShapedWeight(
-            value: value, isOfBase: isOfBase(subset: subset, servingSince: start, at: wall))
+            value: value, isOfBase: isOfBase(subset: subset, servingSince: start, at: wall),
+            reduced: scale?.scaled(value))
     }
 }
 
@@ -126,14 +128,25 @@ struct AppShape {
         return true
     }
 
+    /// Nil if every listed instance has `unit` times its own weight.
+    func scale(of weights: [[Int64]], unit: Int64) -> WeightScale? {
+        let listed = zip(zones.lazy.flatMap(\.members), weights.joined()).filter(\.0.isListed)
+        if listed.allSatisfy({ $0.weight * unit == $1 }) { return nil }
+        return WeightScale(reducing: listed.map(\.1))
+    }
+
     /// The instances that have another weight than the one that `weights` gives them.
-    func changes(to weights: [[Int64]]) -> [(slot: Slot, weight: ShapedWeight?)] {
+    func changes(to weights: [[Int64]], _ scale: WeightScale?) -> [(
+        slot: Slot, weight: ShapedWeight?
+    )] {
         var changes: [(slot: Slot, weight: ShapedWeight?)] = []
         for (group, (zone, weights)) in zip(groups, zip(zones, weights)) {
             for (held, (member, value)) in zip(group.members, zip(zone.members, weights)) {
                 let isOfBase = shaping.isOfBase(
                     subset: member.subset, servingSince: held.instance.servingSince, at: wall)
-                let weight = ShapedWeight(value: value, isOfBase: isOfBase)
+                let weight = ShapedWeight(
+                    value: value, isOfBase: isOfBase,
+                    reduced: member.isListed ? scale?.scaled(value) : nil)
                 if held.instance.shapedWeight != weight { changes.append((held.slot, weight)) }
             }
         }

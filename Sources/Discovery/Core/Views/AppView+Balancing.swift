@@ -22,13 +22,17 @@ extension AppView {
     }
 
     /// How a caller in `zone` shares its requests out among the instances that are up and usable.
-    package func balanced(for zone: [UInt8], where isUsable: (Instance) -> Bool = { _ in true })
+    package func balanced(
+        for zone: [UInt8], isReduced: Bool = false,
+        where isUsable: (Instance) -> Bool = { _ in true }
+    )
         -> Balanced
     {
         let groups = zones.map {
             $0.rows.map(\.instance).filter { $0.status == .up && isUsable($0) }
         }
-        let (basis, finals) = balance(groups.map { $0.map(\.weight) }, for: zone)
+        let (basis, finals) = balance(
+            groups.map { $0.map { isReduced ? $0.reducedWeight : $0.weight } }, for: zone)
         var rows: [Balanced.Row] = []
         for (group, weights) in zip(groups, finals) {
             for (instance, weight) in zip(group, weights) where weight > 0 {
@@ -57,6 +61,9 @@ extension AppView {
 extension Instance {
     /// The weight by which consumers balance.
     package var weight: Int64 { shapedWeight?.value ?? ownWeight }
+
+    /// The same for Consul, Eureka and DNS, whose lists change only if the shares do.
+    package var reducedWeight: Int64 { shapedWeight?.reduced ?? ownWeight }
 
     package var ownWeight: Int64 { shown.weight }
 

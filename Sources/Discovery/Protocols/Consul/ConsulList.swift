@@ -99,11 +99,13 @@ struct ConsulList: ResponseEncoder, ListForm {
     /// Critical instances are listed with the zones in use, as Consul lists them with its own.
     private func chosen(from view: AppView) -> [(Instance, Int64)] {
         let all = view.zones.flatMap(\.rows).map(\.instance)
-        if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.weight) } }
-        let used = view.balanced(for: zone) { $0.hasEntry(InstanceFacts($0)) }.rows
+        if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.reducedWeight) } }
+        let used = view.balanced(for: zone, isReduced: true) { $0.hasEntry(InstanceFacts($0)) }.rows
         let zones = Set(used.map(\.instance.zone) + [zone])
         return used.map { ($0.instance, $0.weight) }
-            + all.filter { $0.status != .up && zones.contains($0.zone) }.map { ($0, $0.weight) }
+            + all.filter { $0.status != .up && zones.contains($0.zone) }.map {
+                ($0, $0.reducedWeight)
+            }
     }
 
     private func writeService(
@@ -112,13 +114,13 @@ struct ConsulList: ResponseEncoder, ListForm {
         throws(MemoryShortage) -> Summary
     {
         // A divisor would come and go with the steps of a warm-up, and change all weights.
-        let isShaped = instances.contains { $0.0.shapedWeight != nil }
+        let isShaped = instances.contains { $0.0.shapedWeight?.reduced != nil }
         let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.lazy.map(\.1))
         let entries = instances.compactMap { instance, weight in
             var entry = entry(instance, weight: weight / divisor)
             // Spring and kratos read the weight from `Meta`.
-            if kind == .health, let shaped = instance.shapedWeight {
-                entry?.service.meta["weight"] = "\(shaped.value)"
+            if kind == .health, let reduced = instance.shapedWeight?.reduced {
+                entry?.service.meta["weight"] = "\(reduced)"
                 entry?.service.hasMeta = true
             }
             return entry

@@ -102,7 +102,7 @@ final class DNSApp {
     private func choice(of parsed: DNSInstance, _ selection: DNSSelection) -> Choice {
         let address = parsed.address(for: selection)
         guard selection.isConsul ? parsed.consul.isListed : address != nil else { return Choice() }
-        var choice = Choice(weight: parsed.instance.weight)
+        var choice = Choice(weight: parsed.instance.reducedWeight)
         guard let address else { return choice }
         choice.isSelected = true
         choice.hasWarningWeight = selection.isConsul && parsed.consul.hasWarningWeight

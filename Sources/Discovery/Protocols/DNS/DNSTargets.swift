@@ -11,8 +11,8 @@ final class DNSTargets {
     /// The numbers of the selected instances, and their final weights.
     private let numbers: [Int32]
     private let weights: [Int64]
-    /// The weight that SRV shows as 65,535; nil if it shows weights as they are.
-    private let scale: Int64?
+    /// SRV shows the weights multiplied by this fraction.
+    private let scale: (times: Int64, over: Int64)
     /// One bit for each `DNSHost.Kind` that occurs.
     private let kinds: UInt8
 
@@ -33,7 +33,9 @@ final class DNSTargets {
     ) {
         var (numbers, weights) = Self.balanced(view, index, selection, choices, ownZone: ownZone)
         // Consul's names have the weights that were sent, unless a traffic rule has replaced them.
-        let isAsSent = selection.isConsul && !view.isShaped
+        let isReduced =
+            numbers.first.flatMap { index.instances[Int($0)].instance.shapedWeight?.reduced } != nil
+        let isAsSent = selection.isConsul && !isReduced
         let divisor = isAsSent ? ConsulWeights.divisor(of: weights) : 1
         var (count, largest, kinds) = (0, Int64(1), UInt8(0))
         var quotient = (of: Int64(0), value: Int64(0))
@@ -62,8 +64,13 @@ final class DNSTargets {
         weights.removeLast(weights.count - count)
         (self.numbers, self.weights, self.kinds) = (numbers, weights, kinds)
         (self.choices, self.hosts, self.endpointCount) = (choices, hosts, endpointCount)
-        // HAProxy divides a weight by 256, so ours use the whole range.
-        scale = !isAsSent || largest > 65_535 ? largest : nil
+        // HAProxy divides a weight by 256, so ours use the whole range. A whole factor keeps reduced
+        // weights small for the clients that divide by the common divisor.
+        if largest > 65_535 || !(isAsSent || isReduced) {
+            scale = (65_535, largest)
+        } else {
+            scale = (isAsSent ? 1 : 65_535 / largest, 1)
+        }
     }
 
     /// The instances and weights of `balance`. To Consul, a zone that is named is the only one.
@@ -116,7 +123,12 @@ final class DNSTargets {
             let choice = choices[Int(number)]
             guard choice.endpoint >= 0 else { continue }
             if weight != shown.of {
-                shown = (weight, UInt16(scale.map { max(1, weight * 65_535 / $0) } ?? weight))
+                shown = (
+                    weight,
+                    UInt16(
+                        scale.over == 1
+                            ? weight * scale.times : max(1, weight * scale.times / scale.over))
+                )
             }
             let item = DNSRecords.Item(host: choice.host, port: choice.port, weight: shown.value)
             builder.add(item, numbered: choice.endpoint, weight: weight)

@@ -26,8 +26,8 @@ struct EurekaInstance {
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
         (id, app, record) = (facts.hostname, facts.appid.uppercased(), own ?? EurekaRecord(facts))
         metadata = facts.metadata
-        if let weight = instance.shapedWeight {
-            metadata = metadata.filter { $0.key != "weight" } + [("weight", "\(weight.value)")]
+        if let weight = instance.shapedWeight?.reduced {
+            metadata = metadata.filter { $0.key != "weight" } + [("weight", "\(weight)")]
         }
         // Spring prefers the instances of its own zone by this key.
         if own == nil, !metadata.contains(where: { $0.key == "zone" }) {
