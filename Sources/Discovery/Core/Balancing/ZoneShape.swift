@@ -120,6 +120,12 @@ struct ZoneShape {
         return max(1, Int64(aged * percent * Int128(Self.fullCapacity) / whole))
     }
 
+    /// Whether the subset gets more than twice its percentage, and at least five points more.
+    func exceedsPercentage(of subset: Int) -> Bool {
+        let share = subsets[subset].share
+        return share > 0 && 100 * share / sharesSum >= max(2 * share + 1, share + 5)
+    }
+
     /// The own weights of the members that count.
     var countedWeight: Int64 { subsets.reduce(0) { $0 + $1.counted.wrappedSum() } }
     /// The own weights of the healthy members that have 0 %.

@@ -57,6 +57,8 @@ package enum Note: Sendable {
     /// An operator has given a drain or a traffic rule, or has ended one early.
     case ruleChanged(OperatorRule.Subject, OperatorRule)
     case ruleExpired(OperatorRule.Subject)
+    /// The split of the app has ceased to do what it says.
+    case splitProblem(AppKey, String)
     case protectionEntered(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case protectionLeft(ProtectionScope, overdue: Int, expected: Int, allowed: Int)
     case startupProtectionEnded

@@ -13,6 +13,7 @@ extension Node {
             if let stored { remove(stored, cancelled: nil, in: &step) }
             registerSelf(version: version, in: &step)
             cluster.retryUnknownPeers(at: step.now)
+            logSplitProblems(in: &step)
         }
         checks.noteNodes(checkers(), at: step.now)
     }

@@ -25,8 +25,6 @@ struct App {
     var shaping: Shaping?
     /// The keys of the evacuations and the split that the app is exempt from.
     var exemptions: [InstanceKey] = []
-    /// See `Traffic.overloadedCount`.
-    var isOverloaded = false
     /// The factor for own weights that the last review has chosen; see `AppShape.units`.
     var weightUnit = UInt8(AppShape.units[0])
     /// The scale that the last review has chosen; see `ShapedWeight.reduced`.
@@ -91,7 +89,7 @@ struct App {
 
     /// Whether the app has a split or a warm-up, or something of one is left.
     var needsWeighing: Bool {
-        shaping != nil || isOverloaded
+        shaping != nil
             || zones.contains { $0.shapedCount > 0 || $0.capacity != ZoneShape.fullCapacity }
     }
 

@@ -25,6 +25,8 @@ package struct Split: Equatable, Sendable {
             case .metadata(let name): Self.prefix + name
             }
         }
+
+        var name: String { String(decoding: text, as: UTF8.self) }
     }
 
     package struct Share: Equatable, Sendable {
@@ -72,10 +74,19 @@ package struct Split: Equatable, Sendable {
         shares.firstIndex { $0.value[...].trimmed == value } ?? shares.count
     }
 
+    func names(_ value: ArraySlice<UInt8>) -> Bool { subset(ofValue: value) < shares.count }
+
+    /// Such as `version 2`.
+    func name(ofSubset index: Int) -> String {
+        index < shares.count
+            ? "\(key.name) \(String(decoding: shares[index].value, as: UTF8.self))"
+            : "another \(key.name)"
+    }
+
     /// Such as `version 2=5`.
     package var text: String {
         let all = shares.map { "\(String(decoding: $0.value, as: UTF8.self))=\($0.percent)" }
-        return "\(String(decoding: key.text, as: UTF8.self)) \(all.joined(separator: ","))"
+        return "\(key.name) \(all.joined(separator: ","))"
     }
 
     var sizeEstimate: Int { shares.reduce(key.text.count) { $0 + $1.value.count + 8 } }

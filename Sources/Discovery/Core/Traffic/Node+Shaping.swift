@@ -4,15 +4,35 @@ extension Node {
     mutating func reweigh(
         _ app: AppIndex, _ exclusions: Exclusions, _ work: inout Int, in step: inout Step
     ) -> Bool {
-        guard registry.apps[Int(app)].needsWeighing else { return true }
+        let key = registry.apps[Int(app)].key
+        let known = registry.traffic.splitProblems[key]
+        guard registry.apps[Int(app)].needsWeighing || known != nil else { return true }
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
         let (changes, hasNewSchedule) = outdatedWeights(in: app, exclusions, in: &step)
+        if !isJoining { logSplitProblems(of: key, except: known, in: &step) }
         for (slot, weight) in changes.prefix(TrafficReviews.weightsPerReviewMax) {
             commit(.weight(weight), to: slot, in: &step)
             work -= TrafficReviews.weightWork
         }
         if hasNewSchedule || !changes.isEmpty { publish(app, version: step.version, in: &step) }
         return changes.count <= TrafficReviews.weightsPerReviewMax
+    }
+
+    /// A joining node has only some instances, so it logs all problems when it has joined.
+    mutating func logSplitProblems(in step: inout Step) {
+        for key in registry.traffic.splitProblems.keys.sorted(by: { $0.packed.precedes($1.packed) })
+        {
+            logSplitProblems(of: key, except: nil, in: &step)
+        }
+    }
+
+    private mutating func logSplitProblems(
+        of app: AppKey, except known: SplitProblems?, in step: inout Step
+    ) {
+        guard let problems = registry.traffic.splitProblems[app], problems != known else { return }
+        let old = known?.texts ?? []
+        let news = problems.texts.filter { !old.contains($0) }.joined(separator: "; ")
+        if !news.isEmpty { step.log(.splitProblem(app, news), about: app, cause: news) }
     }
 
     /// The schedule follows from the zones' capacities, and the unit of the weights from the

@@ -1,16 +1,33 @@
-/// Finds names that are probably typing errors, in the files that no request can refuse.
-extension Node {
-    /// Says which of the names has no instance. Nil during the node's first lease, in which it may
-    /// lack instances. Every node has an instance, so its zone is known.
-    package func unknownName(env: [UInt8], zones: [[UInt8]]) -> String? {
-        guard watches.readiness.isComplete(at: pauses.lastStep) else { return nil }
-        let places = registry.census.counts.keys
-        guard places.contains(where: { $0.env == env }) else {
+/// The envs and zones that have instances. Every node has an instance, so its zone is known.
+struct KnownNames: Sendable {
+    private let envs: Set<[UInt8]>
+    private let zones: Set<[UInt8]>
+
+    init(_ census: borrowing Census) {
+        (envs, zones) = (Set(census.counts.keys.map(\.env)), Set(census.counts.keys.map(\.zone)))
+    }
+
+    /// Says which of the names has no instance.
+    func unknown(env: [UInt8], zones named: [[UInt8]]) -> String? {
+        guard envs.contains(env) else {
             return "no instance is in env \(String(decoding: env, as: UTF8.self))"
         }
-        return zones.first { zone in !places.contains { $0.zone == zone } }.map {
+        return named.first { !zones.contains($0) }.map {
             "no instance and no node is in zone \(String(decoding: $0, as: UTF8.self))"
         }
+    }
+}
+
+extension ZoneSchedule {
+    package var namedZones: [[UInt8]] { rules.flatMap { [$0.caller] + $0.shares.map(\.zone) } }
+}
+
+/// Finds names that are probably typing errors, in the files that no request can refuse.
+extension Node {
+    /// Nil during the node's first lease, in which it may lack instances.
+    package func unknownName(env: [UInt8], zones: [[UInt8]]) -> String? {
+        guard watches.readiness.isComplete(at: pauses.lastStep) else { return nil }
+        return KnownNames(registry.census).unknown(env: env, zones: zones)
     }
 
     /// The schedules of the scheduler folder, in no order.

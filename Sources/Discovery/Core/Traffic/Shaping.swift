@@ -49,8 +49,8 @@ struct AppShape {
     /// Whether the next tick of the warm-up changes the step of an instance.
     private(set) var isWarming = false
 
-    private let groups: [ZoneGroup]
-    private let shaping: Shaping
+    let groups: [ZoneGroup]
+    let shaping: Shaping
     private let wall: WallTime
 
     /// The instances are taken as `exclusions` will leave them.

@@ -22,8 +22,8 @@ struct Traffic {
     /// By evacuation or split: how many instances it keeps out, and how many apps are exempt.
     private(set) var excludedCounts: [InstanceKey: Int] = [:]
     private(set) var exemptCounts: [InstanceKey: Int] = [:]
-    /// The apps whose split gives an instance more than `AppShape.loadMax`.
-    private(set) var overloadedCount = 0
+    /// As the last review of each app has found them.
+    private(set) var splitProblems: [AppKey: SplitProblems] = [:]
     /// The instances that count for no traffic decision.
     private(set) var unhealthyCounts: [Liveness: Int] = [:]
 
@@ -90,10 +90,9 @@ struct Traffic {
     /// `shape`: nil for an app without a split and a warm-up.
     mutating func take(_ shape: AppShape?, for app: inout App) {
         app.setCapacities(shape?.zones.map(\.capacity))
-        let isOverloaded = shape?.load ?? 0 > AppShape.loadMax
-        if exchange(&app.isOverloaded, with: isOverloaded) != isOverloaded {
-            overloadedCount += isOverloaded ? 1 : -1
-        }
+        let isExempt = app.exemptions.contains(where: \.isOfSplit)
+        let problems = shape.flatMap { SplitProblems(of: $0, isExempt: isExempt) }
+        if problems != splitProblems[app.key] { splitProblems[app.key] = problems }
     }
 
     @inline(__always)
@@ -114,7 +113,9 @@ extension Registry {
             key == nil
             ? traffic.spillingCounts.keys.sorted { $0.precedes($1) } : app?.steered?.spilling ?? []
         return TrafficListing(
-            rules: traffic.rules, scope: scope, moment: moment, spilling: spilling)
+            rules: traffic.rules, scope: scope, moment: moment, spilling: spilling,
+            splitProblems: traffic.splitProblems, files: traffic.files,
+            names: traffic.files.isEmpty ? nil : KnownNames(census))
     }
 
     var trafficFigures: TrafficFigures {
@@ -124,7 +125,7 @@ extension Registry {
         return TrafficFigures(
             rules: traffic.rules.countsInForce, evacuated: ofEvacuations(traffic.excludedCounts),
             exempt: ofEvacuations(traffic.exemptCounts), spilling: traffic.spillingCounts,
-            overloaded: traffic.overloadedCount)
+            overloaded: traffic.splitProblems.values.count(where: \.isOverloaded))
     }
 
     /// The key of the traffic rule that keeps an instance of this app out.

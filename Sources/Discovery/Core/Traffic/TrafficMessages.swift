@@ -1,8 +1,17 @@
 /// An operator's request to give a traffic rule, or to end one.
 package struct TrafficRequest: Sendable {
+    package enum Change: Equatable, Sendable {
+        /// The rule takes the place of the one in force.
+        case replacement
+        /// The rule's split has only the percentages that change. `by`: the key that the split in
+        /// force must have, if the operator has given one.
+        case update(by: Split.Key?)
+    }
+
     /// The zone of a machine may be empty: the one zone that has the machine is meant then.
     package var subject: OperatorRule.Subject
     package var rule: OperatorRule
+    package var change = Change.replacement
     package var author = ClientIdentity()
     /// Only the effect is wanted.
     package var isDryRun: Bool
@@ -58,7 +67,7 @@ package struct TrafficEffect: Sendable {
 /// The response to a `TrafficRequest`.
 package struct TrafficReport: Sendable {
     package let entry: TrafficEntry
-    package let effect: TrafficEffect
+    package var effect: TrafficEffect
     package let isDryRun: Bool
     /// As in `DrainReport`.
     package var told: [String] = []
@@ -99,11 +108,35 @@ package struct TrafficListing: Sendable {
     let moment: Moment
     /// The zones in which the app spills over, or any app.
     package let spilling: [[UInt8]]
+    let splitProblems: [AppKey: SplitProblems]
+    let files: [AppKey: ZoneSchedule]
+    /// Nil without `files`.
+    let names: KnownNames?
 
-    /// Roughly how many things `entries` looks at.
+    /// Roughly how many things `entries` and `warnings` look at.
     package var count: Int {
-        guard case .app(_, let zones, _) = scope else { return rules.trafficRuleCount }
+        guard case .app(_, let zones, _) = scope else {
+            return rules.trafficRuleCount + files.count
+        }
         return zones.reduce(1) { $0 + $1.count / 100 }
+    }
+
+    /// Says which splits and scheduler files do not do what they say.
+    package var warnings: [String] {
+        let apps: Set<AppKey> =
+            if case .app(let app, _, _) = scope { [app] } else {
+                Set(splitProblems.keys).union(files.keys)
+            }
+        return apps.sorted { $0.packed.precedes($1.packed) }.flatMap { app in
+            let unknown = files[app].flatMap {
+                names?.unknown(env: app.packed.copy(app.env), zones: $0.namedZones)
+            }
+            let (split, schedule) = (
+                OperatorRule.Subject.split(app), OperatorRule.Subject.schedule(app)
+            )
+            return (splitProblems[app]?.texts ?? []).map { "\(split.name): \($0)" }
+                + (unknown.map { ["\(schedule.name), in a scheduler file: \($0)"] } ?? [])
+        }
     }
 
     /// Evacuations first.

@@ -6,19 +6,17 @@ struct TrafficPreview {
         var excludedCount = 0
         var zones: [ZoneWeight] = []
         let schedule: ZoneSchedule?
-        let split: Split?
-        let load: Int64
-        var weights = SplitEffect.Weights()
+        let state: SplitEffect.State
 
         init(_ app: App, under traffic: Traffic, at wall: WallTime) {
             let shaping = Shaping(of: app.key, traffic.rules)
-            split = shaping?.split
+            let split = shaping?.split
             let exclusions = Exclusions(
                 of: app.key, traffic.rules.evacuations, split, in: app.zones)
             let shape = shaping.map { AppShape(app.zones, $0, exclusions, at: wall) }
-            (exemptions, load) = (exclusions.exemptions, shape?.load ?? 100)
+            exemptions = exclusions.exemptions
             let counts = app.zones.countsForTraffic
-            var steered: [ZoneWeight] = []
+            var (steered, weights): ([ZoneWeight], [[Int64]]) = ([], [])
             for (index, group) in app.zones.enumerated() {
                 let exclusion = exclusions.finder(in: group.name)
                 var (own, living) = ([Int64](), Int64(0))
@@ -43,6 +41,7 @@ struct TrafficPreview {
             }
             zones = zip(app.zones, weights)
                 .map { ZoneWeight(name: $0.name, weight: $1.reduce(0, +)) }.filter { $0.weight > 0 }
+            state = SplitEffect.State(split: split, shape: shape, weights: weights)
         }
 
         /// In thousandths.
@@ -68,12 +67,15 @@ struct TrafficPreview {
     /// The zones in which the machine has instances; nil once that is settled.
     private(set) var machineZones: Set<[UInt8]>?
     private var nextApp = 0
+    /// The percentages that the operator has typed.
+    private let typed: [Split.Share]
 
     /// The work for one instance, in the unit of `TrafficReviews`. It reads addresses and weights.
     private static let instanceWork = 8
 
     init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?) {
         (self.request, self.id, self.permit) = (request, id, permit)
+        typed = request.rule.split?.shares ?? []
         if request.subject.kind == .machine, !request.rule.isEnd { machineZones = [] }
     }
 
@@ -139,10 +141,9 @@ struct TrafficPreview {
     {
         let before = Outlook(app, under: present, at: wall)
         let after = Outlook(app, under: planned, at: wall)
-        if request.subject.kind == .split, let split = after.split ?? before.split {
+        if request.subject.kind == .split {
             effect.split = SplitEffect(
-                split, isEnd: after.split == nil, in: app.zones, before: before.weights,
-                after: after.weights, loads: (before.load, after.load))
+                from: before.state, to: after.state, typed: typed, in: app.zones)
         }
         effect.excludedDifference += after.excludedCount - before.excludedCount
         if after.exemptions.contains(request.subject.key) {

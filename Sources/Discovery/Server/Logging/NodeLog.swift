@@ -110,6 +110,12 @@ struct NodeLog: Sendable {
                     : "an operator has given a traffic order", metadata: fields)
         case .ruleExpired(let subject):
             logger.notice("a traffic order has expired", metadata: ["order": "\(subject.name)"])
+        case .splitProblem(let app, let text):
+            logger.warning(
+                "a split does not do what it says",
+                metadata: [
+                    "order": "\(OperatorRule.Subject.split(app).name)", "problem": "\(text)",
+                ])
         case .restored(let instances, let away):
             logger.notice(
                 "restored this node's records from the store",

@@ -17,7 +17,7 @@ final class ScheduleReview: Sendable {
         var problems: Set<String> = []
         for (app, schedule) in queue.look({ $0.fileSchedules }) {
             let env = Array(app.packed[app.env.range])
-            let zones = schedule.rules.flatMap { [$0.caller] + $0.shares.map(\.zone) }
+            let zones = schedule.namedZones
             guard let cause = queue.look({ $0.unknownName(env: env, zones: zones) }) else {
                 continue
             }

@@ -7,9 +7,11 @@ package enum TrafficWriter {
     }
 
     package static func tree(of listing: TrafficListing, countMax: Int = .max) -> JSONTree {
-        object([
+        let warnings = listing.warnings.prefix(countMax).map { JSONTree.text($0) }
+        return object([
             "orders": .list(listing.entries.prefix(countMax).map(tree)),
             "spilling": .list(listing.spilling.map(text)),
+            "warnings": warnings.isEmpty ? nil : .list(warnings),
         ])
     }
 
@@ -39,16 +41,17 @@ package enum TrafficWriter {
             "unable": .list(report.unable.map { .text($0) }),
             "stored": report.isStored.map { .boolean($0) }, "shape": report.shape.map { .text($0) },
             "subsets": effect.split.map { .list($0.subsets.map(tree)) },
+            "values": effect.split.map { .list($0.values.map(tree)) },
             "by": effect.split.map { text($0.key.text) },
             "warnings": effect.split.map { .list(($0.objections + $0.warnings).map { .text($0) }) },
         ])
     }
 
-    private static func tree(of subset: SplitEffect.Subset) -> JSONTree {
+    private static func tree(of row: SplitEffect.Row) -> JSONTree {
         object([
-            "zone": text(subset.zone), "value": subset.value.map(text),
-            "instances": .integer(Int64(subset.count)), "before": .integer(subset.before),
-            "after": .integer(subset.after),
+            "zone": text(row.zone), "value": row.value.map(text),
+            "instances": .integer(Int64(row.count)), "before": .integer(row.before),
+            "after": .integer(row.after),
         ])
     }
 

@@ -4,7 +4,7 @@ import { and, clock, h, many } from "./parts.js";
  *     spill_over?: number, zone?: string, evacuated?: number, spared_apps?: number,
  *     by?: string, percents?: Object<string, number>, excluded?: number, exempt?: boolean,
  *     warm_up_seconds?: number, reason: string, author: string, end_timestamp?: number}} Order */
-/** @typedef {{orders: Order[], spilling: string[]}} Steering */
+/** @typedef {{orders: Order[], spilling: string[], warnings?: string[]}} Steering */
 
 /** @type {(order: Order) => string} */
 function effect(order) {
@@ -25,14 +25,15 @@ function effect(order) {
 }
 
 /**
- * The traffic rules in force; nothing if there are none.
+ * The traffic rules in force, and the warnings about them; nothing if there are none.
  * @type {(steering: Steering) => Element | false}
  */
-export const orders = ({ orders: all, spilling }) =>
-    all.length > 0 && h("section", null, h("h2", null, "Traffic rules"),
+export const orders = ({ orders: all, spilling, warnings = [] }) =>
+    all.length + warnings.length > 0 && h("section", null, h("h2", null, "Traffic rules"),
+        warnings.map((text) => h("p", { class: "warning" }, text)),
         spilling.length > 0
             && h("p", { class: "lead" }, `Requests spill over from ${and(spilling)}.`),
-        h("table", { class: "rules", "aria-label": "Traffic rules" },
+        all.length > 0 && h("table", { class: "rules", "aria-label": "Traffic rules" },
             h("thead", null, h("tr", null, ["Rule", "Effect", "Reason", "By", "Ends"].map(
                 (text) => h("th", { scope: "col" }, text)))),
             h("tbody", null, all.map((order) => h("tr", { "data-key": order.name },
