@@ -28,7 +28,7 @@ extension SideBySideTests {
             case .renew, .nodes: Caller.allCases
             case .register, .cancel, .set, .consumers: [.token, .address, .node]
             // Every caller on loopback is an operator.
-            case .drain, .undrain, .schedule, .split, .warmUp:
+            case .drain, .undrain, .schedule, .split, .splitUpdate, .warmUp:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
             case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
             case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events:
@@ -53,7 +53,7 @@ extension SideBySideTests {
                 case .exchange: "\u{1}\u{2}12345678"
                 case .cancel: Form.key("token")
                 case .schedule: "env=dev&appid=demo.app&spill_over=0"
-                case .split: "env=dev&appid=demo.app&shares=2=0&force=true"
+                case .split, .splitUpdate: "env=dev&appid=demo.app&shares=2=0&force=true"
                 case .warmUp: "env=dev&appid=demo.app&seconds=60"
                 case .evacuate: "zone=sh001&seconds=60&reason=power&dry_run=true"
                 default:

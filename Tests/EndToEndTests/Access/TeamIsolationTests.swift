@@ -55,7 +55,8 @@ extension SideBySideTests {
                 return ["appid=pay.api", "all_apps=true"].map {
                     Attempt(body: "env=dev&spill_over=50&\($0)")
                 }
-            case "split": return [Attempt(body: "env=dev&appid=pay.api&shares=2=0&force=true")]
+            case "split", "split/update":
+                return [Attempt(body: "env=dev&appid=pay.api&shares=2=0&force=true")]
             case "warm-up":
                 return ["appid=pay.api", "all_apps=true"].map {
                     Attempt(body: "env=dev&seconds=60&\($0)")

@@ -111,7 +111,7 @@ def test_the_required_parameters_are_needed_and_enough(api, media_type):
     imported = {"hostname": "host-2", "metadata": '{"discovery.source":"s"}'}
     api.call("register", 0, {**INSTANCE, **imported})
     # What these routes need depends on the kind of the request.
-    varying = ("schedule", "evacuate", "split", "warm-up", "consumers")
+    varying = ("schedule", "evacuate", "split", "split/update", "warm-up", "consumers")
     routes = [route for path in api.file["paths"]
               if (route := path.removeprefix("/discovery/")) not in varying]
     for route in sorted(routes, key=lambda route: (route != "register", route == "cancel")):
@@ -184,6 +184,8 @@ def test_orders_of_every_kind(api, media_type):
     assert len(api.call("orders", 0, APP)["orders"]) == 6
     assert "evacuation" in api.call("why", 0, KEY)["instances"][0]
     assert len(api.call("events", 0, {"since": "1h", "kind": "rule"})["events"]) == 8
+    updated = api.call("split/update", 0, {**APP, "shares": ["blue=0"]}, media_type)
+    assert updated["order"]["percents"] == {"blue": 0, "green": 0}
     for route, order in orders:
         for code in [0, -404]:
             api.call(route, code, {**order, "revoke": True}, media_type)

@@ -58,6 +58,10 @@ struct OrderText {
         "\(count) \(word)\(count == 1 ? "" : "s")"
     }
 
+    static func warnings(in data: JSONTree) -> [String] {
+        data["warnings"].items.map { "warning: \($0.text)" }
+    }
+
     /// The orders that concern an app, and for a rule a caller. None at a node that knows no
     /// orders.
     static func sentences(
@@ -74,6 +78,7 @@ struct OrderText {
         }
         return orders.map { OrderText(order: $0).sentence }
             + data["spilling"].items.map { "\($0.text) is below the threshold, and spills over" }
+            + warnings(in: data)
     }
 }
 
@@ -88,7 +93,7 @@ struct OrderReport {
     var lines: [String] {
         let unable = data["unable"].items.map(\.text).joined(separator: ", ")
         let warning = "consumers of these nodes do not follow, as they are of another release: "
-        let warnings = data["warnings"].items.map { "warning: \($0.text)" }
+        let warnings = OrderText.warnings(in: data)
         return [headline] + subsets + shares + spared + warnings
             + (unable.isEmpty ? [] : [warning + unable])
             + addressWarnings + shapeAdvice
@@ -111,15 +116,17 @@ struct OrderReport {
         return "\(prefix)\(text.name): \(parts.joined(separator: ", "))"
     }
 
-    /// Each subset's part of the requests that go to its zone.
+    /// Each version's part of the requests that go to its zone. A node of 1.3 has only `subsets`.
     private var subsets: [String] {
-        if data["subsets"].items.isEmpty { return [] }
+        let rows = data[data["values"] == .null ? "subsets" : "values"].items
+        if rows.isEmpty { return [] }
         let key = data["by"].text
         var table = TextTable("ZONE", key.uppercased(), "INSTANCES", "BEFORE", "AFTER")
-        for subset in data["subsets"].items {
+        for subset in rows {
+            let value = subset["value"].textIfAny ?? "(others)"
             table.add(
                 [
-                    subset["zone"].text, subset["value"].textIfAny ?? "(others)",
+                    subset["zone"].text, value.isEmpty ? "(none)" : value,
                     "\(subset["instances"].integer)",
                 ]
                     + ["before", "after"].map {
@@ -200,9 +207,11 @@ struct OrderReport {
             return try ask()
         } catch .refused(404, let message) {
             let need =
-                [.split, .warmUp].contains(route)
-                ? "splits and warm-ups need a node of release 1.3"
-                : "traffic rules need a node of release 1.2"
+                switch route {
+                case .splitUpdate: "split update needs a node of release 1.4"
+                case .split, .warmUp: "splits and warm-ups need a node of release 1.3"
+                default: "traffic rules need a node of release 1.2"
+                }
             throw .refused(code: 404, message: "\(need) (\(message))")
         }
     }

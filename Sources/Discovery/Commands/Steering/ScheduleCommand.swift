@@ -155,7 +155,8 @@ struct ScheduleCommand: ParsableCommand {
             commandName: "list",
             abstract: "Show all traffic rules in force, also splits, warm-ups and evacuations.",
             discussion: """
-                Scheduler files are not listed.
+                Scheduler files are not listed. A warning names each split and each file that does \
+                not do what it says.
 
                 EXAMPLE
                   $ discovery schedule list
@@ -187,18 +188,23 @@ struct ScheduleCommand: ParsableCommand {
                 try registry.get(.orders, fields)
             }.checked("").data
             if format.json { try format.show(data) }
+            if !format.json { try show(data) }
             if data["orders"].items.isEmpty { throw .nothing("no traffic rule is in force") }
-            if format.json { return }
+        }
+
+        private func show(_ data: JSONTree) throws(CommandFailure) {
             var table = TextTable("RULE", "EFFECT", "UNTIL", "BY", "REASON")
             for order in data["orders"].items {
                 let text = OrderText(order: order)
                 table.add(
                     text.name, text.content, text.end, order["author"].text, order["reason"].text)
             }
-            try table.show()
+            if !data["orders"].items.isEmpty { try table.show() }
             let zones = data["spilling"].items.map(\.text).joined(separator: ", ")
-            if zones.isEmpty { return }
-            try CommandOutput.write(line: Message.shown("requests spill over from \(zones)"))
+            let spilling = zones.isEmpty ? [] : ["requests spill over from \(zones)"]
+            for line in spilling + OrderText.warnings(in: data) {
+                try CommandOutput.write(line: Message.shown(line))
+            }
         }
     }
 }

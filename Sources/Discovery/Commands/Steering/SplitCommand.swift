@@ -13,31 +13,14 @@ struct SplitCommand: ParsableCommand {
             schedule list shows the splits in force.
 
             EXAMPLE
-              $ discovery split set demo.hello --to 2=5
+              $ discovery split update demo.hello --to 2=5
 
             \(CommandFailure.exitCodes)
             """,
-        subcommands: [Set.self, Clear.self])
+        subcommands: [Update.self, Set.self, Clear.self])
 
-    struct Set: ClientCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "set",
-            abstract: "Give each version a percentage of the requests. Give 0 to roll back.",
-            discussion: """
-                The instances of all other versions share the remainder. A version with 0 % is \
-                left out of the lists of every client. Other percentages reach clients as weights, \
-                so the command names the consumers that ignore weights. A new split replaces the \
-                app's old split.
-
-                \(OrderOptions.whoMay) The token of the app's team is enough too.
-
-                EXAMPLES
-                  $ discovery split set demo.hello --to 2=5
-                  $ discovery split set demo.hello --by meta.track --to green=100 --dry-run
-
-                \(CommandFailure.exitCodes)
-                """)
-
+    /// What `update` and `set` have in common.
+    struct Shares: ParsableArguments {
         @OptionGroup var app: AppOptions
 
         @OptionGroup var env: EnvOptions
@@ -48,9 +31,11 @@ struct SplitCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "What tells the instances apart: version, or meta.NAME for a metadata key.",
-                valueName: "key"))
-        var by = "version"
+                """
+                What tells the instances apart: version, or meta.NAME for a metadata key. A new \
+                split is by version without it.
+                """, valueName: "key"))
+        var by: String?
 
         @Flag(
             help: """
@@ -64,17 +49,63 @@ struct SplitCommand: ParsableCommand {
         func validate() throws {
             if to.isEmpty { throw ValidationError("Give the percentages, like --to 2=5.") }
             // An unset shell variable must not turn a split by metadata into one by version.
-            if by.isEmpty { throw ValidationError("--by needs version or meta.NAME.") }
+            if by == "" { throw ValidationError("--by needs version or meta.NAME.") }
         }
 
-        func carryOut() throws(CommandFailure) {
+        func send(_ route: Route) throws(CommandFailure) {
             let registry = try order.nodes.connect()
             let fields: [(String, String?)] = [
                 ("env", try env.value(at: registry)), ("appid", app.appID), ("by", by),
                 ("shares", to.joined(separator: ",")), ("force", "\(force)"),
             ]
-            try order.send(.split, fields, to: registry)
+            try order.send(route, fields, to: registry)
         }
+    }
+
+    struct Update: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "update",
+            abstract: "Change the percentage of a version. Give 0 to roll back.",
+            discussion: """
+                The largest other part of the split gives or takes the difference. A version at \
+                0 % stays there unless you name it, and is left out of the lists of every client. \
+                Other percentages reach clients as weights, so the command names the consumers \
+                that ignore weights. An app without a split gets one.
+
+                \(OrderOptions.whoMay) The token of the app's team is enough too.
+
+                EXAMPLES
+                  $ discovery split update demo.hello --to 2=5
+                  $ discovery split update demo.hello --to 2=0,1=100 --dry-run
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var shares: Shares
+
+        func carryOut() throws(CommandFailure) { try shares.send(.splitUpdate) }
+    }
+
+    struct Set: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Replace the split of an app.",
+            discussion: """
+                The instances of all versions that you do not name share the remainder, also those \
+                of a version that had 0 %. For the steps of a release, use discovery split update.
+
+                \(OrderOptions.whoMay) The token of the app's team is enough too.
+
+                EXAMPLES
+                  $ discovery split set demo.hello --to 2=5
+                  $ discovery split set demo.hello --by meta.track --to green=100 --dry-run
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var shares: Shares
+
+        func carryOut() throws(CommandFailure) { try shares.send(.split) }
     }
 
     struct Clear: ClientCommand {

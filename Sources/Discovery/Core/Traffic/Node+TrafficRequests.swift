@@ -24,6 +24,7 @@ extension Node {
     private mutating func advance(_ preview: inout TrafficPreview, in step: inout Step) -> Bool {
         do throws(TrafficRejection) {
             guard try settleMachine(of: &preview) else { return false }
+            try settleUpdate(of: &preview)
             try judge(preview.request)
         } catch {
             step.respond(to: preview.id, error.outcome)
@@ -41,6 +42,10 @@ extension Node {
             entry: TrafficEntry(
                 subject: request.subject, rule: request.rule, begin: step.wall),
             effect: preview.effect, isDryRun: request.isDryRun)
+        if request.change != .replacement, cluster.missesPeer {
+            report.effect.split?.warnings.append(
+                "a node is unreachable, and this update replaces any later split that it has")
+        }
         report.unable = cluster.addresses(unableToFollow: request.subject)
         if !request.rule.shares.isEmpty
             || (request.rule.percent > 0 && request.subject.kind != .machine)
@@ -82,6 +87,18 @@ extension Node {
         let zone = try Registry.zone(of: host, given: given, found: found, isForced: isForced).get()
         preview.settle(.machine(host, zone: zone))
         return true
+    }
+
+    /// A rule about one app is compared and given in the same step, so no other comes in between.
+    private mutating func settleUpdate(of preview: inout TrafficPreview) throws(TrafficRejection) {
+        guard case .update(let key) = preview.request.change, let app = preview.request.subject.app,
+            let changes = preview.request.rule.split
+        else { return }
+        if isCopying {
+            throw TrafficRejection(
+                outcome: .refused(.notReady, "this node may lack the app's split yet: try again"))
+        }
+        preview.request.rule.split = try registry.split(of: app, updatedWith: changes, by: key)
     }
 
     /// The end of an unknown rule is accepted while an unreachable peer may have that rule.

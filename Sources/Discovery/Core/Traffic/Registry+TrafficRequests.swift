@@ -70,7 +70,7 @@ extension Registry {
         if given.isEmpty, found.count > 1 {
             let zones = found.map(text).sorted().prefix(8).joined(separator: ", ")
             let message = "machine \(text(host)) is in several zones, so give one of them: \(zones)"
-            return .failure(TrafficRejection(outcome: .refused(.invalid, message)))
+            return .failure(TrafficRejection(invalid: message))
         }
         let place = given.isEmpty ? "" : " in zone \(text(given))"
         let cause = "no instance\(place) has \(text(host)) as its address, hostname or machine"
@@ -84,6 +84,10 @@ extension Registry {
 
 struct TrafficRejection: Error {
     let outcome: Outcome
+}
+
+extension TrafficRejection {
+    init(invalid cause: String) { outcome = .refused(.invalid, cause) }
 }
 
 extension Outcome {

@@ -114,7 +114,7 @@ extension Route {
         case .drain, .undrain: .drain
         case .drains: .drains
         case .why: .why
-        case .schedule, .evacuate, .split, .warmUp: .steer
+        case .schedule, .evacuate, .split, .splitUpdate, .warmUp: .steer
         case .orders: .orders
         case .events: .events
         case .consumers: .consumers

@@ -61,7 +61,8 @@ struct AuditLine {
     }
 
     private static func line(_ request: TrafficRequest, _ caller: Caller) -> AuditLine {
-        let fields = request.rule.fields(about: request.subject)
+        var fields = request.rule.fields(about: request.subject)
+        if request.change != .replacement { fields["update"] = "true" }
         return AuditLine(request.rule.isEnd ? "end of an order" : "order", fields, .orders, caller)
     }
 

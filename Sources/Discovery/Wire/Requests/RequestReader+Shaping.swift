@@ -9,6 +9,15 @@ extension RequestReader {
         return try request(.split(try app(in: array(try fields.required(.env, limits)))), rule)
     }
 
+    mutating func splitUpdateRequest() throws(Rejection) -> TrafficRequest {
+        var request = try splitRequest()
+        guard let split = request.rule.split else {
+            throw Rejection("revoke is no parameter of this route")
+        }
+        request.change = .update(by: fields.first(.by).isEmpty ? nil : split.key)
+        return request
+    }
+
     func warmUpRequest() throws(Rejection) -> TrafficRequest {
         try refuse(allBut: [.allApps, .seconds])
         var rule = try lastingRule()

@@ -101,6 +101,7 @@ package struct RequestReader: ~Copyable {
         case .schedule: return (.steer(try scheduleRequest()), .plain)
         case .evacuate: return (.steer(try evacuateRequest()), .plain)
         case .split: return (.steer(try splitRequest()), .plain)
+        case .splitUpdate: return (.steer(try splitUpdateRequest()), .plain)
         case .warmUp: return (.steer(try warmUpRequest()), .plain)
         case .orders: return (.orders(try orderedApp()), .plain)
         case .exchange:

@@ -2,13 +2,13 @@
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
         exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers, split,
-        warmUp
+        warmUp, splitUpdate
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
     package var isPost: Bool {
         switch self {
         case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
-            .split, .warmUp:
+            .split, .warmUp, .splitUpdate:
             true
         case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders,
             .events, .consumers:
@@ -42,6 +42,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .consumers: "consumers"
         case .split: "split"
         case .warmUp: "warm-up"
+        case .splitUpdate: "split/update"
         }
     }
 
