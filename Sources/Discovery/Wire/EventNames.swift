@@ -19,6 +19,8 @@ extension Event.Kind {
         case .ruleSet: "rule_set"
         case .ruleCleared: "rule_cleared"
         case .ruleExpired: "rule_expired"
+        case .exempted: "exempted"
+        case .exemptionEnded: "exemption_ended"
         }
     }
 
@@ -30,7 +32,7 @@ extension Event.Kind {
         case .cancelled, .evicted: "removal"
         case .critical, .recovered, .warning, .passing: "health"
         case .drained, .undrained, .drainEnded: "drain"
-        case .ruleSet, .ruleCleared, .ruleExpired: "rule"
+        case .ruleSet, .ruleCleared, .ruleExpired, .exempted, .exemptionEnded: "rule"
         }
     }
 

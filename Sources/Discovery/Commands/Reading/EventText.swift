@@ -40,6 +40,10 @@ struct EventText {
         case "rule_set": return "\(rule) set\(origin)\(detail)"
         case "rule_cleared": return "\(rule) cleared\(origin)\(detail)"
         case "rule_expired": return "\(rule) expired"
+        case "exempted":
+            return
+                "\(rule) suspended: \(event["appid"].text) has no other instance that takes traffic"
+        case "exemption_ended": return "\(rule) holds again for \(event["appid"].text)"
         case let kind: return kind
         }
     }

@@ -29,6 +29,12 @@ package struct Event: Equatable, Sendable {
         case ruleSet
         case ruleCleared
         case ruleExpired
+        /// Instances have come back, or have gone out again, because their app has become exempt
+        /// from a rule, or has ceased to be. `text` is the name of the rule.
+        case exempted
+        case exemptionEnded
+
+        package var isOfExemption: Bool { self == .exempted || self == .exemptionEnded }
 
         package var isOfRule: Bool {
             self == .ruleSet || self == .ruleCleared || self == .ruleExpired
@@ -38,7 +44,7 @@ package struct Event: Equatable, Sendable {
         var isMadeByMany: Bool {
             switch self {
             case .cancelled, .evicted, .drainEnded, .critical, .recovered, .warning, .passing,
-                .ruleExpired:
+                .ruleExpired, .exempted, .exemptionEnded:
                 true
             case .registered, .moved, .changed, .drained, .undrained, .refused, .ruleSet,
                 .ruleCleared:
@@ -55,7 +61,7 @@ package struct Event: Equatable, Sendable {
     package static let countMax = 50_000
 
     package var kind: Kind
-    /// The instance, or the four fields of a traffic rule's key.
+    /// The instance, or the four fields of a traffic rule's key. Of an exemption only the app counts.
     package var key: InstanceKey
     /// The version of the instance or of the rule.
     package var version: RecordVersion
@@ -101,6 +107,11 @@ package struct Event: Equatable, Sendable {
     /// Nil unless the event is about a traffic rule.
     package var subject: OperatorRule.Subject? {
         kind.isOfRule ? OperatorRule.Subject(key.trafficRule) : nil
+    }
+
+    /// Empty unless the event is about a traffic rule, or an exemption from one.
+    package var ruleName: String {
+        kind.isOfExemption ? String(decoding: text, as: UTF8.self) : subject?.name ?? ""
     }
 
     /// Nil for a traffic rule about many apps.

@@ -53,8 +53,9 @@ extension Node {
         let exclusions = Exclusions(
             of: registry.apps[Int(app)].key, registry.traffic.rules.evacuations,
             registry.apps[Int(app)].shaping?.split, in: registry.apps[Int(app)].zones)
-        registry.exempt(app, from: exclusions.exemptions)
         let changes = outdated(in: app, exclusions)
+        recordExemptions(of: app, exclusions.exemptions, moving: changes, in: &step)
+        registry.exempt(app, from: exclusions.exemptions)
         work -= registry.apps[Int(app)].instanceCount * TrafficReviews.instanceWork
         for (slot, rule) in changes.prefix(count) {
             commit(.exclusion(rule), to: slot, in: &step)
@@ -62,6 +63,28 @@ extension Node {
         }
         let isWeighed = reweigh(app, exclusions, &work, in: &step)
         if changes.count > count || !isWeighed { reviews.add(app) }
+    }
+
+    /// An exemption that moves no instance comes or goes with its rule, which has its own event. A
+    /// joining node has only some instances, so its exemptions are no news.
+    private mutating func recordExemptions(
+        of app: AppIndex, _ new: [InstanceKey], moving changes: [(slot: Slot, rule: InstanceKey?)],
+        in step: inout Step
+    ) {
+        let old = registry.apps[Int(app)].exemptions
+        if old == new || isJoining { return }
+        let key = OperatorRule.Subject.split(registry.apps[Int(app)].key).key.instance
+        for rule in old + new where old.contains(rule) != new.contains(rule) {
+            let begins = new.contains(rule)
+            guard
+                changes.contains(where: { rule == (begins ? registry[$0.slot].exclusion : $0.rule) }
+                ),
+                let entry = registry.traffic.rules[rule]
+            else { continue }
+            step.record(
+                begins ? .exempted : .exemptionEnded, key, version: entry.record.version,
+                text: Event.text(entry.subject.name))
+        }
     }
 
     /// Instances that will take traffic are first, so the app is not empty in between.

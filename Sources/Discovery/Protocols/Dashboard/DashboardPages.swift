@@ -289,7 +289,7 @@ struct DashboardPages {
             "app": place.appid, "zone": place.zone, "host": place.hostname, "text": event.text,
         ]
         return names.mapValues { String(decoding: $0, as: UTF8.self) }.merging([
-            "kind": event.kind.name, "rule": event.subject?.name ?? "",
+            "kind": event.kind.name, "rule": event.ruleName,
             "author": event.author.address, "principal": event.author.principal,
         ]) { $1 }
     }

@@ -91,7 +91,7 @@ enum EventWriter {
         out.append(member: "text", event.text)
         for (name, text) in [
             ("principal", author.principal), ("protocol", author.protocolName),
-            ("rule", event.subject?.name ?? ""),
+            ("rule", event.ruleName),
         ] where !text.isEmpty {
             out.append(member: name, Array(text.utf8))
         }
@@ -112,7 +112,9 @@ package struct EventPlace {
         let key = event.key
         func field(_ range: ByteRange) -> [UInt8] { Array(key.packed[range.range]) }
         if event.app != nil { (env, appid) = (field(key.env), field(key.appid)) }
-        if !event.kind.isOfRule { (zone, hostname) = (field(key.zone), field(key.hostname)) }
+        if !event.kind.isOfRule, !event.kind.isOfExemption {
+            (zone, hostname) = (field(key.zone), field(key.hostname))
+        }
         guard let subject = event.subject else { return }
         zone = subject.evacuatedZone ?? []
         if let name = subject.env { env = name }

@@ -75,7 +75,7 @@ Object.assign(shapes, {
     warning: "M5 1h2v6.5h-2zM5 9h2v2h-2z", passing: shapes.up,
     serving: shapes.up, failing: shapes.critical, unreachable: shapes.critical,
     unknown: shapes.overdue, evacuated: shapes.drained, excluded: shapes.drained,
-    rule_set: shapes.drained,
+    rule_set: shapes.drained, exempted: shapes.overdue, exemption_ended: shapes.drained,
     rule_cleared: shapes.up, rule_expired: shapes.up,
 });
 
@@ -105,6 +105,8 @@ export function story(event) {
     case "rule_set": return `set${by}${detail}`;
     case "rule_cleared": return `cleared${by}${detail}`;
     case "rule_expired": return "expired";
+    case "exempted": return `suspended: ${event.app} has no other instance that takes traffic`;
+    case "exemption_ended": return `holds again for ${event.app}`;
     default: return event.kind;
     }
 }
