@@ -66,6 +66,21 @@ extension TestNode {
         return take(id)
     }
 
+    /// Sends `split update` for `a.b`.
+    @discardableResult
+    func update(_ rule: OperatorRule, by key: Split.Key? = nil, isForced: Bool = false) -> Outcome?
+    {
+        var request = TrafficRequest(.split(appKey("a.b")), rule, isForced: isForced)
+        request.change = .update(by: key)
+        let id = send { id, _ in .requested(id, .steer(request)) }
+        wait(10 * TimeSpan.millisecond)
+        return take(id)
+    }
+
+    var splitInForce: Split? {
+        node.trafficRules(at: now).entries.lazy.compactMap(\.rule.split).first
+    }
+
     /// Registers `ZONE0`, `ZONE1` and so on.
     func fill(_ counts: KeyValuePairs<String, Int>, app: String = "a.b") {
         for (zone, count) in counts {

@@ -39,7 +39,7 @@ extension SideBySideTests {
             try fill(group[0])
             for node in group.nodes { #expect(try eventually { try node.upHosts.count == 4 }) }
             let dry = try run(Self.canary + " --dry-run", group[1])
-            #expect(dry.contains("sh001 2 1 25.0 % 5.0 %\nsh001 (others) 3 75.0 % 95.0 %"))
+            #expect(dry.contains("sh001 1 3 75.0 % 95.0 %\nsh001 2 1 25.0 % 5.0 %"))
             #expect(try polledWeights(group[1]) == [10, 10, 10, 10])
             #expect(
                 try run(Self.canary, group[2]).hasPrefix("split of dev/demo.app: 5 % to version 2"))
@@ -56,6 +56,11 @@ extension SideBySideTests {
             #expect(try run("why demo.app d --env dev", group[1]).contains("d is excluded"))
             #expect(try run("schedule list", group[1]).contains("0 % to version 2, 1 instance out"))
             #expect(try run("events --since 1h --kind rules", group[1]).contains("version 2=0"))
+            let next = try run("split update demo.app --env dev --to 3=0", group[2])
+            #expect(next.contains("0 % to version 2, 0 % to version 3"))
+            #expect(
+                try run("schedule list", group[2]).contains(
+                    "warning: split of dev/demo.app: no instance has version 3"))
             #expect(try run("export", group[2]).ranges(of: #""status":1"#).count == 4)
             try run("split clear demo.app --env dev", group[1])
             #expect(try polledWeights(group[0]) == [10, 10, 10, 10])
@@ -155,6 +160,7 @@ extension SideBySideTests {
                 ("split", "shares=2=5&seconds=60", "seconds is no parameter"),
                 ("split", "shares=2=5&dryrun=true", "unknown parameter"),
                 ("split", "shares=v2=5", "(the app has 1, 2)"),
+                ("split/update", "revoke=true", "revoke is no parameter"),
                 ("warm-up", "seconds=5", "from 30 to 3600"),
                 ("warm-up", "seconds=60&all_apps=true", "either appid or all_apps"),
             ] {
