@@ -59,7 +59,8 @@ class Steering:
             self.clock.sleep(moment - self.clock.now())
             turns.append(Turn(is_on, self.clock.now()))
             terms = lever.terms if is_on else {"revoke": "true"}
-            node = self.operators.give(lever.route, {**lever.subject, **terms}, nodes)
+            route = "split/update" if is_on and lever.app == "rollback" else lever.route
+            node = self.operators.give(route, {**lever.subject, **terms}, nodes)
             if node is None:
                 return
             if is_on and lever.route == "warm-up" and not self.move(lever, node, 80 + len(turns)):

@@ -70,7 +70,7 @@ final class Facts: Checker {
         case .ordered(let key, _): drained.insert(key)
         case .steering(let request) where !request.rule.isEnd:
             let keys = world.providers.map(\.key)
-            drained.formUnion(keys.filter { request.subject.mayCover($0, by: request.rule) })
+            drained.formUnion(keys.filter(request.mayCover))
         case .answered(let host, _, let request, let answer) where Delivery.code(answer) == 0:
             heard(request, at: host, world)
         case .killed(let provider): wellSince[provider] = nil

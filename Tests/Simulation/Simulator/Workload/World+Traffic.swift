@@ -48,17 +48,17 @@ extension FaultPlan {
             ]
             let subject = subjects[random.number(0...subjects.count - 1)]
             var rule = OperatorRule(length: random.chance(200) ? .zero : OperatorRule.endless)
-            rule.reason = Array("\(random.next())".utf8)
+            let mark = random.next()
+            rule.reason = Array("\(mark)".utf8)
             let share = Split.Share(
                 value: Array("r\(random.number(0...2))".utf8),
                 percent: [0, 0, 5, 40, 100][random.number(0...4)])
             if !rule.isEnd, subject.kind == .split { rule.split = Split(by: .version, [share]) }
             if !rule.isEnd, subject.kind != .split { rule.window = ShapingChecker.window }
             let host = random.number(0...options.nodes.reduce(0, +) - 1)
-            return (
-                random.time(.nanosecond...end - .nanosecond),
-                .steer(host, TrafficRequest(subject, rule, isForced: true))
-            )
+            var request = TrafficRequest(subject, rule, isForced: true)
+            if rule.split != nil, mark.isMultiple(of: 2) { request.change = .update(by: nil) }
+            return (random.time(.nanosecond...end - .nanosecond), .steer(host, request))
         }
     }
 }
@@ -80,6 +80,13 @@ extension World {
     var dropsTrafficRules: Bool {
         options.faults.contains(.traffic)
             && hosts.contains { $0.own != nil && $0.release == .earlier }
+    }
+}
+
+extension TrafficRequest {
+    /// An update may take the last percent from a version that it does not name.
+    func mayCover(_ key: InstanceKey) -> Bool {
+        change == .replacement ? subject.mayCover(key, by: rule) : subject.app == key.app
     }
 }
 
