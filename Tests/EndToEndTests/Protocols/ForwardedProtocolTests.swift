@@ -38,6 +38,39 @@ extension SideBySideTests {
             #expect(held.status == 200 && held.body == direct.body && time > 5.5)
         }
 
+        @Test(arguments: ["blademaster", "Java-EurekaClient/v2", "curl/8"])
+        func `a read has the same status, headers and body as at the node`(agent: String) throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            #expect(try node.register("a", [("addrs", "http://10.0.0.1:80")]).code == 0)
+            let schedule = "env=dev&appid=demo.app&callers=sh001&shares=sh001=1"
+            #expect(try node.post("/discovery/schedule", schedule).code == 0)
+            for target in [
+                "/discovery/polls?env=dev&appid=demo.app&hostname=h&latest_timestamp=0",
+                "/discovery/register", "/discovery/unknown", "/v1/health/service/demo.app",
+                "/v1/agent/services", "/v1/kv/key", "/eureka/apps", "/eureka/apps/NONE",
+            ] {
+                let headers = ["User-Agent: \(agent)", "Accept: application/json"]
+                let request = HTTPRequest.head("GET", target, headers) + "\r\n"
+                let replies = try [node.port, forwarder.port].map { port in
+                    let reply = try HTTPClient(port: port).exchange(request)
+                    let own = ["date", "vary", "kratos-trace-id"]
+                    let lines = reply.head.lowercased().split(separator: "\r\n").dropFirst()
+                        .filter { line in !own.contains { line.hasPrefix($0) } }
+                    return ["\(reply.status)", reply.text] + lines.map(String.init).sorted()
+                }
+                #expect(replies[0] == replies[1], "\(target)")
+            }
+        }
+
+        @Test func `a request for events is held as long as at a node`() throws {
+            let node = try NodeProcess("[polls]\nhold_seconds = 6")
+            let forwarder = try ForwarderProcess(to: [node.clientAddress])
+            let cursor = try node.get("/discovery/events").json["data"]["cursor"].string
+            #expect(
+                try send("GET", "/discovery/events?cursor=\(cursor)", through: forwarder).code == 0)
+        }
+
         @Test(arguments: [
             (HTTPRequest.get("/v1/catalog/services"), 3.0),
             (HTTPRequest.get("/v1/catalog/services?index=1&wait=100ms"), 1.5),

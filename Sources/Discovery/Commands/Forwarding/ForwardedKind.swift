@@ -47,7 +47,7 @@ enum ForwardedKind: Equatable {
         switch self {
         // Held, or perhaps with many instances.
         case .native(.poll), .native(.polls), .native(.fetch), .native(.fetchs), .native(.balance),
-            .native(.fetchAll), .foreignRead:
+            .native(.fetchAll), .native(.events), .foreignRead:
             Self.longMilliseconds
         default: Self.shortMilliseconds
         }
@@ -56,7 +56,7 @@ enum ForwardedKind: Equatable {
     /// A client that leaves after so many milliseconds has given the node up.
     var patience: Int {
         switch self {
-        case .native(.poll), .native(.polls): .max
+        case .native(.poll), .native(.polls), .native(.events): .max
         case .foreignRead(let patience): patience
         default: Self.patienceMilliseconds
         }

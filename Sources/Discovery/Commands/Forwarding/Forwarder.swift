@@ -41,17 +41,7 @@ final class Forwarder: LoopDelegate {
     private var forwarded: [Ticket: Forwarded] = [:]
 
     private static let replyBytesMax = 1 << 28
-    /// Headers that a node reads, besides its own token.
-    private static let passed: [StaticString] = [
-        "Content-Type", "x1-bmspy-timeout", "Origin", "Discovery-Token", "Authorization", "Accept",
-        "X-Consul-Token", envoyTimeout,
-    ]
     private static let envoyTimeout: StaticString = "x-envoy-expected-rq-timeout-ms"
-    /// Headers that clients read.
-    private static let returned: [StaticString] = [
-        "Kratos-Status-Code", "Allow", "X-Consul-Index", "X-Consul-Knownleader",
-        "X-Consul-Lastcontact",
-    ]
 
     private static let wrongMethod = ReplyHead(
         status: 405, reason: "Method Not Allowed", contentType: "text/plain",
@@ -91,10 +81,8 @@ final class Forwarder: LoopDelegate {
             request.method == .head ? .get : request.method, target, at: presentAddress,
             timeoutMilliseconds: kind.timeout, replyBytesMax: Self.replyBytesMax)
         call.body = request.withBody { $0.copied }
-        for name in Self.passed {
-            let value = request.withHeader(name) { Self.text($0) }
-            if !value.isEmpty { call.headers.append((name: "\(name)", value: value)) }
-        }
+        call.headers = ForwardedHeaders.ofRequest(
+            request.allHeaders, hasToken: !upstream.token.isEmpty)
         // A client on loopback is this machine, whose address the node sees anyway.
         if IPAddress(request.remoteAddress)?.isLoopback == false {
             call.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
@@ -102,7 +90,6 @@ final class Forwarder: LoopDelegate {
         // The client is on this machine, so it gets the plain list.
         call.headers.append((name: "Accept-Encoding", value: "gzip"))
         if !upstream.token.isEmpty {
-            call.headers.removeAll { $0.name == "Discovery-Token" || $0.name == "X-Consul-Token" }
             call.headers.append((name: "Discovery-Token", value: upstream.token))
         }
         send(
@@ -153,7 +140,7 @@ final class Forwarder: LoopDelegate {
         let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
-            headers: Self.returned.map { ("\($0)", header($0)) }.filter { !$1.isEmpty })
+            headers: ForwardedHeaders.ofReply(reply.allHeaders))
         loop.reply(
             request.ticket, head,
             SharedBody(Self.replacingNodes(in: body, of: request)))

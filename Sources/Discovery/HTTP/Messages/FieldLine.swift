@@ -61,6 +61,23 @@ struct FieldLine {
         return nil
     }
 
+    /// All headers of a head that has been read before. A tab in a value becomes a space, so that
+    /// `headLines` takes them.
+    static func all(in head: Span<UInt8>) -> [(name: String, value: String)] {
+        func text(_ range: Range<Int>) -> String {
+            String(decoding: range.map { head[$0] == 0x09 ? 0x20 : head[$0] }, as: UTF8.self)
+        }
+        var (headers, start) = ([(name: String, value: String)](), 0)
+        while let feed = head.lineFeed(in: start..<head.count) {
+            // The first line and the last are no headers.
+            if feed > start + 1, let field = try? FieldLine(start..<feed - 1, of: head) {
+                headers.append((text(field.name), text(field.value)))
+            }
+            start = feed + 1
+        }
+        return headers
+    }
+
     /// How many bytes the token at the start has.
     @inline(__always)
     static func tokenCount(_ bytes: Span<UInt8>) -> Int {

@@ -97,6 +97,12 @@ package enum Method: String, Sendable {
         return try read(bytes.extracting(range))
     }
 
+    /// A copy of all headers, in their order.
+    package var allHeaders: [(name: String, value: String)] {
+        let bytes = unsafe headers.bytes.bindMemory(to: UInt8.self).span
+        return FieldLine.all(in: bytes)
+    }
+
     /// The client's address as a literal, without the port.
     package var remoteAddress: String { forwarded?.address.host ?? connection.remoteAddress }
 

@@ -1,0 +1,16 @@
+import Testing
+
+@testable import DiscoveryCommands
+
+struct ForwardedHeadersTests {
+    @Test(arguments: [false, true])
+    func `a client cannot pose as a peer or as another address`(hasToken: Bool) {
+        let names = [
+            "Host", "discovery-node", "Discovery-Cluster", "X-FORWARDED-FOR", "Keep-Alive", "X-Hop",
+            "Transfer-Encoding", "User-Agent", "X-New", "X-Consul-Token",
+        ]
+        let headers = names.map { (name: $0, value: "1") } + [("Connection", "close, x-hop")]
+        let passed = ForwardedHeaders.ofRequest(headers, hasToken: hasToken).map(\.name)
+        #expect(passed == ["User-Agent", "X-New"] + (hasToken ? [] : ["X-Consul-Token"]))
+    }
+}
