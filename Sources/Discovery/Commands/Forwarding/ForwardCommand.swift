@@ -18,7 +18,8 @@ struct ForwardCommand: ClientCommand {
             For TLS, all commands read three environment variables, each the path of a PEM file. \
             DISCOVERY_CA is the CA that signs the nodes' certificates, and is needed only if the \
             system does not trust that CA. DISCOVERY_CERT and DISCOVERY_KEY are a client \
-            certificate and its key.
+            certificate and its key. DISCOVERY_TOKEN_FILE names a file with the token. All four \
+            files are read again when they change.
 
             EXAMPLE
               $ export DISCOVERY_CA=ca.crt DISCOVERY_TOKEN=6b0c5e0f…
@@ -39,16 +40,14 @@ struct ForwardCommand: ClientCommand {
             throw .broken("--listen is \"\(listen)\"; it must be an address like 127.0.0.1:7171")
         }
         let addresses = try nodes.addresses
-        let upstream = Upstream(
-            nodes: addresses, authorities: try RegistryConnection.authorities(for: addresses),
-            token: try Environment.token())
+        let upstream = Upstream(nodes: addresses, credentials: try Credentials(for: addresses))
         if upstream.nodes.contains(place) {
             throw .broken("--listen and --server have the same address; name a node in --server")
         }
         // Each request that is held takes two files: one to the client, one to the node.
         var limits = HTTPLimits()
         limits.connectionsMax = max(16, (Machine.raiseOpenFilesLimit() - 64) / 2)
-        Termination.begin()
+        Termination.begin(onHangUp: Credentials.takeHangUp)
         do throws(LoopError) {
             let group = try LoopGroup.start(
                 LoopGroup.makeHandles(count: 1),

@@ -6,10 +6,7 @@ internal import DiscoveryWire
 /// The nodes that a command calls, and how.
 struct Upstream: Sendable {
     let nodes: [Endpoint]
-    /// nil if no node is called over TLS.
-    let authorities: TrustedAuthorities?
-    /// Empty: none.
-    let token: String
+    let credentials: Credentials
 }
 
 /// Passes the requests of one loop on to the nodes of a registry, and their replies back.
@@ -68,8 +65,9 @@ final class Forwarder: LoopDelegate {
         var (target, query) = request.withTarget { path, query in
             (Self.text(path), Self.text(query).split(separator: "&"))
         }
+        let token = upstream.credentials.present.token
         // In Consul's API a token in the query would win over this program's.
-        if !upstream.token.isEmpty, path.hasPrefix("/v1/") {
+        if !token.isEmpty, path.hasPrefix("/v1/") {
             query.removeAll { $0.hasPrefix("token=") }
         }
         if !query.isEmpty { target += "?" + query.joined(separator: "&") }
@@ -82,15 +80,15 @@ final class Forwarder: LoopDelegate {
             timeoutMilliseconds: kind.timeout, replyBytesMax: Self.replyBytesMax)
         call.body = request.withBody { $0.copied }
         call.headers = ForwardedHeaders.ofRequest(
-            request.allHeaders, hasToken: !upstream.token.isEmpty)
+            request.allHeaders, hasToken: !token.isEmpty)
         // A client on loopback is this machine, whose address the node sees anyway.
         if IPAddress(request.remoteAddress)?.isLoopback == false {
             call.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
         }
         // The client is on this machine, so it gets the plain list.
         call.headers.append((name: "Accept-Encoding", value: "gzip"))
-        if !upstream.token.isEmpty {
-            call.headers.append((name: "Discovery-Token", value: upstream.token))
+        if !token.isEmpty {
+            call.headers.append((name: "Discovery-Token", value: token))
         }
         send(
             Forwarded(
@@ -116,7 +114,7 @@ final class Forwarder: LoopDelegate {
     }
 
     private var presentAddress: CallAddress {
-        CallAddress(failover.order[0], upstream.authorities)
+        CallAddress(failover.order[0], upstream.credentials.present.authorities)
     }
 
     private func answered(_ request: Forwarded, _ reply: CallReply) {

@@ -113,7 +113,7 @@ struct KubernetesImportCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        Termination.begin()
+        Termination.begin(onHangUp: Credentials.takeHangUp)
         let registry = try nodes.connect()
         let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
         let naming = PodNaming(

@@ -58,7 +58,7 @@ struct XDSBootstrapCommand: ClientCommand {
             "locality": Self.texts(["zone": zone.zone ?? Environment["ZONE"]]),
             "metadata": Self.texts([
                 "discovery.env": env.env ?? Environment["DEPLOY_ENV"],
-                "discovery.token": try Environment.token(),
+                "discovery.token": try Credentials.token(),
             ]),
         ])
         try CommandOutput.write(

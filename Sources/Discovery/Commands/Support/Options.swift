@@ -277,13 +277,6 @@ enum Environment {
         let end = text.lastIndex { !$0.isWhitespace }
         return end.map { String(text[...$0]) }
     }
-
-    /// `DISCOVERY_TOKEN`; empty if it is not set. The error does not show it.
-    static func token() throws(CommandFailure) -> String {
-        let token = self["DISCOVERY_TOKEN"] ?? ""
-        if token.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) { return token }
-        throw .broken("DISCOVERY_TOKEN has a control character, or several lines")
-    }
 }
 
 extension RegistryConnection.Answer {

@@ -18,14 +18,11 @@ final class RegistryConnection: Sendable {
     }
 
     let nodes: [Endpoint]
-    /// Empty: none.
-    private let token: String
+    private let credentials: Credentials
     private let isConsumer: Bool
     private let failover: Mutex<Failover<Endpoint>>
     private let avoided = Mutex<[Endpoint]>([])
     private let group: LoopGroup
-    /// nil if no node is called over TLS.
-    private let authorities: TrustedAuthorities?
     /// Enough for an answer about some three million instances.
     private static let replyBytesMax = 1 << 30
     /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
@@ -34,9 +31,10 @@ final class RegistryConnection: Sendable {
     /// `nodes`: the nodes that `get` and `post` ask. `page` needs none. `isConsumer`: whether the
     /// nodes are to list this program among the consumers of the apps that it polls.
     init(_ nodes: [Endpoint], isConsumer: Bool = false) throws(CommandFailure) {
-        (self.nodes, self.isConsumer, token) = (nodes, isConsumer, try Environment.token())
+        (self.nodes, self.isConsumer, credentials) = (
+            nodes, isConsumer, try Credentials(for: nodes)
+        )
         failover = Mutex(Failover(nodes))
-        authorities = try RegistryConnection.authorities(for: nodes)
         do throws(LoopError) {
             group = try LoopGroup.start(
                 LoopGroup.makeHandles(count: 1), LoopConfiguration(listeners: [])
@@ -44,27 +42,6 @@ final class RegistryConnection: Sendable {
         } catch {
             throw .broken("\(error)")
         }
-    }
-
-    /// Whose certificates are trusted; nil if no node is called over TLS.
-    static func authorities(
-        for nodes: [Endpoint]
-    ) throws(CommandFailure) -> TrustedAuthorities? {
-        if !nodes.contains(where: \.isSecure) { return nil }
-        let authorities: TrustedAuthorities
-        do throws(TLSProblem) {
-            var own: (chain: String, key: String)?
-            if let chain = Environment["DISCOVERY_CERT"] {
-                own = (chain, Environment["DISCOVERY_KEY"] ?? chain)
-            }
-            authorities = try TrustedAuthorities(file: Environment["DISCOVERY_CA"], own: own)
-        } catch {
-            throw .broken("DISCOVERY_CA, DISCOVERY_CERT or DISCOVERY_KEY: \(error)")
-        }
-        if let problem = authorities.ownValidity?.problem {
-            throw .broken("DISCOVERY_CERT: \(problem)")
-        }
-        return authorities
     }
 
     deinit {
@@ -125,9 +102,9 @@ final class RegistryConnection: Sendable {
         var refusedByHTTP: [CommandFailure] = []
         let asked = candidates
         for node in asked {
-            let form = FormText.join(fields(node))
+            let (form, present) = (FormText.join(fields(node)), credentials.present)
             var call = OutgoingCall(
-                method, node.path + path, at: CallAddress(node, authorities),
+                method, node.path + path, at: CallAddress(node, present.authorities),
                 timeoutMilliseconds: seconds * 1000, replyBytesMax: RegistryConnection.replyBytesMax
             )
             switch method {
@@ -136,7 +113,7 @@ final class RegistryConnection: Sendable {
                 call.body = Array(form.utf8)
             default: if !form.isEmpty { call.target += "?\(form)" }
             }
-            if !token.isEmpty { call.headers.append(("Discovery-Token", token)) }
+            if !present.token.isEmpty { call.headers.append(("Discovery-Token", present.token)) }
             if !isConsumer || path != Route.polls.path {
                 call.headers.append(("User-Agent", CommandAgent.name))
             }

@@ -122,7 +122,7 @@ struct WatchCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
-        Termination.begin(onHangUp: file?.reload)
+        Termination.begin(onHangUp: file?.reload ?? Credentials.takeHangUp)
         let registry = try RegistryConnection(try nodes.addresses, isConsumer: true)
         var follower = AppFollower(env: try env.value(at: registry), apps: apps.appIDs)
         if file == nil {
