@@ -32,6 +32,24 @@ extension SideBySideTests {
             #expect(eventually { watch.errors.text.contains("address with host and port: a\n") })
         }
 
+        @Test func `an app that the template cannot use holds up no other`() throws {
+            let parts = ["demo.app", "cart"].map { "{{each \($0)}}\n{{version}}\n{{end}}" }
+            try folder.write("in", parts.joined(separator: "\n"))
+            func deploy(_ app: String, _ version: String) throws {
+                let fields = [("appid", app), ("version", version), ("addrs", "http://10.0.0.2")]
+                #expect(try node.register("a", fields).code == 0)
+            }
+            for app in ["demo.app", "cart"] { try deploy(app, "1") }
+            let files = ["--template", folder.path(of: "in"), "--output", folder.path(of: "out")]
+            let watch = try Command.start(
+                ["watch", "demo.app", "cart"] + Command.place + files, node)
+            #expect(eventually { folder.text("out") == "1\n1" })
+            try deploy("cart", "")
+            #expect(eventually { watch.errors.text.contains("cart a: {{version}} is empty") })
+            try deploy("demo.app", "2")
+            #expect(eventually { folder.text("out") == "2\n1" })
+        }
+
         @Test func `SIGHUP reads the template again, and keeps a good one`() throws {
             let watch = try watch()
             try folder.write("in", "{{each demo.app}}\n{{hostname}}\n{{end}}")

@@ -106,9 +106,7 @@ struct EventsCommand: ClientCommand {
             do throws(CommandFailure) {
                 page = try ask(registry, filter + [("cursor", cursor)], hold: Self.holdMilliseconds)
             } catch {
-                if case .refused(let code, _) = error, code < 0, code != -500, code != -503 {
-                    throw error
-                }
+                if error.endsFollower(hasWorked: true) { throw error }
                 if !exchange(&isLost, with: true) {
                     error.tell()
                     StandardStream.error.write(line: "trying again")

@@ -34,6 +34,13 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
         }
     }
 
+    /// Whether a command that follows the registry gives up. Once it `hasWorked`, only a wrong
+    /// request does that: permissions may come back. A refusal by HTTP itself may be a proxy's.
+    func endsFollower(hasWorked: Bool) -> Bool {
+        guard case .refused(let code, _) = self else { return false }
+        return hasWorked ? code == -400 : Failover<Endpoint>.isFinal(code: code)
+    }
+
     /// Writes to stderr. Nodes and providers choose parts of the text, so characters that could
     /// control the terminal are replaced.
     func tell() {

@@ -19,7 +19,7 @@ struct AppFollower {
     private var cursor = PollCursor()
     private var pace = PollPace()
     private var random = SystemRandomNumberGenerator()
-    private var isLost = false
+    private var (isLost, hasWorked) = (false, false)
     /// When `confirm` asks next, monotonic.
     private var nextConfirmation: UInt64 = 0
 
@@ -50,16 +50,13 @@ struct AppFollower {
             }
             cursor.answered(by: "\(answer.node)", now: .now)
             if isLost { StandardStream.error.write(line: "the registry answers again") }
-            isLost = false
+            (isLost, hasWorked) = (false, true)
             let lists = cursor.expand(answer.data)
             if answer.code == 0, take(lists) { news = lists }
             outcome = news == nil ? .noNews : .news
         } catch {
-            switch error {
-            // Refusals by HTTP itself may come from a proxy, so they are tried again.
-            case .refused(let code, _) where code < 0 && code != -500 && code != -503: throw error
-            default: lost(error)
-            }
+            if error.endsFollower(hasWorked: hasWorked) { throw error }
+            lost(error)
         }
         let pause = pace.pause(
             after: outcome, in: .nanoseconds(Clocks.monotonic - began),

@@ -106,16 +106,17 @@ struct RenderedFile {
         }
         for app in apps {
             let usable = usableRows(of: app)
-            if usable.isEmpty, rows[app.name]?.isEmpty == false {
-                tell("\(path): no instance of \(app.name) is usable; the file keeps the last ones")
-            }
+            let alone = template.filled([app.name: usable], isRaw: isRaw)
             // Without the last ones, one app would keep the file from following the others.
-            if !usable.isEmpty || rows[app.name] == nil { rows[app.name] = usable }
+            guard alone.emptyApps.contains(app.name), rows[app.name]?.isEmpty == false else {
+                rows[app.name] = usable
+                continue
+            }
+            tell("\(path): no instance of \(app.name) is usable; the file keeps the last ones")
+            tell(leftOut: alone)
         }
         let filled = template.filled(rows, isRaw: isRaw)
-        if !filled.leftOut.isEmpty {
-            tell("\(path): instances left out: \(filled.leftOut.joined(separator: "; "))")
-        }
+        tell(leftOut: filled)
         if !filled.emptyApps.isEmpty {
             let apps = filled.emptyApps.joined(separator: ", ")
             tell("\(path): not changed, because no usable \(scheme) address is known for \(apps)")
@@ -148,6 +149,11 @@ struct RenderedFile {
                     + "\(scheme):// address with host and port: \(names)")
         }
         return rows
+    }
+
+    private mutating func tell(leftOut filled: Template.Filled) {
+        if filled.leftOut.isEmpty { return }
+        tell("\(path): instances left out: \(filled.leftOut.joined(separator: "; "))")
     }
 
     private mutating func tell(_ sentence: String) {
