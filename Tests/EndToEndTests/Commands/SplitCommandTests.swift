@@ -88,6 +88,11 @@ extension SideBySideTests {
             }
             #expect(try node.get(eureka).text.contains("<weight>3</weight>"))
             #expect(try node.get("/eureka/apps").text.contains("<weight>3</weight>"))
+            for (agent, weight) in [("lua-resty-http/0.17.2 (Lua)", "3"), ("Steeltoe", #""3""#)] {
+                let headers = ["User-Agent: \(agent)", "Accept: application/json"]
+                let request = HTTPRequest.head("GET", "/eureka/apps", headers) + "\r\n"
+                #expect(try node.connect().exchange(request).text.contains(#""weight":\#(weight)"#))
+            }
             let envoy = try node.post(
                 "/v3/discovery:endpoints", #"{"resource_names":["demo.app"]}"#)
             #expect(envoy.text.contains(/"load_?[bB]alancing_?[wW]eight":158\b/))

@@ -1,9 +1,12 @@
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// The two forms of Eureka's documents.
+/// The forms of Eureka's documents.
 enum EurekaFormat: Hashable {
     case json, xml
+    /// JSON in which the metadata `weight` is a number. APISIX refuses an app over a text there, and
+    /// Steeltoe the whole list over a number.
+    case jsonForAPISIX
 
     /// XML, unless `Accept` names JSON with a weight above 0 and no less than that of XML.
     init(accept: String) {
@@ -18,7 +21,9 @@ enum EurekaFormat: Hashable {
         self = weights.json > 0 && weights.json >= weights.xml ? .json : .xml
     }
 
-    var contentType: String { self == .json ? "application/json" : "application/xml" }
+    var isJSON: Bool { self != .xml }
+
+    var contentType: String { isJSON ? "application/json" : "application/xml" }
 
     /// The bytes around the items of `list`, in an object `name` that has `members` before it. In
     /// JSON the name is up to what holds the object.
@@ -27,16 +32,16 @@ enum EurekaFormat: Hashable {
     {
         var out = EurekaWriter(name, in: self)
         for (key, text) in members { out.add(key, text) }
-        if self == .json { return (out.bytes + #","\#(list)":["#.utf8, Array("]}".utf8)) }
+        if isJSON { return (out.bytes + #","\#(list)":["#.utf8, Array("]}".utf8)) }
         return (out.bytes, Array("</\(name)>".utf8))
     }
 
-    var separator: [UInt8] { self == .json ? [UInt8(ascii: ",")] : [] }
+    var separator: [UInt8] { isJSON ? [UInt8(ascii: ",")] : [] }
 
     /// Metadata keys become names of elements, and one bad name would spoil the list for all
     /// readers. To Java's JSON reader, `@class` names a type.
     func canHold(key: String) -> Bool {
-        if self == .json { return key != "@class" }
+        if isJSON { return key != "@class" }
         return !key.isEmpty
             && key.unicodeScalars.enumerated().allSatisfy { index, scalar in
                 switch scalar {

@@ -71,7 +71,7 @@ struct EurekaInstance {
         out.add("ipAddr", record.ipAddr)
         out.add("status", status.rawValue)
         out.add(
-            format == .json ? "overriddenStatus" : "overriddenstatus",
+            format.isJSON ? "overriddenStatus" : "overriddenstatus",
             (override ?? .unknown).rawValue)
         out.add("port", record.port)
         out.add("securePort", record.securePort)
@@ -122,7 +122,13 @@ struct EurekaInstance {
         to out: inout EurekaWriter
     ) {
         out.open("metadata")
-        for (key, value) in metadata where format.canHold(key: key) { out.add(key, value) }
+        for (key, value) in metadata where format.canHold(key: key) {
+            if format != .jsonForAPISIX || key != "weight" {
+                out.add(key, value)
+            } else if let weight = Int32(value), weight >= 0 {
+                out.add(key, weight)
+            }
+        }
         out.close("metadata")
     }
 }

@@ -80,11 +80,11 @@ struct EurekaList: ResponseEncoder, ListForm {
         _ root: String, _ frame: (start: [UInt8], end: [UInt8]), to body: inout ResponseBody,
         content: (inout ResponseBody) throws(MemoryShortage) -> Void
     ) throws(MemoryShortage) -> ResponseHead {
-        if format == .json { body.bytes += #"{"\#(root)":"#.utf8 }
+        if format.isJSON { body.bytes += #"{"\#(root)":"#.utf8 }
         body.bytes += frame.start
         try content(&body)
         body.bytes += frame.end
-        if format == .json { body.bytes += "}".utf8 }
+        if format.isJSON { body.bytes += "}".utf8 }
         return ResponseHead(status: 200, contentType: format.contentType)
     }
 }

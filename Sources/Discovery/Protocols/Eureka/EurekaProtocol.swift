@@ -156,7 +156,9 @@ private struct EurekaRoutes {
     }
 
     private static func format(of request: borrowing Request) -> EurekaFormat {
-        EurekaFormat(accept: request.text(of: "Accept") ?? "")
+        let format = EurekaFormat(accept: request.text(of: "Accept") ?? "")
+        let isAPISIX = request.text(of: "User-Agent")?.hasPrefix("lua-resty-http") == true
+        return format == .json && isAPISIX ? .jsonForAPISIX : format
     }
 
     /// eureka-js-client is the one client that sends no name.

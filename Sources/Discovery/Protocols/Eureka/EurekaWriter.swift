@@ -9,7 +9,7 @@ struct EurekaWriter {
 
     /// Begins the outermost object. In JSON its name is up to what holds it.
     init(_ name: String, in format: EurekaFormat) {
-        isJSON = format == .json
+        isJSON = format.isJSON
         bytes.reserveCapacity(1_200)
         if isJSON { bytes.append("{") } else { begin(name) }
     }
