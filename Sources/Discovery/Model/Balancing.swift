@@ -163,7 +163,7 @@ package enum Balancing {
     }
 
     /// The greatest common divisor of two numbers that are not negative.
-    private static func greatestCommonDivisor(_ one: Int64, _ other: Int64) -> Int64 {
+    package static func greatestCommonDivisor(_ one: Int64, _ other: Int64) -> Int64 {
         var (one, other) = (one, other)
         while other != 0 { (one, other) = (other, one % other) }
         return one

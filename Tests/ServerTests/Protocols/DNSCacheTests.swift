@@ -157,8 +157,15 @@ import Testing
             return (host, found.port, row.weight / divisor)
         }
         let largest = targets.map(\.weight).max() ?? 1
+        func gcd(_ one: Int64, _ other: Int64) -> Int64 {
+            other == 0 ? one : gcd(other, one % other)
+        }
+        let common = targets.map(\.weight).reduce(largest, gcd)
         func shown(_ weight: Int64) -> Int64 {
-            selection.isConsul && largest <= 65_535 ? weight : max(1, weight * 65_535 / largest)
+            if selection.isConsul, largest <= 65_535 { return weight }
+            let steps = largest / common
+            return steps <= 65_535
+                ? weight / common * (65_535 / steps) : max(1, weight * 65_535 / largest)
         }
         func merged(_ records: [(data: String, weight: Int64)]) -> [String] {
             var sums = Dictionary(records, uniquingKeysWith: +)

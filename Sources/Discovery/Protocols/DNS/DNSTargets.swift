@@ -64,13 +64,18 @@ final class DNSTargets {
         weights.removeLast(weights.count - count)
         (self.numbers, self.weights, self.kinds) = (numbers, weights, kinds)
         (self.choices, self.hosts, self.endpointCount) = (choices, hosts, endpointCount)
-        // HAProxy divides a weight by 256, so ours use the whole range. A whole factor keeps reduced
-        // weights small for the clients that divide by the common divisor.
-        if largest > 65_535 || !(isAsSent || isReduced) {
-            scale = (65_535, largest)
-        } else {
-            scale = (isAsSent ? 1 : 65_535 / largest, 1)
+        scale = isAsSent && largest <= 65_535 ? (1, 1) : Self.scale(of: weights, largest: largest)
+    }
+
+    /// HAProxy divides a weight by 256, so ours use the whole range. Kong builds a table of the
+    /// weights' sum over their common divisor, so they keep their exact ratios where they can.
+    private static func scale(of weights: [Int64], largest: Int64) -> (times: Int64, over: Int64) {
+        var (common, last) = (largest, largest)
+        for weight in weights where weight != last && common > 1 {
+            (common, last) = (Balancing.greatestCommonDivisor(common, weight), weight)
         }
+        return largest / common <= 65_535
+            ? (65_535 / (largest / common), common) : (65_535, largest)
     }
 
     /// The instances and weights of `balance`. To Consul, a zone that is named is the only one.
