@@ -39,12 +39,16 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: discovery
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: discovery
+      # Not a second spread constraint: a machine without a zone label would be left out of both.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: discovery
       containers:
         - name: discovery
           image: discovery:1.3.0
