@@ -24,7 +24,7 @@ struct ProgramVersionTests {
         #expect(fields == ["zone", "appid"])
     }
 
-    @Test(arguments: [("1", "1", "2"), ("1", "", "2"), ("", "", "2"), ("1", "schema-7", "1")])
+    @Test(arguments: [("1", "1", "2"), ("1", "", "1"), ("", "", "2"), ("1", "schema-7", "1")])
     func `the version follows an update of the metadata, unless they differ`(
         field: String, metadata: String, result: String
     ) {
@@ -39,5 +39,10 @@ struct ProgramVersionTests {
         _ = node.register("canary", release: "", metadata: [("version", "2")])
         node.steer(split, .split(["2": 0]))
         #expect(node.hostsInTraffic() == ["1-0"])
+    }
+
+    @Test func `white space around a version in the metadata is logged`() {
+        _ = node.register("a", release: "", metadata: [("version", "2\n")])
+        #expect(node.notes.contains { if case .padded(_, "version") = $0 { true } else { false } })
     }
 }

@@ -263,6 +263,7 @@ extension Step {
         look(at: key.packed[key.zone.range], "zone")
         look(at: key.packed[key.hostname.range], "hostname")
         look(at: instance.content.programVersion, "version")
+        look(at: instance.content.value(for: InstanceContent.versionKey) ?? [], "version")
         guard let weight = instance.shown.invalidWeight else { return }
         log(.invalidWeight(key, weight), throttledAs: "weight")
     }

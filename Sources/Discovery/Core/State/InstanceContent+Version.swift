@@ -12,7 +12,7 @@ extension InstanceContent {
     /// Called with the result of an update of `old`, so that the field follows the metadata.
     func followingVersion(after old: InstanceContent) -> InstanceContent {
         let (before, after) = (old.versionInMetadata, versionInMetadata)
-        guard before != after, before.isEmpty || before[...] == old.programVersion else {
+        guard before != after, before[...] == old.programVersion else {
             return self
         }
         let parts = unpacked
