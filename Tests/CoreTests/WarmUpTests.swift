@@ -215,4 +215,11 @@ struct WarmUpTests {
         }
         #expect(weights(of: "cold") == [125, 250, 500, 1_000])
     }
+
+    @Test func `a new version in the metadata is a new process`() {
+        _ = node.register("a", release: "", metadata: [("version", "1")])
+        start()
+        _ = node.register("a", release: "", metadata: [("version", "2")])
+        #expect(node.held("a")?.weight == 125)
+    }
 }

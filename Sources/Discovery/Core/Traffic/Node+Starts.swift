@@ -14,7 +14,8 @@ extension Node {
         let isRestart =
             (old.ownStatus == .waiting && state.status == .up)
             || (state.registered != old.registered
-                && (old.isCritical || !old.content.isOfSameProcess(as: state.content)))
+                && (old.isCritical || !old.content.isOfSameProcess(as: state.content)
+                    || old.content.effectiveVersion != state.content.effectiveVersion))
         return isRestart
             ? max(old.servingSince, min(record.version.time, step.wall)) : old.servingSince
     }
