@@ -44,6 +44,14 @@ struct StandingTests {
         #expect(node.held("1-0")?.standing == .failingOpen && node.permille(of: "2") == 10)
     }
 
+    @Test func `a standby that is the last healthy instance has its own weight`() {
+        deploy(stable + ["2-0"])
+        node.steer(split, .split(["2": 0]))
+        run(seconds: 5, renewing: stable + ["2-0"])
+        run(seconds: 15, renewing: ["2-0"])
+        #expect(node.held("1-0")?.standing == .failingOpen && node.permille(of: "2") == 91)
+    }
+
     @Test func `a split that empties zones counts their requests as load`() {
         for zone in ["x", "y", "z"] { node.deploy("1", count: 2, zone: zone) }
         node.deploy("2", count: 1, zone: "x")

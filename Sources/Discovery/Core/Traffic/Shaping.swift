@@ -62,6 +62,11 @@ struct AppShape {
                 $0.instance.standing == .failingOpen && exclusion($0.instance) == nil
             }
         }
+        var percents = shaping.split?.percents ?? [100]
+        // The healthy instances have 0 %, and the others may be dead, so none is preferred.
+        if failsOpen, exclusions.exemptions.contains(where: \.isOfSplit) {
+            percents = percents.map { _ in 0 }
+        }
         for (group, exclusion) in zip(groups, finders) {
             var members: [ZoneShape.Member] = []
             members.reserveCapacity(group.count)
@@ -77,7 +82,7 @@ struct AppShape {
                 }
                 members.append(member)
             }
-            zones.append(ZoneShape(members, percents: shaping.split?.percents ?? [100]))
+            zones.append(ZoneShape(members, percents: percents))
         }
     }
 
@@ -132,7 +137,9 @@ struct AppShape {
     func scale(of weights: [[Int64]], unit: Int64) -> WeightScale? {
         let listed = zip(zones.lazy.flatMap(\.members), weights.joined()).filter(\.0.isListed)
         if listed.allSatisfy({ $0.weight * unit == $1 }) { return nil }
-        return WeightScale(reducing: listed.map(\.1))
+        // The weight 1 stands for no share, and must not keep the other weights large.
+        let least = listed.lazy.map(\.1).filter { $0 > 1 }.min() ?? 1
+        return WeightScale(reducing: listed.map { $1 > 1 ? $1 : max(1, least / 100) })
     }
 
     /// The instances that have another weight than the one that `weights` gives them.

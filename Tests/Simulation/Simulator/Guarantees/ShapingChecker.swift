@@ -48,6 +48,11 @@ final class ShapingChecker: Checker {
             return "gives \(Names.text(odd.key)) the weight \(odd.weight)"
         }
         let failsOpen = listed.contains { $0.liveness == .unreachable }
+        // An app that fails open while it is exempt from its split has no percentages.
+        let isExempt = listed.contains { one in
+            split.map { $0.percents[$0.subset(of: one.content)] == 0 } ?? false
+        }
+        if failsOpen, isExempt { return nil }
         let zones = Dictionary(grouping: listed) { $0.key.packed[$0.key.zone.range] }
         return zones.values.compactMap { instances in
             let subsets = Dictionary(grouping: instances) { split?.subset(of: $0.content) ?? 0 }
