@@ -60,6 +60,13 @@ struct StandingTests {
         #expect(node.node.report(at: node.now).traffic.overloaded == 1)
     }
 
+    @Test func `a rollback that empties a zone only warns`() {
+        node.deploy("1", count: 1, zone: "x")
+        node.deploy("2", count: 4, zone: "y")
+        let warnings = node.steer(split, .split(["2": 0]))?.trafficReport?.effect.split?.warnings
+        #expect(warnings?.last?.contains("5.0 times") == true && node.hostsInTraffic() == ["1-0"])
+    }
+
     @Test func `a drain of the last healthy instance warns`() {
         func warnings(draining host: String) -> [String]? {
             guard case .drained(let report)? = node.take(node.draining(host)) else { return nil }

@@ -107,6 +107,9 @@ struct AppShape {
         .max() ?? 100
     }
 
+    /// `load` as if no zone took the requests of another.
+    var localLoad: Int64 { zones.map { $0.load() }.max() ?? 100 }
+
     /// The weights by zone, in the largest unit with which clients can still calculate, or else 1.
     func weights(under schedule: ZoneSchedule?) -> (unit: Int64, weights: [[Int64]]) {
         for unit in Self.units {

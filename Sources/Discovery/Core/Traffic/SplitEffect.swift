@@ -68,10 +68,16 @@ package struct SplitEffect: Sendable {
         if let old = before.split, old.key == key { noteDroppedNames(of: old, by: split) }
         noteMissingSubsets(of: split, typed: typed, in: groups)
         warnings += shape.excesses.map { $0.text(in: split) }
-        if after.load > max(AppShape.loadMax, before.load) {
-            objections.append(
-                "an instance would get \(after.load / 100).\(after.load / 10 % 10) times the "
-                    + "requests that it gets without a split")
+        guard after.load > max(AppShape.loadMax, before.load) else { return }
+        let text =
+            "an instance would get \(after.load / 100).\(after.load / 10 % 10) times the requests "
+            + "that it gets without a split"
+        // Scripts roll back, and since release 1.3 only the load within a zone stops them.
+        let isRollback = typed.allSatisfy { $0.percent == 0 }
+        if isRollback, shape.localLoad <= max(AppShape.loadMax, before.shape?.localLoad ?? 0) {
+            warnings.append(text)
+        } else {
+            objections.append(text)
         }
     }
 
