@@ -29,7 +29,7 @@ struct SplitUpdateTests {
         ("2=5,3=0", "1=90", "1=90,2=10,3=0"),
         // A version that is gone takes nothing while another can.
         ("0=80,2=10", "2=0", "0=80,2=0"),
-        ("2=0,a=0,b=0,c=0,d=0,e=0,f=0,g=0", "3=5", "2=0,3=5,b=0,c=0,d=0,e=0,f=0,g=0"),
+        ("1=100,2=0,a=0,b=0,c=0,d=0,e=0,f=0", "3=5", "1=95,3=5,a=0,b=0,c=0,d=0,e=0,f=0"),
     ])
     func `an update changes what it names, and the largest other subset`(
         present: String, changes: String, result: String
@@ -50,6 +50,11 @@ struct SplitUpdateTests {
         #expect(refusal?.hasSuffix("name the one that gets them too (the app has 1, 3)") == true)
         node.update(.split(["2": 0, "1": 100]))
         #expect(node.hostsInTraffic() == ["1-0", "1-1", "1-2"])
+    }
+
+    @Test func `a ninth value takes no name that keeps a version out`() {
+        node.steer(subject, rule("a=0,b=0,c=0,d=0,e=0,f=0,g=0,h=0"))
+        #expect(node.update(.split(["i": 0]))?.refusalText.contains("at most 8 values") == true)
     }
 
     @Test func `an update keeps the key of the split`() {

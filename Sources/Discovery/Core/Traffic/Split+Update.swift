@@ -54,13 +54,11 @@ extension Split {
         ]
     }
 
-    /// Makes room by dropping values at 0 % whose instances stay out without a name, or are gone.
+    /// Makes room by dropping values at 0 %, if their instances stay out without a name.
     private static func fitted(_ others: [Other], beside changes: Split) -> [Share] {
         var named = others.dropLast()
-        let isRemainderOut = others.last?.percent == 0
-        while named.count + changes.shares.count > sharesMax,
-            let index = named.firstIndex(where: { $0.percent == 0 && !$0.hasInstances })
-                ?? named.firstIndex(where: { $0.percent == 0 && isRemainderOut })
+        while named.count + changes.shares.count > sharesMax, others.last?.percent == 0,
+            let index = named.firstIndex(where: { $0.percent == 0 })
         {
             named.remove(at: index)
         }
