@@ -72,4 +72,25 @@ struct SplitUpdateTests {
         let effect = node.update(.split(["3": 0]))?.trafficReport?.effect.split
         #expect(effect?.warnings.map { $0.contains("version gone") } == [true])
     }
+
+    @Test func `an update does not undo a rollback that is still on its way`() {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        func update(_ percents: KeyValuePairs<String, Int64>, at address: String) -> Outcome? {
+            var request = TrafficRequest(subject, .split(percents))
+            request.change = .update(by: nil)
+            let id = rig[address].send { id, _ in .requested(id, .steer(request)) }
+            rig.run(seconds: 0.5)
+            return rig[address].take(id)
+        }
+        for version in ["1", "2"] { rig["d1"].deploy(version, count: 1) }
+        _ = update(["2": 5], at: "d1")
+        rig.cluster.transit = { from, _ in from == "d1" ? 2 * TimeSpan.second : .zero }
+        _ = update(["2": 0], at: "d1")
+        rig.run(seconds: 1.7)
+        #expect(rig.nodes.map(\.splitInForce?.text) == ["version 2=0", "version 2=5"])
+        #expect(update(["3": 0], at: "d2")?.refusalText.hasPrefix("a later split") == true)
+        rig.run(seconds: 5)
+        _ = update(["3": 0], at: "d2")
+        #expect(rig.nodes.allSatisfy { $0.splitInForce?.text == "version 2=0,3=0" })
+    }
 }

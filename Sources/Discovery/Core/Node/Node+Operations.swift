@@ -17,7 +17,7 @@ extension Node {
             step.acting(for: cancellation.author) { cancel(id, key, cancellation, in: &$0) }
         case .set(let request): backlogs.sets.add(request, for: id, of: batch)
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
-        case .steer(let request): queue(request, for: id, of: batch)
+        case .steer(let request): queue(request, for: id, of: batch, in: &step)
         case .orders(let app):
             step.respond(to: id, .orders(trafficRules(of: app, at: step.moment)))
         case .query(let query):

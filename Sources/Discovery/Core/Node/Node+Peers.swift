@@ -76,6 +76,7 @@ extension Node {
             }
             return
         }
+        if takeForUpdate(reply, to: call, in: &step) { return }
         if feed.awaits(call) { return feed.take(reply, to: call, &cluster, registry, in: &step) }
         if consumerQueries.awaits(call) {
             if let survey = consumerQueries.take(reply, to: call) { respond(to: survey) }

@@ -34,6 +34,7 @@ package struct Node {
     var reviews = TrafficReviews()
     /// The traffic rules that wait to be carried out.
     var previews: [TrafficPreview] = []
+    var updateSurveys: [UpdateSurvey] = []
     /// Both are lent to the `Step` while there is one.
     private(set) var journal = Journal()
     private var random: SplitMix64
@@ -154,6 +155,7 @@ package struct Node {
             backlogs.clientLeft(id)
             if !feed.isIdle { feed.clientLeft(id) }
             if !previews.isEmpty { previews.removeAll { $0.id == id } }
+            if !updateSurveys.isEmpty { updateSurveys.removeAll { $0.preview.id == id } }
         case .ticked: break
         case .peerReplied(let call, let reply): receive(reply, to: call, in: &step)
         case .peerHungUp(let address): cluster.noteHangUp(by: address, at: step.now)

@@ -1,16 +1,23 @@
 /// Takes traffic rules from operators. A rule waits until its `TrafficPreview` is complete.
 extension Node {
     /// A step works on one rule. Rules about many apps go first, so no team can hold them up.
-    mutating func queue(_ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch) {
+    mutating func queue(
+        _ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch, in step: inout Step
+    ) {
+        let preview = TrafficPreview(request, for: id, permit: batch.places[id])
+        if request.change != .replacement, let app = request.subject.app {
+            return survey(preview, of: app, in: &step)
+        }
         let place =
             request.subject.app == nil ? previews.firstIndex { $0.request.subject.app != nil } : nil
-        previews.insert(
-            TrafficPreview(request, for: id, permit: batch.places[id]), at: place ?? previews.count)
+        previews.insert(preview, at: place ?? previews.count)
     }
 
     /// Called after a pause: the waiting rules would beat rules that were given during the pause.
     mutating func refusePreviews(in step: inout Step) {
-        for preview in exchange(&previews, with: []) {
+        for preview in exchange(&previews, with: [])
+            + exchange(&updateSurveys, with: []).map(\.preview)
+        {
             step.respond(to: preview.id, .refused(.notReady, "this node was paused: try again"))
         }
     }
@@ -42,9 +49,9 @@ extension Node {
             entry: TrafficEntry(
                 subject: request.subject, rule: request.rule, begin: step.wall),
             effect: preview.effect, isDryRun: request.isDryRun)
-        if request.change != .replacement, cluster.missesPeer {
+        if preview.missesPeer {
             report.effect.split?.warnings.append(
-                "a node is unreachable, and this update replaces any later split that it has")
+                "a node does not respond, and this update replaces any later split that it has")
         }
         report.unable = cluster.addresses(unableToFollow: request.subject)
         if !request.rule.shares.isEmpty

@@ -63,6 +63,8 @@ struct TrafficPreview {
     let id: RequestID
     let permit: (any Sendable)?
     var request: TrafficRequest
+    /// Whether a peer has not answered the `UpdateSurvey`.
+    var missesPeer = false
     private(set) var effect = TrafficEffect()
     /// The zones in which the machine has instances; nil once that is settled.
     private(set) var machineZones: Set<[UInt8]>?

@@ -9,6 +9,11 @@ final class TrafficChecker: Checker {
     /// By subject: the last order about it, and whether no crash can have lost that.
     private var last: [OperatorRule.Subject: (order: OperatorRule, isSafe: Bool)] = [:]
 
+    /// By reason: the updates without a report. One may wait for peers, and pass a later order.
+    private var waiting: [[UInt8]: OperatorRule.Subject] = [:]
+    /// The reasons of the orders that were given meanwhile.
+    private var raced: Set<[UInt8]> = []
+
     /// The hosts that have noted no change since they were last judged at rest.
     private var judged: Set<Int> = []
 
@@ -20,7 +25,11 @@ final class TrafficChecker: Checker {
                     && !$0.kind.isShaping
             }
             for subject in ended + [request.subject] { last[subject] = (request.rule, false) }
+            if waiting.values.contains(request.subject) { raced.insert(request.rule.reason) }
+            if request.change != .replacement { waiting[request.rule.reason] = request.subject }
         case .steered(let report):
+            waiting[report.entry.rule.reason] = nil
+            if raced.contains(report.entry.rule.reason) { break }
             for (subject, given) in last where given.order.reason == report.entry.rule.reason {
                 last[subject]?.isSafe = report.isStored != false
             }
