@@ -223,8 +223,8 @@ import Testing
         var ring = EventRing()
         var index = EventIndex(ring)
         for peer in [1, 1, 2, 2, nil] as [UInt64?] {
-            let crash = Event(kind: .critical, key: key("a"), version: 1, time: .epoch)
-            _ = index.add(crash, from: peer, to: &ring)
+            let eviction = Event(kind: .evicted, key: key("a"), version: 1, time: .epoch)
+            _ = index.add(eviction, from: peer, to: &ring)
         }
         #expect(ring.total == 2)
     }

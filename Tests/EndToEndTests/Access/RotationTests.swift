@@ -69,7 +69,8 @@ extension SideBySideTests {
             let forwarder = try ForwarderProcess(to: [server], environment: environment)
             let watch = try start("watch", "demo.app")
             let run = try start(
-                "run", "demo.app", "wrapped", "--zone", "sh001", "--lease", "5s", "--addr",
+                "run", "demo.app", "wrapped", "--zone", "sh001", "--lease", "5s", "--shared-port",
+                "--addr",
                 "http://127.0.0.1:\(node.port)", "--", "sleep", "120")
             #expect(eventually { watch.output.text.contains("wrapped") })
             let sidecars = [forwarder.child, watch, run]

@@ -31,15 +31,17 @@ extension SideBySideTests {
                 "dev/demo.app  sh001  h1  changed \(by[1]): metadata: password",
                 "evacuation of zone sh002 set \(by[1]): for 600s, reason: power",
                 "dev/demo.app  sh001  h1  deregistered \(by[0])",
+                "evacuation of zone sh002 suspended: demo.app has no other instance "
+                    + "that takes traffic",
             ]
             for node in group.nodes {
                 let told = try events(["demo.app", "--env", "dev"], node)
                 #expect(told.lines.map { String($0.drop { $0 != " " }.dropFirst(2)) } == expected)
-                #expect(
-                    told.errors.wholeMatch(of: /the nodes remember nothing from before .*\n/) != nil
-                )
+                // The nodes have started one after another.
+                let warnings = /the nodes remember nothing from before .*\n(.* its history\n)?/
+                #expect(told.errors.wholeMatch(of: warnings) != nil)
             }
-            let rules = try events(["--kind", "rule", "--since", "5m", "--json"], group[2])
+            let rules = try events(["--kind", "rule_set", "--since", "5m", "--json"], group[2])
             #expect(try JSON(Array(rules.output.utf8))["rule"].string == "evacuation of zone sh002")
             let why = try Command.run(["why", "demo.app", "--env", "dev"], group[0])
             #expect(why.output.contains(expected[3]))

@@ -14,10 +14,12 @@ final class Credentials: Sendable {
         var authorities: TrustedAuthorities?
     }
 
+    private typealias Text = Result<String, TextFileError>
+
     private struct State {
         var present: Present
         /// The texts of the files that `present.authorities` was made of.
-        var texts: [String?]
+        var texts: [Text]
         /// Monotonic.
         var nextLook: UInt64 = 0
         /// What was wrong at the last look, and is not told again.
@@ -37,7 +39,7 @@ final class Credentials: Sendable {
         state = Mutex(State(present: present, texts: texts))
     }
 
-    /// At most a second behind the files. A file that cannot be used leaves its last content in use.
+    /// At most a second behind the files. A broken file leaves its last content in use.
     var present: Present {
         state.withLock { state in
             if Clocks.monotonic >= state.nextLook { Self.look(&state) }
@@ -85,9 +87,10 @@ final class Credentials: Sendable {
         throw .broken("\(name) has a control character, or several lines")
     }
 
-    private static var certificateTexts: [String?] {
-        ["DISCOVERY_CA", "DISCOVERY_CERT", "DISCOVERY_KEY"].map { name in
-            Environment[name].flatMap { try? TextFile.read($0, bytesMax: bytesMax) }
+    private static var certificateTexts: [Text] {
+        ["DISCOVERY_CA", "DISCOVERY_CERT", "DISCOVERY_KEY"].compactMap { Environment[$0] }.map {
+            path in
+            Text { () throws(TextFileError) in try TextFile.read(path, bytesMax: bytesMax) }
         }
     }
 

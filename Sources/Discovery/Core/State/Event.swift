@@ -61,7 +61,7 @@ package struct Event: Equatable, Sendable {
     package static let countMax = 50_000
 
     package var kind: Kind
-    /// The instance, or the four fields of a traffic rule's key. Of an exemption only the app counts.
+    /// The instance, or the four fields of a traffic rule's key. An exemption uses only the app.
     package var key: InstanceKey
     /// The version of the instance or of the rule.
     package var version: RecordVersion

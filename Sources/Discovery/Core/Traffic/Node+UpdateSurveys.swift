@@ -1,7 +1,7 @@
 /// An update of a split that waits until the peers have said whether they know a later split.
 ///
-/// The update replaces the split as a whole. Built on an outdated one, it would undo a rollback that
-/// is still on its way over a slow link.
+/// The update replaces the split as a whole. Built on an outdated one, it would undo a rollback
+/// that is still on its way over a slow link.
 struct UpdateSurvey {
     let preview: TrafficPreview
     fileprivate var fanOut: FanOut

@@ -52,6 +52,25 @@ extension Registry {
             "no instance and no node is in zone \(Self.text(zone)) (there are \(some))")
     }
 
+    /// The split that an update makes of the one in force. `key`: nil unless the operator gave one.
+    func split(of app: AppKey, updatedWith changes: Split, by key: Split.Key?)
+        throws(TrafficRejection) -> Split
+    {
+        guard let present = traffic.rules.split(of: app)?.rule.split else { return changes }
+        if let key, key != present.key {
+            throw TrafficRejection(
+                invalid: "the app is split by \(present.key.name), not by \(key.name): replace the "
+                    + "split with split set")
+        }
+        let zones = findApp(app.packed.span).map { apps[Int($0)].zones } ?? []
+        let values = zones.lazy.flatMap(\.members).map { present.value(of: $0.instance.content) }
+        do {
+            return try present.updated(with: changes, values: Set(values))
+        } catch {
+            throw TrafficRejection(invalid: error.cause)
+        }
+    }
+
     /// Whether the end of the subject would end anything.
     func hasRule(about subject: OperatorRule.Subject) -> Bool {
         guard case .schedule(let app) = subject else {

@@ -1,5 +1,10 @@
 /// Changes some percentages of a split, and leaves the rest of a release as it is.
 extension Split {
+    /// Why an update is impossible.
+    struct Conflict: Error {
+        let cause: String
+    }
+
     /// A subset that an update does not name.
     private struct Other {
         /// Nil for the remainder.
@@ -13,7 +18,7 @@ extension Split {
 
     /// This split with the percentages of `changes`. The largest other subset gives or takes the
     /// difference, and none rises from 0 %. `values`: those that the app's instances have.
-    func updated(with changes: Split, values: Set<ArraySlice<UInt8>>) throws(TrafficRejection)
+    func updated(with changes: Split, values: Set<ArraySlice<UInt8>>) throws(Conflict)
         -> Split
     {
         var others = others(than: changes, values)
@@ -30,8 +35,8 @@ extension Split {
         }
         guard let split = Split(by: key, changes.shares + Self.fitted(others, beside: changes))
         else {
-            throw TrafficRejection(
-                invalid: "a split has at most \(Self.sharesMax) values, and none of the present "
+            throw Conflict(
+                cause: "a split has at most \(Self.sharesMax) values, and none of the present "
                     + "ones can go: replace the split with split set")
         }
         return split
@@ -68,31 +73,14 @@ extension Split {
     }
 
     private func noReceiver(for changes: Split, _ values: Set<ArraySlice<UInt8>>)
-        -> TrafficRejection
+        -> Conflict
     {
         let candidates = values.filter { !$0.isEmpty && !changes.names($0) }
             .map { String(decoding: $0, as: UTF8.self) }.sorted().prefix(Self.sharesMax)
-        return TrafficRejection(
-            invalid: "no other \(key.name) has requests, so none can take the other "
+        return Conflict(
+            cause: "no other \(key.name) has requests, so none can take the other "
                 + "\(changes.remainder) %: name the one that gets them too"
                 + (candidates.isEmpty ? "" : " (the app has \(candidates.joined(separator: ", ")))")
         )
-    }
-}
-
-extension Registry {
-    /// The split that an update makes of the one in force. `key`: nil unless the operator gave one.
-    func split(of app: AppKey, updatedWith changes: Split, by key: Split.Key?)
-        throws(TrafficRejection) -> Split
-    {
-        guard let present = traffic.rules.split(of: app)?.rule.split else { return changes }
-        if let key, key != present.key {
-            throw TrafficRejection(
-                invalid: "the app is split by \(present.key.name), not by \(key.name): replace the "
-                    + "split with split set")
-        }
-        let zones = findApp(app.packed.span).map { apps[Int($0)].zones } ?? []
-        let values = zones.lazy.flatMap(\.members).map { present.value(of: $0.instance.content) }
-        return try present.updated(with: changes, values: Set(values))
     }
 }

@@ -69,9 +69,10 @@ struct FieldLine {
         }
         var (headers, start) = ([(name: String, value: String)](), 0)
         while let feed = head.lineFeed(in: start..<head.count) {
-            // The first line and the last are no headers.
-            if feed > start + 1, let field = try? FieldLine(start..<feed - 1, of: head) {
-                headers.append((text(field.name), text(field.value)))
+            // The first line and the last do not begin with a token and a colon.
+            let colon = start + tokenCount(head.extracting(start..<feed))
+            if colon > start, head[colon] == 0x3A {
+                headers.append((text(start..<colon), text(trimmed(colon + 1..<feed - 1, of: head))))
             }
             start = feed + 1
         }

@@ -4,8 +4,8 @@ internal import DiscoveryWire
 /// The forms of Eureka's documents.
 enum EurekaFormat: Hashable {
     case json, xml
-    /// JSON in which the metadata `weight` is a number. APISIX refuses an app over a text there, and
-    /// Steeltoe the whole list over a number.
+    /// JSON in which the metadata `weight` is a number. APISIX refuses an app over a text there,
+    /// and Steeltoe the whole list over a number.
     case jsonForAPISIX
 
     /// XML, unless `Accept` names JSON with a weight above 0 and no less than that of XML.

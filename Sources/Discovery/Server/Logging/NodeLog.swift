@@ -20,7 +20,7 @@ struct NodeLog: Sendable {
                 metadata: fields)
         case .padded(let key, let field):
             logger.warning(
-                "a name or a version has white space at one of its ends: correct it at the provider",
+                "a name or a version has white space at its ends: correct it at the provider",
                 metadata: fields(of: key).merging(["field": "\(field)"]) { $1 })
         case .survivedCancel(let instance):
             logger.info(
