@@ -19,6 +19,8 @@ final class DeadTrafficChecker: Checker {
     /// By provider: when it last began a write.
     private var written: [Int: TimeSpan] = [:]
     private var drained: Set<InstanceKey> = []
+    /// By host and app: the instances that rules keep out, and since when these are the same.
+    private var exclusions: [[Int]: (keys: Set<InstanceKey>, since: TimeSpan)] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
@@ -56,6 +58,11 @@ final class DeadTrafficChecker: Checker {
 
     private func judge(_ app: Int, at host: Host, _ world: World) -> String? {
         let all = world.providers.filter { $0.app == app }
+        // Instances that a traffic rule keeps out have no part in failing open.
+        let excluded = Set(all.map(\.key).filter { world.instance($0, on: host)?.exclusion != nil })
+        let known = exclusions[[host.index, app]] ?? ([], .zero)
+        let since = known.keys == excluded ? known.since : world.now
+        exclusions[[host.index, app]] = (excluded, since)
         let listed = all.filter { facts.listings[host.index][$0.index] == .up }
         let dead = listed.filter { isKnownDead($0, at: host, world) }
         let healthy = all.filter { isHealthy($0, at: host, world) }
@@ -63,9 +70,8 @@ final class DeadTrafficChecker: Checker {
         if dead.count == listed.count {
             return "lists only dead instances, and keeps out \(Names.text(living.key))"
         }
-        // Instances that a traffic rule keeps out have no part in failing open.
-        let excluded = Set(all.map(\.key).filter { world.instance($0, on: host)?.exclusion != nil })
-        if healthy.count(where: { !excluded.contains($0.key) }) * 4 >= all.count - excluded.count,
+        if world.now - since > Self.bound,
+            healthy.count(where: { !excluded.contains($0.key) }) * 4 >= all.count - excluded.count,
             let gone = dead.first(where: { isUnreachable($0, at: host, world) })
         {
             return "lists \(Names.text(gone.key)), whose machine has had no power for "
