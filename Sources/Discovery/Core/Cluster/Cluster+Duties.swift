@@ -54,13 +54,21 @@ extension Cluster {
                     steadiness: own))
         }
         let able = others.map { peers[$0] }.filter { !$0.gaps.contains(.health) }
-        let served = [zone] + able.filter { $0.isWitness && !$0.link.isFlapping }.map(\.zone)
+        // Nodes that return together stay together. Otherwise the first to settle would push the
+        // others out for a moment, and each such change starts the wait for time-outs anew.
+        func isSpare(_ peer: Peer) -> Bool {
+            peer.zone == zone
+                || able.contains {
+                    $0.zone == peer.zone && $0.isWitness
+                        && $0.link.wasSettled(at: peer.link.upSince)
+                }
+        }
         for peer in able {
             let zone = Roster.zone(peer.zone.utf8.span)
             nodes.sizes[zone, default: 0] += 1
             guard peer.isReachable, let id = peer.node else { continue }
             // Each return of a flapping node would put off all decisions about time-outs.
-            if peer.link.isFlapping, served.contains(peer.zone) { continue }
+            if peer.link.isFlapping, isSpare(peer) { continue }
             nodes.members.append(
                 .init(
                     id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,

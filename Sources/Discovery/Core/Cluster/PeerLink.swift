@@ -52,6 +52,8 @@ struct PeerLink {
     var isSteady: Bool { standing == .steady }
     var isUnproven: Bool { if case .unproven = standing { true } else { false } }
 
+    func wasSettled(at time: Instant) -> Bool { !isFlapping && upSince + Self.settlingTime <= time }
+
     /// Whether what waits for this link can be expected to arrive.
     func makesProgress(at now: Instant) -> Bool {
         guard case .unproven(let since) = standing else { return lastAnswered != nil }
