@@ -1,9 +1,9 @@
 /// Keeps `Instance.servingSince`, where a warm-up starts.
 ///
-/// It is the time of the first registration, unless that follows an empty start of the node. It
-/// moves forward with a write that shows a new process. If the process starts or fails while the
-/// instance is out of traffic, it moves again when the instance is listed. Records carry it to the
-/// peers, where the later time wins.
+/// The start is the time of the first registration, unless that follows an empty start of the node.
+/// A write that shows a new process moves the start forward. If the process starts or fails while
+/// the instance is out of traffic, the start moves again when the instance is listed. Records carry
+/// the start to the peers, where the later time wins.
 extension Node {
     /// When the instance of a newer record began to serve. A record of another release does not
     /// say that, so each node derives the same time from it.

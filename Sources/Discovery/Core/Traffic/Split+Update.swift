@@ -24,7 +24,7 @@ extension Split {
         var others = others(than: changes, values)
         var difference = changes.remainder - others.reduce(0) { $0 + $1.percent }
         while difference != 0 {
-            // Of equals the last is taken, which is the remainder.
+            // The remainder wins a tie, because it is the last subset.
             let largest = others.indices.reversed().filter { others[$0].percent > 0 }.max {
                 others[$0].rank(toTake: difference > 0) < others[$1].rank(toTake: difference > 0)
             }
