@@ -210,10 +210,27 @@ import Testing
     @Test(arguments: [
         ("http://10.0.0.1:8080", "http://10.0.0.1:8080"),
         ("grpc://h:1/path?x=1", "grpc://h:1"), ("http://[::1]:80", "http://[::1]:80"),
-        ("10.0.0.1:80", nil), ("http://10.0.0.1", nil), ("http://:80", nil), ("http://h:0", nil),
+        ("10.0.0.1:80", nil), ("grpc://10.0.0.1", nil), ("http://:80", nil), ("http://h:0", nil),
         ("http://h:65536", nil), ("http://h:x", nil), ("", nil), ("://h:1", nil),
+        ("https://api.example.com", "https://api.example.com:443"),
+        ("http://u:p@h:1", "http://h:1"),
     ])
     func `an endpoint is a scheme, a host and a port`(_ address: String, _ url: String?) {
         #expect(Endpoint(address, of: instance("a"))?.url == url)
+    }
+
+    @Test(
+        arguments: [
+            (nil, [:], 3), ("http", [:], 4), ("HTTP", ["discovery.port": "admin"], 2),
+            (nil, ["discovery.port": "4"], 4), ("metrics", [:], 1),
+        ] as [(String?, [String: String], Int)])
+    func `a picker chooses the address that a node would`(
+        scheme: String?, metadata: [String: String], port: Int
+    ) {
+        let addresses = ["h:9", "metrics://h:1", "http://h:2", "grpc://h:3", "http://h:4"]
+        let named = metadata.merging(["port.admin": "2"]) { $1 }
+        let picker = picker(
+            [instance("h", addresses: addresses, metadata: named)], Picker.Options(scheme: scheme))
+        #expect(picker.pick()?.port == port)
     }
 }

@@ -136,7 +136,7 @@ struct ChartPortTests {
             Instance(key: key, content: content, status: .up, registered: 1, upSince: 1, version: 1)
         )
         for (use, port) in chart.expected {
-            #expect(facts.address(for: use)?.port == port, "\(use) of \(pod.addresses)")
+            #expect(facts.addresses.best(for: use)?.port == port, "\(use) of \(pod.addresses)")
         }
     }
 }

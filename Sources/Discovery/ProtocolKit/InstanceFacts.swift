@@ -3,27 +3,12 @@ internal import DiscoveryShared
 
 /// An instance as text, for protocols that have hosts and ports instead of URLs.
 package struct InstanceFacts {
-    package struct Address {
-        package let url: String
-        /// In lower case; empty if the address has none.
-        package let scheme: String
-        /// Without brackets.
-        package let host: String
-        package let port: UInt16
-        /// What the metadata calls the port, in lower case.
-        let portNames: [String]
-
-        /// False too for an address that names a link, which means nothing on another machine.
-        package var isIP: Bool { !host.contains("%") && IPAddress(host) != nil }
-    }
-
     package let appid: String
     package let zone: String
     package let hostname: String
     package let region: String
     package let version: String
-    /// The addresses that have a host and a port, in their order.
-    package let addresses: [Address]
+    package let addresses: InstanceAddresses
     /// Sorted by key, without the keys that only nodes and commands use.
     package let metadata: [(key: String, value: String)]
 
@@ -31,12 +16,8 @@ package struct InstanceFacts {
     package let bareHost: String?
     private let content: InstanceContent
 
-    private static let portNamesMax = 2
     /// The metadata key for tags, as a JSON list.
     package static let tagsKey = "discovery.tags"
-
-    /// The name or the number of the port that the instance calls its main one.
-    var mainPort: String? { content.text(for: PortRole.mainKey)?.lowercased() }
 
     /// The instance's own tags, or else its metadata as `key=value`, and its version.
     package var tags: [String] {
@@ -67,26 +48,18 @@ package struct InstanceFacts {
         zone = text(key.packed[key.zone.range])
         hostname = text(key.packed[key.hostname.range])
         (region, version) = (text(content.region), text(content.version))
-        metadata = content.metadata.map { (text($0.key), text($0.value)) }
-            .filter { !$0.0.hasPrefix("discovery.") }
-        var portNames: [UInt16: [String]] = [:]
-        for (key, value) in metadata where key.hasPrefix(PortRole.namePrefix) {
-            guard let port = UInt16(value), portNames[port]?.count ?? 0 < Self.portNamesMax else {
-                continue
-            }
-            portNames[port, default: []].append(
-                key.dropFirst(PortRole.namePrefix.count).lowercased())
-        }
-        addresses = content.addrs.compactMap { url in
-            guard let parts = URLParts(url), !parts.host.isEmpty else { return nil }
-            return Address(
-                url: text(url), scheme: text(parts.scheme).lowercased(), host: text(parts.host),
-                port: parts.port, portNames: portNames[parts.port] ?? [])
-        }
+        let entries = content.metadata.map { (key: text($0.key), value: text($0.value)) }
+        metadata = entries.filter { !$0.key.hasPrefix("discovery.") }
+        addresses = InstanceAddresses(content.addrs, metadata: entries)
         let first = text(content.addrs.first ?? [])
-        bareHost = addresses.isEmpty && Self.isHost(first) ? first : nil
+        bareHost = addresses.all.isEmpty && Self.isHost(first) ? first : nil
         self.content = instance.shown
     }
+}
+
+extension InstanceAddresses.Address {
+    /// False too for an address that names a link, which means nothing on another machine.
+    package var isIP: Bool { !host.contains("%") && IPAddress(host) != nil }
 }
 
 extension InstanceContent {

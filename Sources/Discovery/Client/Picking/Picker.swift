@@ -18,8 +18,8 @@ public final class Picker: Sendable {
 
     /// Which addresses a picker uses, and how it chooses among them.
     public struct Options: Sendable {
-        /// The scheme of the addresses, like `http` or `grpc`. Nil: the first address of each
-        /// instance.
+        /// The scheme of the addresses, like `http` or `grpc`. Nil: each instance's main
+        /// address, which is its first one that is not for metrics or administration.
         public var scheme: String?
         public var strategy: Strategy
         /// Whether an instance may be used. To choose by metadata, like a colour, call `require`.
@@ -245,8 +245,6 @@ public final class Picker: Sendable {
     }
 
     private func endpoint(of instance: Instance) -> Endpoint? {
-        instance.addresses.lazy.compactMap { Endpoint($0, of: instance) }.first {
-            self.options.scheme == nil || $0.scheme == self.options.scheme
-        }
+        Endpoint(bestOf: instance, scheme: options.scheme)
     }
 }

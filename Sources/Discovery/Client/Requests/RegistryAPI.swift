@@ -4,13 +4,24 @@ internal import DiscoveryText
 /// The requests of the registry's API. Each goes to one node.
 package struct RegistryAPI: Sendable {
     /// The outcome of a poll.
-    enum Polled: Sendable {
+    enum Polled: Sendable, JSONReadable {
         /// The apps with news, by appid: whole lists or deltas.
         case news(JSONTree)
         /// Nothing changed while the poll was held.
         case unchanged
         /// The node refuses this poll, or all polls at the moment.
         case refused(code: Int, message: String)
+
+        init?(_ tree: JSONTree) {
+            guard let answer = RegistryAnswer(tree) else { return nil }
+            switch answer.code {
+            case 0:
+                guard let apps = AppsAnswer(tree) else { return nil }
+                self = .news(apps.data)
+            case -304: self = .unchanged
+            default: self = .refused(code: answer.code, message: answer.message)
+            }
+        }
     }
 
     let transport: any Transport
@@ -119,11 +130,6 @@ package struct RegistryAPI: Sendable {
             method: .get, route: "polls", fields: fields,
             holdMilliseconds: Int(hold / .milliseconds(1)))
         let body = try await transport.send(request, to: node, within: time)
-        let answer = try BadAnswer.read(RegistryAnswer.self, body)
-        switch answer.code {
-        case 0: return .news(try BadAnswer.read(AppsAnswer.self, body).data)
-        case -304: return .unchanged
-        default: return .refused(code: answer.code, message: answer.message)
-        }
+        return try BadAnswer.read(Polled.self, body)
     }
 }

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A port of an EndpointSlice. A slice does not keep the order of its Service's ports, so they are

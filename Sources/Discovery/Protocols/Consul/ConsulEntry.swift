@@ -51,7 +51,7 @@ extension ConsulEntry {
     init?(_ instance: Instance, _ facts: InstanceFacts, weight: Int64) {
         if let record = ConsulRecord.of(instance) {
             self.init(instance, facts, record, weight: weight)
-        } else if let main = facts.address(for: .any) {
+        } else if let main = facts.addresses.best(for: .any) {
             self.init(instance, facts, at: main, weight: weight)
         } else {
             return nil
@@ -100,13 +100,14 @@ extension ConsulEntry {
     }
 
     private init(
-        _ instance: Instance, _ facts: InstanceFacts, at first: InstanceFacts.Address, weight: Int64
+        _ instance: Instance, _ facts: InstanceFacts, at first: InstanceAddresses.Address,
+        weight: Int64
     ) {
         var meta = Dictionary(facts.metadata) { $1 }
         // Spring calls an instance over TLS if it has this key.
         if first.scheme == "https", meta["secure"] == nil { meta["secure"] = "true" }
-        let tagged = Set(facts.addresses.map(\.scheme)).subtracting([""])
-            .compactMap { scheme in facts.address(for: .any) { $0.scheme == scheme } }
+        let tagged = Set(facts.addresses.all.map(\.scheme)).subtracting([""])
+            .compactMap { scheme in facts.addresses.best(for: .any) { $0.scheme == scheme } }
             .map { ($0.scheme, TaggedAddress(address: $0.url, port: $0.port)) }
         self.init(
             node: ConsulNode(name: facts.hostname, address: first.host), zone: facts.zone,

@@ -28,7 +28,7 @@ struct ConsulNode: Codable, Hashable {
         }
         guard instance.key.isOfNode else { return nil }
         let facts = InstanceFacts(instance)
-        guard let host = facts.addresses.first?.host else { return nil }
+        guard let host = facts.addresses.all.first?.host else { return nil }
         self.init(name: facts.hostname, address: host)
         if !facts.metadata.isEmpty { meta = Dictionary(facts.metadata) { $1 } }
     }
@@ -64,7 +64,7 @@ extension Instance {
     var sentWeight: Int64 { ownWeight / ConsulWeights.divisor(of: [ownWeight]) }
 
     /// Whether Consul's clients can be told where it is.
-    func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.isEmpty }
+    func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.all.isEmpty }
 
     /// Whether a client of Consul has registered it for this host, or from it.
     func isRegistered(at host: String) -> Bool {

@@ -36,7 +36,7 @@ final class DNSInstance {
         let facts = InstanceFacts(instance)
         self.instance = instance
         if let host = facts.bareHost { addresses[nil] = Address(host: DNSHost(host), port: 0) }
-        for name in [nil] + facts.addressNames where !facts.addresses.isEmpty {
+        for name in [nil] + facts.addresses.names where !facts.addresses.all.isEmpty {
             addresses[name] = Self.address(for: name.map(AddressUse.named) ?? .any, of: facts)
         }
         tags = Set(facts.tags.map { $0.lowercased() })
@@ -51,13 +51,14 @@ final class DNSInstance {
     }
 
     private static func address(for use: AddressUse, of facts: InstanceFacts) -> Address? {
-        guard let main = facts.address(for: use, where: { InstanceFacts.isHost($0.host) }) else {
+        guard let main = facts.addresses.best(for: use, where: { InstanceFacts.isHost($0.host) })
+        else {
             return nil
         }
         var address = Address(host: DNSHost(main.host), port: main.port)
-        if facts.addresses.count > 1, main.isIP {
+        if facts.addresses.all.count > 1, main.isIP {
             let isIPv6 = main.host.contains(":")
-            let other = facts.address(for: use) {
+            let other = facts.addresses.best(for: use) {
                 $0.port == main.port && $0.scheme == main.scheme && $0.host.contains(":") != isIPv6
                     && $0.isIP
             }

@@ -98,7 +98,7 @@ struct EndpointChoice: Hashable {
     /// One host name would make a client refuse the whole list.
     private func endpoint(of instance: Instance) -> Endpoint? {
         let facts = InstanceFacts(instance)
-        guard let address = facts.address(for: use, where: \.isIP),
+        guard let address = facts.addresses.best(for: use, where: \.isIP),
             let host = IPAddress(address.host)
         else { return nil }
         return Endpoint(

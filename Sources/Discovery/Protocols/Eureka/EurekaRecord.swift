@@ -80,8 +80,8 @@ struct EurekaRecord: Codable {
 extension EurekaRecord {
     /// For an instance of another protocol. Clients call `hostName`, and find an app by its VIP.
     init(_ facts: InstanceFacts) {
-        let main = facts.address(for: .plainHTTP)
-        let secure = facts.address(for: .any) { $0.scheme == "https" }
+        let main = facts.addresses.best(for: .plainHTTP)
+        let secure = facts.addresses.best(for: .any) { $0.scheme == "https" }
         // Beside an `https://` address, only an `http://` one is known to serve the same callers.
         let plain = secure == nil || main?.scheme == "http" ? main : nil
         let host = (plain ?? secure)?.host ?? facts.bareHost ?? facts.hostname

@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes instances as targets for Prometheus, which finds them by its `http_sd_configs`.

@@ -1,0 +1,101 @@
+/// What a reader will do with an address.
+package enum AddressUse: Hashable, Sendable {
+    /// Unknown, so the reader gets the main address.
+    case any
+    /// HTTP/1.1 without TLS.
+    case plainHTTP
+    case grpc
+    /// Only an address with this scheme, or of the port with this name. In lower case.
+    case named(String)
+}
+
+/// The addresses of an instance, and the one rule by which the node's protocols and the Swift
+/// library choose among them.
+package struct InstanceAddresses {
+    package struct Address {
+        package let url: String
+        /// In lower case; empty if the address has none.
+        package let scheme: String
+        /// Without brackets.
+        package let host: String
+        package let port: UInt16
+        /// What the metadata calls the port, in lower case.
+        let portNames: [String]
+    }
+
+    private static let portNamesMax = 2
+
+    /// The addresses that have a host and a port, in their order.
+    package let all: [Address]
+    /// The name or the number of the port that the instance calls its main one.
+    private let mainPort: String?
+
+    /// `metadata`: sorted by key.
+    package init(_ urls: [[UInt8]], metadata: [(key: String, value: String)]) {
+        func text(_ bytes: some Collection<UInt8>) -> String {
+            String(decoding: bytes, as: UTF8.self)
+        }
+        var portNames: [UInt16: [String]] = [:]
+        for (key, value) in metadata where key.hasPrefix(PortRole.namePrefix) {
+            guard let port = UInt16(value), portNames[port]?.count ?? 0 < Self.portNamesMax else {
+                continue
+            }
+            portNames[port, default: []].append(
+                key.dropFirst(PortRole.namePrefix.count).lowercased())
+        }
+        all = urls.compactMap { url in
+            guard let parts = URLParts(url), !parts.host.isEmpty else { return nil }
+            return Address(
+                url: text(url), scheme: text(parts.scheme).lowercased(), host: text(parts.host),
+                port: parts.port, portNames: portNames[parts.port] ?? [])
+        }
+        mainPort = metadata.first { $0.key == PortRole.mainKey && !$0.value.isEmpty }?.value
+            .lowercased()
+    }
+
+    /// The best address for the use, and of equally good ones the first. `isUsable`: what else the
+    /// reader needs, such as an IP address.
+    package func best(for use: AddressUse, where isUsable: (Address) -> Bool = { _ in true })
+        -> Address?
+    {
+        let usable = all.filter { address in
+            guard case .named(let name) = use else { return isUsable(address) }
+            return (address.scheme == name || address.portNames.contains(name)) && isUsable(address)
+        }
+        if usable.count < 2 { return usable.first }
+        return usable.map { ($0, rank(of: $0, for: use)) }.min { $0.1 < $1.1 }?.0
+    }
+
+    /// The names for which `AddressUse.named` finds an address.
+    package var names: Set<String> { Set(all.flatMap { $0.portNames + [$0.scheme] }) }
+
+    /// Whether the instance's metadata names this address as its main one.
+    package func isNamedMain(_ address: Address) -> Bool {
+        mainPort.map { (address.portNames + [address.scheme, "\(address.port)"]).contains($0) }
+            == true
+    }
+
+    /// Whether any address shows that the port takes gRPC, HTTP/2 or TLS.
+    private func hasOtherProtocol(at port: UInt16) -> Bool {
+        all.contains {
+            $0.port == port && ["grpc", "grpcs", "https", "h2c"].contains($0.scheme)
+        }
+    }
+
+    /// The lowest rank is the best.
+    private func rank(of address: Address, for use: AddressUse) -> (Int, Int, PortRole, Int) {
+        let (scheme, names) = (address.scheme, address.portNames)
+        let isMain = isNamedMain(address)
+        let role = isMain ? .service : (names + [scheme]).map(PortRole.init).max() ?? .service
+        let isGRPC = ["grpc", "grpcs"].contains(scheme)
+        let fits =
+            switch use {
+            case .grpc: isGRPC || scheme == "h2c" && role < .metrics
+            case .plainHTTP:
+                role == .service && ["http", "web"].contains(scheme)
+                    || isMain && !hasOtherProtocol(at: address.port)
+            case .any, .named: true
+            }
+        return (fits ? 0 : 1, isMain ? 0 : 1, role, use == .grpc && !isGRPC ? 1 : 0)
+    }
+}
