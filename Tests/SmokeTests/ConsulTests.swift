@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    @Suite(.serialized) struct ConsulTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct ConsulTests {
         private static let settings = "[consul]\nenabled = true\n"
         private static let service = "/v1/health/service/demo.app"
 

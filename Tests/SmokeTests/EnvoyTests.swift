@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    @Suite(.serialized) struct EnvoyTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct EnvoyTests {
         private static let path = "/v3/discovery:endpoints"
         private let node: NodeProcess
 

@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    @Suite(.serialized) struct EurekaTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct EurekaTests {
         private static let instance = "/eureka/apps/DEMO.APP/h%3A1"
         private let node: NodeProcess
 

@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    @Suite struct PrometheusTargetTests {
+    @Suite(.alsoThroughForwarder) struct PrometheusTargetTests {
         private let path = "/prometheus/targets"
 
         @Test func `a failure has the HTTP status of its cause`() throws {

@@ -5,7 +5,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// `run`, `watch` and `forward` while their token, their certificate and the CA are replaced.
+    /// The long-running commands while their token, their certificate and the CA are replaced.
     @Suite(.serialized) struct RotationTests {
         private let files: Authority
         private let node: NodeProcess
@@ -72,11 +72,17 @@ extension SideBySideTests {
                 "run", "demo.app", "wrapped", "--zone", "sh001", "--lease", "5s", "--shared-port",
                 "--addr",
                 "http://127.0.0.1:\(node.port)", "--", "sleep", "120")
-            #expect(eventually { watch.output.text.contains("wrapped") })
-            let sidecars = [forwarder.child, watch, run]
+            let api = try APIServer()
+            api.put("one", [SliceText.pod("first")])
+            try files.folder.write("api-token", "first")
+            let importer = try start(
+                "kubernetes", "import", "--cluster", "east", "--zone-map", "east-a=sh001", "--api",
+                "http://127.0.0.1:\(api.port)", "--api-token-file", files["api-token"])
+            #expect(eventually { ["wrapped", "first"].allSatisfy(watch.output.text.contains) })
+            let sidecars = [forwarder.child, watch, run, importer]
             func rotate(_ accepted: [String], showing own: String, times: Int) throws {
                 try Self.use(accepted, showing: own, in: files)
-                for sidecar in [forwarder.child, watch] { sidecar.send(SIGHUP) }
+                for sidecar in [forwarder.child, watch, importer] { sidecar.send(SIGHUP) }
                 #expect(
                     try eventually {
                         try register("round-\(times)", through: forwarder)
@@ -95,7 +101,8 @@ extension SideBySideTests {
                         .contains("does not trust the issuer")
                 })
             #expect(try register("last", through: forwarder))
-            #expect(eventually { watch.output.text.contains("last") })
+            api.put("two", [SliceText.pod("second")])
+            #expect(eventually { ["last", "second"].allSatisfy(watch.output.text.contains) })
             #expect(try node.hostnames().contains("wrapped") && !watch.output.text.contains(" - "))
             run.send(SIGTERM)
             #expect(try eventually { try !node.hostnames().contains("wrapped") })

@@ -4,7 +4,7 @@ import Testing
 
 extension SideBySideTests {
     /// brpc: bodies that nobody escaped, fetchs every five seconds, renewals straight to one node.
-    @Suite(.serialized) struct BrpcClientTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct BrpcClientTests {
         static let headers = ["User-Agent: brpc/1.0 curl/7.0", "Accept: */*"]
         static let formHeaders =
             headers + ["Content-Type: application/x-www-form-urlencoded"]

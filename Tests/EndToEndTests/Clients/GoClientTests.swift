@@ -7,7 +7,7 @@ import Testing
 extension EndToEndTests.OneNode {
     /// The Go clients: `naming` of bilibili/discovery and its fork in kratos v0. Whole exchanges,
     /// as they send them; keys sorted, because Go sorts them.
-    @Suite struct GoClientTests {
+    @Suite(.alsoThroughForwarder) struct GoClientTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess("[polls]\nhold_seconds = 1\n") }

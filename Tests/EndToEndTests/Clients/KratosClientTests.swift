@@ -6,7 +6,7 @@ import Testing
 
 extension EndToEndTests.OneNode {
     /// kratos v2 and v3: all parameters in the query, POSTs without a body.
-    @Suite struct KratosClientTests {
+    @Suite(.alsoThroughForwarder) struct KratosClientTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess("[polls]\nhold_seconds = 1\n") }

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests.OneNode {
     /// The Python client: lists joined by commas, its own zone only, and its memory of all apps
     /// replaced by whatever the last answer held.
-    @Suite struct PythonClientTests {
+    @Suite(.alsoThroughForwarder) struct PythonClientTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess("[polls]\nhold_seconds = 1\n") }

@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEndTests.UnderLoad {
     /// Polls that wait: told once, all of them, and forgotten when their client goes.
-    @Suite(.alsoOverTLS) struct LongPollTests {
+    @Suite(.alsoOverTLS, .alsoThroughForwarder) struct LongPollTests {
         private func polls(_ apps: [(String, Int)], _ more: String = "") -> String {
             let query = apps.map { "appid=\($0.0)&latest_timestamp=\($0.1)" }
             return "/discovery/polls?env=dev&hostname=h&\(query.joined(separator: "&"))\(more)"

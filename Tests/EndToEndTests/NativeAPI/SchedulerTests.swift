@@ -5,7 +5,7 @@ import Testing
 
 extension SideBySideTests {
     /// Schedules of zones, from the file to the poll.
-    @Suite(.serialized) struct SchedulerTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct SchedulerTests {
         private func schedule(_ weight: Int, app: String = "demo.app") -> String {
             """
             {"app_id": "\(app)", "env": "dev",

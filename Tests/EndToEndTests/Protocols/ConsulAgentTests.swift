@@ -5,7 +5,7 @@ import Testing
 
 extension SideBySideTests {
     /// The bodies of Spring Cloud Consul and kratos follow their sources.
-    @Suite(.serialized) struct ConsulAgentTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct ConsulAgentTests {
         private let node: NodeProcess
 
         init() throws {

@@ -5,7 +5,7 @@ import Testing
 
 extension SideBySideTests {
     /// Consul's nodes: their checks and maintenance, and the writes that name them.
-    @Suite(.serialized) struct ConsulCatalogTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct ConsulCatalogTests {
         private static let settings = NodeProcess.foreignProtocols + NodeProcess.allowsLoopback
 
         private func catalog(_ verb: String, _ body: String, at node: NodeProcess) throws {

@@ -5,7 +5,7 @@ import Testing
 
 extension SideBySideTests {
     /// `X-Consul-Index`, and the queries that block on it.
-    @Suite(.serialized) struct ConsulIndexTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct ConsulIndexTests {
         private static let settings = "[consul]\nenabled = true\n"
         private static let web = #"{"Name":"web","Port":80,"Check":{"TTL":"1h"}}"#
         private static let names = "/v1/catalog/services?stale"

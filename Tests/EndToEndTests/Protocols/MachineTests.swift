@@ -6,7 +6,7 @@ import Testing
 
 extension SideBySideTests {
     /// An ID belongs to its machine. Each source address on loopback stands for one.
-    @Suite(.serialized) struct MachineTests {
+    @Suite(.serialized, .alsoThroughForwarder) struct MachineTests {
         private static let settings = NodeProcess.foreignProtocols + NodeProcess.allowsLoopback
         private static let web = #"{"Name":"web","Port":80}"#
 

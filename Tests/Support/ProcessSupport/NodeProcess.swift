@@ -11,6 +11,8 @@ final class NodeProcess {
     private let folder: TemporaryFolder?
     /// nil unless the test runs over TLS; see `AlsoOverTLS`.
     private let certificate: TestCertificate?
+    private let isForwarded = AlsoThroughForwarder.isOn
+    private var forwarder: ForwarderProcess?
     private var admin: HTTPClient?
     private var client: HTTPClient?
 
@@ -61,6 +63,7 @@ final class NodeProcess {
             throw Failure("the node does not listen:\n\(child.errors.text)")
         }
         self.port = port
+        if isForwarded { forwarder = try ForwarderProcess(to: ["127.0.0.1:\(port)"]) }
     }
 
     /// The port at the end of the address that a log line names behind the message.
@@ -82,7 +85,7 @@ final class NodeProcess {
 
     func connect(source: UInt8 = 1) throws -> HTTPClient {
         if let certificate { return try connect(trusting: certificate.chain, source: source) }
-        return try HTTPClient(port: port, source: source)
+        return try HTTPClient(port: (source == 1 ? forwarder?.port : nil) ?? port, source: source)
     }
 
     /// Connects to the port for TLS.
