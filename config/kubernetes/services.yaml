@@ -22,6 +22,8 @@ kind: Service
 metadata:
   name: discovery
 spec:
+  # APISIX drops its upstreams if two of its reads in a row reach different nodes.
+  sessionAffinity: ClientIP
   selector:
     app.kubernetes.io/name: discovery
   ports:

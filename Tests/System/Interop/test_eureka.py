@@ -71,8 +71,9 @@ def test_py_eureka_client_registers_and_follows_deltas(node, monkeypatch, end_he
 
 
 @needs("prometheus")
-def test_prometheus_finds_targets(node, programs, tmp_path):
-    register(node, "demo.hello", "a", "http://127.0.0.1:81", "dev", "sh001", {"k": "v", "a/b": ""})
+@pytest.mark.parametrize("url", ["http://127.0.0.1:81", "http://[::1]:81"])
+def test_prometheus_finds_targets(node, programs, tmp_path, url):
+    register(node, "demo.hello", "a", url, "dev", "sh001", {"k": "v", "a/b": ""})
     (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
         "job_name": "web", "eureka_sd_configs": [{"server": f"http://{node}/eureka/"}]}]}))
     address = f"127.0.0.1:{free_port()}"
@@ -84,4 +85,4 @@ def test_prometheus_finds_targets(node, programs, tmp_path):
     names = ["name", "instance_id", "instance_status", "instance_metadata_k"]
     assert [target["discoveredLabels"][f"__meta_eureka_app_{name}"] for name in names] == [
         "DEMO.HELLO", "a", "UP", "v"]
-    assert target["scrapeUrl"] == "http://127.0.0.1:81/metrics"
+    assert target["scrapeUrl"] == f"{url}/metrics"

@@ -192,6 +192,13 @@ struct SetCommand: ClientCommand {
             throw .nothing(missing)
         }
         _ = try answer.checked(missing)
+        if meta.contains(where: { $0.key == "weight" }),
+            let env = fields.first(where: { $0.0 == "env" })?.1,
+            let app = fields.first(where: { $0.0 == "appid" })?.1,
+            let warning = MissingWeights.warning(about: app, env: env, at: registry)
+        {
+            StandardStream.error.write(line: warning)
+        }
         if format.json { try format.show(answer.tree) }
     }
 }

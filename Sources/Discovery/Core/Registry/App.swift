@@ -65,6 +65,11 @@ struct App {
         return timestamp.value(for: content ^ (schedule?.digest ?? 0))
     }
 
+    /// What the app adds to the content of its catalog.
+    var catalogContent: UInt64 {
+        instanceCount == 0 ? 0 : content ^ (schedule?.digest(of: key) ?? 0)
+    }
+
     /// How many instances a reader would see.
     func count(in zone: [UInt8]?, _ statuses: UInt8) -> Int {
         if let zone {

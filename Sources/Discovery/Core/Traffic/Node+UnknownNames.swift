@@ -5,7 +5,4 @@ extension Node {
         guard watches.readiness.isComplete(at: pauses.lastStep) else { return nil }
         return KnownNames(registry.census).unknown(env: env, zones: zones)
     }
-
-    /// The schedules of the scheduler folder, in no order.
-    package var fileSchedules: [AppKey: ZoneSchedule] { registry.traffic.files }
 }

@@ -41,6 +41,11 @@ package final class CatalogView: Sendable {
     /// the view.
     package var apps: [App] { unsorted.sorted { $0.key.isListed(before: $1.key) } }
 
+    /// A hash of the schedules of all apps.
+    package var schedulesDigest: UInt64 {
+        unsorted.reduce(0) { $0 ^ ($1.schedule?.digest(of: $1.key) ?? 0) }
+    }
+
     /// The same view with some of its apps.
     package func filter(for audience: Int = 0, _ isIncluded: (AppKey) -> Bool) -> CatalogView {
         var changes = changes

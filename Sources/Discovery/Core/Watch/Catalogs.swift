@@ -55,8 +55,8 @@ struct Catalogs {
         while listings.count <= Int(app) { listings.append(nil) }
         var listing = listings[Int(app)] ?? list(app, application.key)
         let index = Int(listing.catalog)
-        catalogs[index].content ^= exchange(&listing.content, with: application.content)
-        catalogs[index].content ^= application.content
+        let content = application.catalogContent
+        catalogs[index].content ^= exchange(&listing.content, with: content) ^ content
         catalogs[index].timestamp.change(version: version)
         listings[Int(app)] = listing
         dropViews(of: app)
@@ -201,7 +201,7 @@ struct Catalogs {
                     listing?.catalog == CatalogIndex(UInt32(index))
                         && listing?.position == UInt32(position),
                     "an app is listed in another place")
-                content ^= application.content
+                content ^= application.catalogContent
             }
             precondition(content == catalog.content, "a catalog has missed a change")
             listedCount += catalog.apps.count

@@ -112,9 +112,7 @@ struct Watches {
         guard let app = registry.findApp(scheduled.app.packed.span), registry.steer(app) else {
             return
         }
-        registry.change(app, version: nil)
-        polls.changed(app, at: now)
-        catalogs.dropViews(of: app)
+        publish(app, version: nil, &registry, at: now)
     }
 
     /// Removes empty zones, and the app if it has neither instances nor waiters.

@@ -76,7 +76,7 @@ struct ConsulAgent {
         let asked = try idQuery(
             .service(id), .register(address: address), namespace: service.namespace)
         let replacesChecks = try query.flag("replace-existing-checks")
-        return .lookup(.id(asked)) { found, _ throws(Rejection) in
+        let decoded = Decoded.lookup(.id(asked)) { found, _ throws(Rejection) in
             var checks = found.instance.map(ConsulChecks.init) ?? ConsulChecks()
             if replacesChecks {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
@@ -95,6 +95,8 @@ struct ConsulAgent {
                 && (former + found.elsewhere).contains { $0.orders.maintenance != nil }
             return .operation(.register(registration))
         }
+        guard let warning = ConsulChecks.warning(about: service.checks) else { return decoded }
+        return .logging("a likely mistake in the service \(Message.quote(id)): \(warning)", decoded)
     }
 
     /// The node may not have heard of the caller's last register, so the ID gets a tombstone too,

@@ -41,6 +41,16 @@ struct ConsulChecks {
         return statuses.contains(Health.State.critical.name) ? .waiting : .up
     }
 
+    /// What the checks of a registration will probably not do as their author expects.
+    static func warning(about checks: [ConsulCheck]) -> String? {
+        if let spring = SpringHealthPage.warning(about: checks.map(\.declaration)) { return spring }
+        guard checks.contains(where: { $0.removeAfter != nil }),
+            let other = checks.first(where: { $0.removeAfter == nil })
+        else { return nil }
+        return "the check \(Message.quote(other.id)) has no DeregisterCriticalServiceAfter, so a "
+            + "dead service stays listed as critical for a day; give each check that setting"
+    }
+
     /// A TTL check that is there already keeps its state.
     mutating func add(_ check: ConsulCheck) {
         fixed.removeAll { $0.id == check.id }

@@ -166,6 +166,17 @@ struct ContentHashWait: BlockingQuery {
     }
 }
 
+/// Holds a query for a key until its time is over, whatever its index: no key ever exists. Spring
+/// takes no new index from a 404, and would ask without a pause after a node's restart.
+struct KeyWait: BlockingQuery {
+    let hold: TimeSpan
+
+    func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
+        guard let version = head.version, waited < hold else { return .respond() }
+        return .wait(latest: version.latest, hold: hold - waited)
+    }
+}
+
 extension ResponseHead {
     /// Go's client reads the index only if the other two headers are there.
     convenience init(consul status: Int, _ version: ListVersion) {

@@ -12,6 +12,8 @@ protocol ConsulCatalogList: MaterializedList where Form == ConsulList {
     var instanceCount: Int { get }
     /// See `ConsulList.Summary`.
     var isBlank: Bool { get }
+    /// A hash of what moves the index, although the response does not show it.
+    func unshownDigest(in view: CatalogView) -> UInt64
 }
 
 /// The responses that are made from a catalog.
@@ -44,7 +46,8 @@ extension ConsulList {
             body.bytes.append(List.brackets.start)
             try list.items.append(to: &body)
             body.bytes.append(List.brackets.end)
-            let summary = Summary(digest: list.items.digest(), isBlank: list.isBlank)
+            let digest = list.items.digest() ^ list.unshownDigest(in: view)
+            let summary = Summary(digest: digest, isBlank: list.isBlank)
             return head(summary, view.latest, view.audience)
         }
     }

@@ -116,11 +116,12 @@ struct ConsulList: ResponseEncoder, ListForm {
         // A divisor would come and go with the steps of a warm-up, and change all weights.
         let isShaped = instances.contains { $0.0.shapedWeight?.reduced != nil }
         let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.lazy.map(\.1))
+        let isSteered = isShaped || instances.contains { $0.1 != $0.0.ownWeight }
         let entries = instances.compactMap { instance, weight in
             var entry = entry(instance, weight: weight / divisor)
             // Spring and kratos read the weight from `Meta`.
-            if kind == .health, let reduced = instance.shapedWeight?.reduced {
-                entry?.service.meta["weight"] = "\(reduced)"
+            if kind == .health, isSteered {
+                entry?.service.meta["weight"] = "\(weight)"
                 entry?.service.hasMeta = true
             }
             return entry

@@ -60,6 +60,16 @@ extension Instance {
     var zone: [UInt8] { Array(key.packed[key.zone.range]) }
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 
+    /// A hash of its name and its addresses.
+    var placeDigest: UInt64 {
+        let name = key.packed
+        var digest = ByteHash.common.wide(name.span)
+        for address in content.unpacked.addrs {
+            digest = ByteHash.join(digest, ByteHash.common.wide(address.span))
+        }
+        return digest
+    }
+
     /// The weight in the unit that its client has used.
     var sentWeight: Int64 { ownWeight / ConsulWeights.divisor(of: [ownWeight]) }
 

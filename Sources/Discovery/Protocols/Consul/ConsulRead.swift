@@ -9,10 +9,17 @@ struct ConsulRead {
     /// Nil: the whole catalog.
     private let app: AppKey?
     private let index: Int64
-    private let hold: TimeSpan
+    private var hold: TimeSpan
     private let isOwnZone: Bool
 
+    /// The other apps that the tag and the name may mean, each with the rest of the tag.
+    /// consul-template reads `demo.hello` as the tag `demo` of the service `hello`.
+    private var dottedNames: [(app: AppKey, name: String, tag: String)] = []
+
     static let tagsMax = 32
+    private static let dottedNamesMax = 4
+    /// A wait follows one app. While none of those that a query may mean exists, it ends so soon.
+    private static let undecidedHold = 5 * TimeSpan.second
 
     init(_ kind: ConsulList.Kind, _ path: Parameters, _ caller: ConsulCaller, isForConnect: Bool)
         throws(Rejection)
@@ -48,6 +55,7 @@ struct ConsulRead {
             throw Rejection("tag and node-meta may each be given at most \(Self.tagsMax) times")
         }
         list.tags = Set(tags.map { $0.lowercased() })
+        if tags.count == 1, app != nil, list.kind != .keys { findDottedNames(tags[0]) }
         list.nodeMeta = pairs.map { pair in
             let key = pair.prefix { $0 != ":" }
             return [String(key), String(pair[key.endIndex...].dropFirst())]
@@ -68,6 +76,16 @@ struct ConsulRead {
         list.filter = try query.filter(for: selectors)
     }
 
+    private mutating func findDottedNames(_ tag: String) {
+        let labels = tag.split(separator: ".", omittingEmptySubsequences: false)
+        for start in labels.indices.suffix(Self.dottedNamesMax).reversed() {
+            let name = (labels[start...] + [list.name[...]]).joined(separator: ".")
+            guard !labels[start].isEmpty, let app = AppKey(env: list.env, appid: Array(name.utf8))
+            else { return }
+            dottedNames.append((app, name, labels[..<start].joined(separator: ".")))
+        }
+    }
+
     func decoded(_ batch: inout Batch, _ encoders: EncoderPool) -> Decoded {
         // A client that has a list must hear when the last instance of a zone without nodes goes.
         if isOwnZone || index > 0 { return resolved(&batch, encoders) }
@@ -82,18 +100,35 @@ struct ConsulRead {
         guard let app else { return read(.catalog(env: list.env), &batch, encoders) }
         let isOwn = list.name.lowercased() == ConsulEntry.ownName
         let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
-        return .lookup(.app([app])) { found, batch in
+        return .lookup(.app([app] + (isOwn ? [] : dottedNames.map(\.app)))) { found, batch in
+            let chosen = meaning(found.app)
             // Only a wait on the whole env follows several apps as one.
-            found.spellings.isEmpty
-                ? read(.app(found.app ?? absent), &batch, encoders)
-                : read(.catalog(env: list.env), &batch, encoders)
+            return found.spellings.isEmpty
+                ? chosen.read(.app(found.app ?? absent), &batch, encoders)
+                : chosen.read(.catalog(env: list.env), &batch, encoders)
         }
+    }
+
+    /// The query as it applies to the app that was found. Names of different lengths tell the
+    /// candidates apart in any spelling.
+    private func meaning(_ found: AppKey?) -> ConsulRead {
+        var read = self
+        if let dotted = dottedNames.first(where: { $0.app.packed.count == found?.packed.count }) {
+            read.list.name = dotted.name
+            read.list.tags = dotted.tag.isEmpty ? [] : [dotted.tag.lowercased()]
+        } else if found == nil, !dottedNames.isEmpty {
+            read.hold = min(hold, Self.undecidedHold)
+        }
+        return read
     }
 
     private func read(_ watched: Watched, _ batch: inout Batch, _ encoders: EncoderPool) -> Decoded
     {
         if index == 0 {
             return .operation(.query(watched.query(hold: hold, in: &batch)), encoders.shared(list))
+        }
+        if list.kind == .keys {
+            return .blocking(watched, KeyWait(hold: hold), encoders.shared(list))
         }
         if index >= ConsulIndex.limit {
             return .blocking(

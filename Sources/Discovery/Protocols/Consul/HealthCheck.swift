@@ -105,8 +105,11 @@ struct HealthCheck {
                     state: .critical, notes: String(decoding: reason, as: UTF8.self)))
         }
         let index = ConsulIndex(at: instance.upSince.nanoseconds).value
+        // No agent's check shows that such an instance has a new address; see `MachineTable.Row`.
+        let isForeign = service != nil && !instance.isFromConsul
+        let moved = isForeign ? Int64(instance.placeDigest % 1_000_000_000) : 0
         for position in checks.indices {
-            (checks[position].createIndex, checks[position].modifyIndex) = (index, index)
+            (checks[position].createIndex, checks[position].modifyIndex) = (index, index + moved)
             guard checks[position].name.isEmpty, let service else { continue }
             checks[position].name = "Service '\(service.name)' check"
         }

@@ -30,6 +30,11 @@ struct MachineList: ConsulCatalogList {
         items.byteCount + partBytes + serviceWork.byteCount + machineWork.byteCount
     }
 
+    /// Fabio reads the instances of a service only when the index of the checks moves.
+    func unshownDigest(in view: CatalogView) -> UInt64 {
+        form.kind == .state ? view.schedulesDigest : 0
+    }
+
     mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
         throws(MemoryShortage)
     {

@@ -42,6 +42,8 @@ struct ServiceNames: ConsulCatalogList {
     private(set) var isReusable = true
     /// How often the listed instances have each item.
     private var counts: [Key: Int] = [:]
+    /// The exclusive or of the `placeDigest` of the listed instances.
+    private var places: UInt64 = 0
     private var textBytes = 0
     private var work = FilterWork<ListedKey>()
 
@@ -49,6 +51,9 @@ struct ServiceNames: ConsulCatalogList {
 
     var isBlank: Bool { counts.isEmpty }
     var byteCount: Int { items.byteCount + counts.count * 100 + textBytes + work.byteCount }
+
+    /// Spring Boot Admin and APISIX read the instances of a service only when this index moves.
+    func unshownDigest(in view: CatalogView) -> UInt64 { places ^ view.schedulesDigest }
 
     mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
         throws(MemoryShortage)
@@ -64,20 +69,24 @@ struct ServiceNames: ConsulCatalogList {
             let name = Text(
                 value: String(decoding: app.key.packed[app.key.appid.range], as: UTF8.self))
             var differences: [Key.Place: Int] = [:]
-            func count(_ tags: [String]?, by difference: Int) {
-                guard let tags else { return }
+            var moved: UInt64 = 0
+            func count(_ instance: Instance?, _ tags: [String]?, by difference: Int) {
+                guard let instance, let tags else { return }
+                moved ^= instance.placeDigest
                 differences[.start, default: 0] += difference
                 differences[.end, default: 0] += difference
                 for tag in tags { differences[.tag(Text(value: tag)), default: 0] += difference }
             }
             for change in app.changes where form.isInZone(change.key) {
                 // The filter has judged the old instance within its limit before.
-                count(change.old.flatMap { form.tags(of: $0) { $0.matches($1) } }, by: -1)
+                let old = change.old.flatMap { form.tags(of: $0) { $0.matches($1) } }
+                count(change.old, old, by: -1)
                 let tags = work.measure(ListedKey(change.key), sieve) {
                     change.new.flatMap { form.tags(of: $0) { sieve.admits($1) } }
                 }
-                count(tags, by: 1)
+                count(change.new, tags, by: 1)
             }
+            places ^= moved
             for (place, difference) in differences.sorted(by: { $0.key < $1.key }) {
                 try add(difference, to: Key(name: name, place: place), in: memory)
             }

@@ -115,11 +115,13 @@ struct EurekaApp {
     func bytes(of item: Item, in format: EurekaFormat) -> [UInt8] {
         switch item {
         case .present(let instance, let action):
-            let shown = EurekaInstance(instance)
+            let shown = EurekaInstance(instance, for: format)
             return shown.item(in: format, action: action ?? (shown.isModified ? .modified : .added))
         case .gone(let key, let removed):
             let id = String(decoding: key.id, as: UTF8.self)
-            let shown = removed.map(EurekaInstance.init) ?? EurekaInstance(deleted: id, of: name)
+            let shown =
+                removed.map { EurekaInstance($0, for: format) }
+                ?? EurekaInstance(deleted: id, of: name)
             return shown.item(in: format, action: .deleted)
         case .marker(let action):
             return EurekaInstance(markerOf: name).item(in: format, action: action)

@@ -174,6 +174,6 @@ extension Instance {
         let text = shown.value(for: EurekaRecord.key) ?? key.packed[key.appid.range]
         let mayServe =
             text.contains(vip.utf8) || vip.utf8.contains { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }
-        return mayServe && EurekaInstance(self).serves(vip: vip, isSecure: isSecure)
+        return mayServe && EurekaInstance(self, for: .json).serves(vip: vip, isSecure: isSecure)
     }
 }

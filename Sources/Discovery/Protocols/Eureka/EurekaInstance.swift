@@ -21,10 +21,11 @@ struct EurekaInstance {
     /// Milliseconds since 1970.
     private var times: (registered: Int64, up: Int64, updated: Int64, dirty: Int64) = (0, 0, 0, 0)
 
-    init(_ instance: Instance) {
+    init(_ instance: Instance, for format: EurekaFormat) {
         let facts = InstanceFacts(instance)
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
-        (id, app, record) = (facts.hostname, facts.appid.uppercased(), own ?? EurekaRecord(facts))
+        (id, app) = (facts.hostname, facts.appid.uppercased())
+        record = own ?? EurekaRecord(facts, checks: instance.declared.checks, for: format)
         metadata = facts.metadata
         if let weight = instance.shapedWeight?.reduced {
             metadata = metadata.filter { $0.key != "weight" } + [("weight", "\(weight)")]

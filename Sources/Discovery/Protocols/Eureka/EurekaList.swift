@@ -59,7 +59,7 @@ struct EurekaList: ResponseEncoder, ListForm {
         if case .instance(let id) = kind {
             guard let instance = apps.lazy.flatMap(\.instances).first(where: { $0.id == id[...] })
             else { return StatusEncoder().encode(.notFound(), into: &body) }
-            let item = EurekaInstance(instance).item(in: format)
+            let item = EurekaInstance(instance, for: format).item(in: format)
             return try write("instance", (item, []), to: &body) { _ in }
         }
         guard let app = apps.first else { return StatusEncoder().encode(.notFound(), into: &body) }

@@ -79,19 +79,28 @@ struct EurekaRecord: Codable {
 
 extension EurekaRecord {
     /// For an instance of another protocol. Clients call `hostName`, and find an app by its VIP.
-    init(_ facts: InstanceFacts) {
+    init(_ facts: InstanceFacts, checks: [Check], for format: EurekaFormat) {
         let main = facts.addresses.best(for: .plainHTTP)
         let secure = facts.addresses.best(for: .any) { $0.scheme == "https" }
         // Beside an `https://` address, only an `http://` one is known to serve the same callers.
         let plain = secure == nil || main?.scheme == "http" ? main : nil
         let host = (plain ?? secure)?.host ?? facts.bareHost ?? facts.hostname
-        self.init(hostName: host, ipAddr: host)
+        // Most clients put `hostName` into a URL as it is.
+        let needsBrackets = host.contains(":") && main != nil && format != .xmlForPrometheus
+        self.init(hostName: needsBrackets ? "[\(host)]" : host, ipAddr: host)
         if let plain { port = Port(number: plain.port, isEnabled: true) }
         if let secure, secure.host == host {
-            securePort = Port(number: secure.port, isEnabled: true)
+            // Spring, Steeltoe and APISIX call the secure port whenever it is enabled.
+            let prefersPlain = plain.map(facts.addresses.isNamedMain) == true
+            securePort = Port(number: secure.port, isEnabled: !prefersPlain)
         }
         // Behind a comma, the name could list the instance under another app's VIP.
         let vip = facts.appid.replacing(",", with: "%2C")
         texts = ["vipAddress": vip, "secureVipAddress": vip]
+        // Spring Boot Admin leaves out an instance without such a URL.
+        if let check = checks.first(where: { $0.isHTTP && !$0.isUnsafe }) {
+            texts[check.usesTLS ? "secureHealthCheckUrl" : "healthCheckUrl"] =
+                "\(check.kind.rawValue)://\(check.authority)\(check.path)"
+        }
     }
 }

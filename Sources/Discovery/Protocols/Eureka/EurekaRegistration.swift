@@ -77,6 +77,8 @@ struct EurekaRegistration {
         }
         try readNumbers(instance)
         warnings = instance.notes.sentences
+        let checks = metadata.filter { $0.key.hasPrefix(Declarations.checkKey) }.values
+        if let warning = SpringHealthPage.warning(about: checks) { warnings.append(warning) }
         if !record.port.isEnabled, !record.securePort.isEnabled {
             warnings.append("neither instance.port nor instance.securePort is an enabled number")
         }
