@@ -368,7 +368,7 @@ extension Outcome {
         switch self {
         case .apps(let views, _): views.isEmpty ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

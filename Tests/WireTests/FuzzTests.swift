@@ -134,7 +134,7 @@ import Testing
         case .orders(let app): if let app { checkKey(app.packed, 2) }
         case .nodes, .drains: break
         case .exchange(let exchange, _): check(exchange)
-        case .inspect: Issue.record("no request means that")
+        case .inspect, .status: Issue.record("no request means that")
         }
     }
 

@@ -9,7 +9,8 @@ package enum ClientCommands {
         CommandGroup(
             name: "Reading",
             subcommands: [
-                AppsCommand.self, FetchCommand.self, WatchCommand.self, BalanceCommand.self,
+                StatusCommand.self, AppsCommand.self, FetchCommand.self, WatchCommand.self,
+                BalanceCommand.self,
                 WhyCommand.self, EventsCommand.self, ConsumersCommand.self, NodesCommand.self,
                 TopCommand.self, UpgradeCheckCommand.self,
                 DrainsCommand.self, DiffCommand.self, ExportCommand.self, XDSBootstrapCommand.self,

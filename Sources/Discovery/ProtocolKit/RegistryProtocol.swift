@@ -101,6 +101,10 @@ package struct ProtocolContext: Sendable {
     package let host: String?
     package let versions = ListVersions()
     package var isStoreFailing: @Sendable () -> Bool = { false }
+    /// Adds what the process knows to the facts of the node, and finds the problems.
+    package var status: @Sendable (NodeFacts) -> NodeStatus = {
+        NodeStatus($0, name: "", version: "")
+    }
     /// Whether an operator's action on the admin listener needs a token.
     package var needsOperatorToken: @Sendable () -> Bool = { false }
 

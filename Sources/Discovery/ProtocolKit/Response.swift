@@ -89,7 +89,7 @@ extension Outcome {
         switch self {
         case .done: 204
         case .renewed, .apps, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status:
             200
         case .unchanged: 304
         case .refused(.invalid, _): 400

@@ -26,7 +26,7 @@ package enum Server {
         }
         let logger = Logger(label: "discovery")
         report(loaded, to: logger)
-        try Daemon(loaded: loaded, logger: logger, log: log, level: level) {
+        try Daemon(loaded: loaded, file: file, logger: logger, log: log, level: level) {
             () throws(ConfigurationProblems) in
             try load(file, flags, protocols)
         }.run()

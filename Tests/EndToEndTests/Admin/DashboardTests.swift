@@ -29,7 +29,7 @@ extension SideBySideTests {
             #expect(try node.register("h1").code == 0)
             let browser = try Browser()
             for (page, words) in [
-                ("", "Everything renews"), ("apps/demo.app", "Where requests go"),
+                ("", "No problems"), ("apps/demo.app", "Where requests go"),
                 ("nodes", "This node is alone"), ("events", "registered by 127.0.0.1"),
                 ("nowhere", "There is no such page"),
             ] {
@@ -71,8 +71,8 @@ extension SideBySideTests {
             let browser = try Browser()
             try browser.open(address(node, ""))
             provider.kill()
-            #expect(try eventually { try browser.text.contains("1 app is down") })
-            #expect(try browser.text.contains("No instance is serving: demo.app"))
+            #expect(try eventually { try browser.text.contains("1 problem") })
+            #expect(try browser.text.contains("dev/demo.app has no serving instance"))
             try browser.open(address(node, "apps/demo.app?open=sh001+h1"))
             let evidence = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
             #expect(try eventually { try browser.text.contains(evidence) })
@@ -85,7 +85,7 @@ extension SideBySideTests {
             #expect(try eventually(within: 30) { try node.instances("unreachable") == 4 })
             let browser = try Browser()
             for (page, words) in [
-                ("", "1 app fails open"), ("apps", "fails open"),
+                ("", "dev/demo.app fails open"), ("apps", "fails open"),
                 ("apps/demo.app", "0 instances of 4 serving. 4 unreachable"),
                 ("apps/demo.app?open=sh001+h2", "unreachable: it times out"),
             ] {
@@ -168,6 +168,32 @@ extension SideBySideTests {
             try browser.open(address(group[0], "events?kind=removals&since=10m"))
             #expect(try eventually { try browser.text.contains("remember no such event") })
             #expect(try browser.takeLog() == [])
+        }
+
+        @Test func `the page of nodes has all nodes with their names and versions`() throws {
+            let group = try NodeGroup(["sh001", "sh001", "sh002"])
+            try group.waitUntilMet()
+            try group.kill(2)
+            let browser = try Browser()
+            try browser.open(address(group[0], "nodes"))
+            #expect(try eventually { try browser.text.contains("3 nodes, 1 unreachable") })
+            let text = try browser.text
+            #expect(text.contains(/node1\s+\S+\s+sh001\s+\d\.\d\.\d\s+this node/), "\(text)")
+            #expect(text.contains(/node2\s+\S+\s+sh001\s+\d\.\d\.\d\s+yes\s+none/), "\(text)")
+            #expect(try browser.takeLog() == [])
+        }
+
+        @Test func `the chart of heartbeats measures each instance by its own lease`() throws {
+            let node = try NodeProcess("[registry]\nlease_seconds = 3\n")
+            for lease in ["1h", "permanent"] {
+                let metadata = #"{"discovery.lease":"\#(lease)"}"#
+                #expect(try node.register(lease, [("metadata", metadata)]).code == 0)
+            }
+            #expect(try node.register("usual").code == 0)
+            #expect(try eventually(within: 30) { try !node.upHosts.contains("usual") })
+            #expect(try node.cancel("usual").status == 200)
+            let ages = try node.adminPage("/ui/overview").json["zones"][0]["ages"].list
+            #expect(try ages.map { try $0.int } == [1] + Array(repeating: 0, count: 45))
         }
 
         @Test func `every page fits a phone`() throws {

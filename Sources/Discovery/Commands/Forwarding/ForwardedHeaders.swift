@@ -11,7 +11,7 @@ enum ForwardedHeaders {
     /// With these a client could pose as a peer, or as another address.
     private static let posing: Set = [
         "discovery-node", "discovery-cluster", "discovery-exchange", "discovery-capabilities",
-        "x-forwarded-for", "x-real-ip", "forwarded",
+        "discovery-settings", "x-forwarded-for", "x-real-ip", "forwarded",
     ]
 
     /// `hasToken`: the forwarder sends its own token in the place of the client's.

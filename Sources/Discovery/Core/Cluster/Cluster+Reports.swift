@@ -35,7 +35,7 @@ extension Cluster {
             report.silence = peer.lastAnswered.map { max(.zero, now - $0) }
             report.kind = PeerReport.Kind(peer.node, peer.gaps)
             report.version = peer.node == nil ? nil : peer.version
-            report.roundTrip = peer.link.roundTrip
+            (report.roundTrip, report.clockOffset) = (peer.link.roundTrip, peer.clockOffset)
             report.isSteady = peer.isReachable && steadiness(of: peer) == .steady
             guard peer.target != nil else { return report }
             let underWay = peer.batches.flatMap(\.writes)

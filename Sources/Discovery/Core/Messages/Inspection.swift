@@ -1,7 +1,7 @@
 /// What an operator is shown of a node besides its instances, all from one moment.
 package struct Inspection: Sendable {
     package let moment: Moment
-    package let report: NodeReport
+    package let facts: NodeFacts
     /// The timestamp of the env's catalog. The instances that come with this are at least as new.
     package let catalogLatest: Int64
     package let drains: [DrainEntry]

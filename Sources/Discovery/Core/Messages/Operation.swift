@@ -16,6 +16,8 @@ package enum Operation: Sendable {
     case query(Query)
     case nodes(ofAllZones: Bool = false)
     case drains
+    /// What the list of problems is made from.
+    case status
     /// What all nodes remember of an app or an instance.
     indirect case why(EventQuery)
     /// What has happened in the cluster, in pages.
@@ -28,7 +30,7 @@ package enum Operation: Sendable {
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
-        case steer, orders, events, consumers
+        case steer, orders, events, consumers, status
     }
 
     package var kind: Kind {
@@ -43,6 +45,7 @@ package enum Operation: Sendable {
         case .query: .query
         case .nodes: .nodes
         case .drains: .drains
+        case .status: .status
         case .why: .why
         case .events: .events
         case .consumers: .consumers
@@ -75,7 +78,7 @@ package enum Operation: Sendable {
         case .events(let query): return query.filter.app.map { [$0] } ?? []
         case .consumers(let query): return [query.app]
         case .inspect(_, let app), .orders(let app): return app.map { [$0] } ?? []
-        case .nodes, .drains, .exchange: return []
+        case .nodes, .drains, .status, .exchange: return []
         }
     }
 

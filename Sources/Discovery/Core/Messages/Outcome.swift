@@ -24,6 +24,7 @@ package enum Outcome: Sendable {
     indirect case feed(FeedPage)
     /// The view has all instances, among which the apps of the consumers are found.
     indirect case consumers(ConsumerReport, RegistryView)
+    indirect case status(NodeFacts)
     indirect case inspection(Inspection, RegistryView)
     /// The response to another node, in the version of its request.
     indirect case exchanged(ExchangeReply, ExchangeVersion = .v1)

@@ -29,6 +29,8 @@ package struct PeerReport: Equatable, Sendable {
     package var roundTrip: TimeSpan?
     /// Whether the node may be a checking node or a relay.
     package var isSteady = false
+    /// The node's wall clock minus this machine's monotonic clock; nil until it has responded.
+    package var clockOffset: TimeSpan?
     package var statistics = PeerStatistics()
 }
 

@@ -5,13 +5,16 @@ extension Node {
 
     package var consumerCount: Int { consumers.count }
 
-    package func appCensus(at now: Instant) -> AppCensus {
+    /// `onlyTroubled`: leaves out the apps that have a serving instance and do not fail open.
+    package func appCensus(at now: Instant, onlyTroubled: Bool = false) -> AppCensus {
         var apps = emptiedApps.all(at: now).map { AppFigures(app: $0, states: StateCounts()) }
-        apps.reserveCapacity(apps.count + registry.appCount)
+        if !onlyTroubled { apps.reserveCapacity(apps.count + registry.appCount) }
         for index in registry.apps.indices where registry.apps[index].states.total > 0 {
-            let key = registry.apps[index].key
+            let (key, states) = (registry.apps[index].key, registry.apps[index].states)
+            let isFailingOpen = states[.serving] < states.total && checks.isFailingOpen(key)
+            if onlyTroubled, states[.serving] > 0, !isFailingOpen { continue }
             if MachineRecords.isRecord(key.packed.span) { continue }
-            apps.append(AppFigures(app: key, states: registry.apps[index].states))
+            apps.append(AppFigures(app: key, states: states, isFailingOpen: isFailingOpen))
         }
         return AppCensus(apps: apps, consumers: consumers.entries, now: now)
     }

@@ -28,6 +28,9 @@ extension Node {
         case .drains:
             let drains = listDrains(in: &step)
             step.respond(to: id, .drains(drains))
+        case .status:
+            let facts = facts(step.journal.statistics, at: step.moment)
+            step.respond(to: id, .status(facts))
         case .why(let query): backlogs.questions.add(.why(query), for: id, of: batch)
         case .consumers(let query): backlogs.questions.add(.consumers(query), for: id, of: batch)
         case .events(let query):

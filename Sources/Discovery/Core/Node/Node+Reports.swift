@@ -111,6 +111,16 @@ extension Node {
             membersRefused: membersRefused)
     }
 
+    package func facts(at now: Moment) -> NodeFacts { facts(journal.statistics, at: now) }
+
+    func facts(_ statistics: NodeStatistics, at now: Moment) -> NodeFacts {
+        NodeFacts(
+            report: report(statistics, at: now), isCopying: isCopying,
+            entries: cluster.nodes(ofAllZones: true),
+            registered: held(watches.nodesAppKey)?.instances ?? [],
+            apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now))
+    }
+
     mutating func inspect(_ env: [UInt8], _ key: AppKey?, in step: inout Step) -> Inspection {
         let app = key.flatMap { registry.findApp($0.packed.span) }
         var health: [InstanceKey: Health] = [:]
@@ -121,7 +131,7 @@ extension Node {
         }
         let (drains, now) = (listDrains(in: &step), step.now)
         return Inspection(
-            moment: step.moment, report: report(step.journal.statistics, at: step.moment),
+            moment: step.moment, facts: facts(step.journal.statistics, at: step.moment),
             catalogLatest: watches.catalogLatest(of: env), drains: drains,
             orders: trafficRules(of: key, at: step.moment), census: appCensus(at: now),
             app: app.map { watches.view($0, nil, InstanceStatus.up.mask, nil, &registry, at: now) },

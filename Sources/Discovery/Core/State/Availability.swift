@@ -51,6 +51,20 @@ package enum Cause: Equatable, Sendable {
     case evacuation
     /// A split gives the subset of the instance 0 %.
     case split
+
+    package var name: String {
+        switch self {
+        case .client: "client"
+        case .maintenance: "maintenance"
+        case .override: "override"
+        case .crash: "crash"
+        case .check: "check"
+        case .drain: "drain"
+        case .machine: "machine"
+        case .evacuation: "evacuation"
+        case .split: "split"
+        }
+    }
 }
 
 /// Whether an instance takes traffic. Nothing else decides that.

@@ -92,6 +92,13 @@ package struct OperatorRule: Equatable, Sendable {
         set { statedLifetime = max(length, newValue) }
     }
 
+    /// Whether this rule changes nothing if it replaces `other`. A rule with an end moves the end.
+    func repeats(_ other: OperatorRule) -> Bool {
+        var same = other
+        (same.since, same.author) = (since, author)
+        return length == Self.endless && self == same
+    }
+
     /// What a traffic rule says, for its event.
     func summary(about subject: Subject) -> String {
         var parts = shares.map { "\(String(decoding: $0.zone, as: UTF8.self))=\($0.weight)" }

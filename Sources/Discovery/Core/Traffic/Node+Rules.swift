@@ -28,11 +28,15 @@ extension Node {
             return .refused(.refused(.overloaded, "too many drains or traffic rules"))
         }
         // A drain that is long over, such as a prolonged one, is no news where it ends nothing.
+        let held = registry.traffic.rules[record.key].flatMap { $0.isOn ? $0.rule : nil }
         let isNews =
             subject.kind != .drain || record.silence < max(rule.length, OperatorRule.drainGrace / 2)
-            || registry.traffic.rules[record.key]?.isOn == true
+            || held != nil
         registry.traffic.rules.put(record, subject, rule, from: begin, at: step.now)
-        if isNews { announce(rule, about: subject, record, in: &step) }
+        // A repeated rule still gets its version, to beat what an unreachable peer may have.
+        if isNews, held.map(rule.repeats) != true {
+            announce(rule, about: subject, record, in: &step)
+        }
         applyRule(about: subject, in: &step)
         return .taken
     }

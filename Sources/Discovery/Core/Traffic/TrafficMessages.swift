@@ -121,21 +121,35 @@ package struct TrafficListing: Sendable {
         return zones.reduce(1) { $0 + $1.count / 100 }
     }
 
-    /// Says which splits and scheduler files do not do what they say.
-    package var warnings: [String] {
+    package var warnings: [String] { faults.map { "\($0.rule): \($0.cause)" } }
+
+    /// The schedules of the scheduler folder, sorted by app.
+    package var fileSchedules: [(app: AppKey, schedule: ZoneSchedule)] {
+        if case .app(let app, _, _) = scope { return files[app].map { [(app, $0)] } ?? [] }
+        return files.map { (app: $0, schedule: $1) }.sorted { $0.app.isListed(before: $1.app) }
+    }
+
+    /// The splits and scheduler files that do not do what they say.
+    package var faults: [(app: AppKey, rule: String, cause: String)] {
         let apps: Set<AppKey> =
             if case .app(let app, _, _) = scope { [app] } else {
                 Set(splitProblems.keys).union(files.keys)
             }
-        return apps.sorted { $0.packed.precedes($1.packed) }.flatMap { app in
+        return apps.sorted { $0.packed.precedes($1.packed) }.flatMap {
+            app -> [(app: AppKey, rule: String, cause: String)] in
             let unknown = files[app].flatMap {
                 names?.unknown(env: app.packed.copy(app.env), zones: $0.namedZones)
             }
             let (split, schedule) = (
                 OperatorRule.Subject.split(app), OperatorRule.Subject.schedule(app)
             )
-            return (splitProblems[app]?.texts ?? []).map { "\(split.name): \($0)" }
-                + (unknown.map { ["\(schedule.name), in a scheduler file: \($0)"] } ?? [])
+            var faults = (splitProblems[app]?.texts ?? []).map {
+                (app: app, rule: split.name, cause: $0)
+            }
+            if let unknown {
+                faults.append((app, "\(schedule.name), in a scheduler file", unknown))
+            }
+            return faults
         }
     }
 

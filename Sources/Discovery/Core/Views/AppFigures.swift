@@ -2,6 +2,36 @@
 package struct AppFigures: Sendable {
     package let app: AppKey
     package let states: StateCounts
+    var isFailingOpen = false
+
+    package func condition(hasConsumers: Bool) -> AppCondition {
+        if isFailingOpen { return .failingOpen }
+        if states.total == 0, !hasConsumers { return .empty }
+        if states[.serving] == 0 { return .down }
+        return states[.failing] + states[.unreachable] > 0 ? .degraded : .well
+    }
+}
+
+/// Whether an app needs a person. The most urgent comes first.
+package enum AppCondition: Comparable, Sendable {
+    /// No instance is serving, although the app has instances or consumers.
+    case down
+    case failingOpen
+    /// Some instances are failing or unreachable.
+    case degraded
+    /// The app has lost its last instance, and nobody reads it at this node.
+    case empty
+    case well
+
+    package var name: String {
+        switch self {
+        case .down: "down"
+        case .failingOpen: "failing_open"
+        case .degraded: "degraded"
+        case .empty: "empty"
+        case .well: "well"
+        }
+    }
 }
 
 /// The apps that have lost their last instance within a day. Without them, an app that is down

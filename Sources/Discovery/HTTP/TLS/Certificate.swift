@@ -3,7 +3,7 @@ internal import Glibc
 
 /// When all certificates of a chain are valid, in seconds since 1970.
 package struct Validity: Sendable {
-    private var start = Int.min
+    package private(set) var start = Int.min
     package private(set) var end = Int.max
     private var endsWithIssuer = false
 

@@ -26,7 +26,9 @@ package struct BilibiliProtocol: RegistryProtocol {
             "openapi", [.get], "/discovery/openapi.json", .query,
             encoder: AnyEncoder(StatusEncoder())
         ) { _, _, _ in .response(Self.openAPI) }
-        return Route.allCases.map { decoder.route($0, at: $0.path) } + [ImportedQuery.route, file]
+        let status = StatusQuery.route(at: NodeStatus.path, in: context)
+        return Route.allCases.map { decoder.route($0, at: $0.path) }
+            + [ImportedQuery.route, status, file]
     }
 
     private static let openAPI = makeOpenAPI()

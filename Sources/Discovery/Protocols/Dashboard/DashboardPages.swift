@@ -22,7 +22,7 @@ struct DashboardPages {
             case .apps: query.app.map { app($0) } ?? apps()
             case .nodes: nodes()
             case .events:
-                ["events": events(of: query.app), "unheard": Self.list(inspection.unheard)]
+                ["events": events(of: query.app), "unheard": .texts(inspection.unheard)]
             }
         members["now"] = .integer(inspection.moment.wall.milliseconds)
         members["env"] = .text(String(decoding: query.env, as: UTF8.self))
@@ -33,14 +33,12 @@ struct DashboardPages {
         members["node"] = .text(query.node.hostname)
         // As text, because the numbers of a browser have no room for it.
         members["changes"] = .text("\(inspection.catalogLatest)")
-        members["overdueAfter"] = .milliseconds(query.node.overdueAfter)
-        members["lease"] = .milliseconds(query.node.lease)
         members["hasActions"] = .boolean(query.node.hasActions)
         members["needsToken"] = .boolean(query.needsToken)
         return .record(members)
     }
 
-    private var report: NodeReport { inspection.report }
+    private var report: NodeReport { inspection.facts.report }
 
     /// The instances of the env that the page shows. Of two rows of one instance the later counts.
     private var rows: [InstanceRow] {
@@ -64,38 +62,29 @@ struct DashboardPages {
 
     // MARK: Overview
 
-    /// Columns for the time since the last renewal. 45 of them share one lease, so each stands for
-    /// two seconds of the usual lease. One more is for everything older.
+    /// Columns for the time since the last heartbeat. 45 of them share the instance's own lease,
+    /// and one more is for everything older.
     private static let ages = 46
 
     private func overview() -> [String: JSONTree] {
         var counts = MarkCounts()
         var zones: [String: [Int]] = [:]
         var apps: Set<String> = []
-        var failingOpen: Set<String> = []
-        let width = max(.nanosecond, query.node.lease / (Self.ages - 1))
         for row in programs {
             counts.add(row)
             apps.insert(row.appid)
-            if row.instance.isFailingOpen { failingOpen.insert(row.appid) }
+            if row.declared.lifetime == .permanent { continue }
+            let lease = row.declared.leaseLength ?? query.node.lease
+            let width = max(.nanosecond, lease / (Self.ages - 1))
             let age = min(Int(max(.zero, row.silence) / width), Self.ages - 1)
             zones[row.zone, default: Array(repeating: 0, count: Self.ages)][age] += 1
         }
-        let lost = report.peers.filter { !$0.isReachable && $0.silence != nil }
-        let conditions = AppConditions(inspection.census, env: query.env, failingOpen: failingOpen)
-        let named = [AppConditions.Condition.down, .failingOpen, .empty].map { condition in
-            let all = conditions.apps(condition)
-            return JSONTree.Member(
-                name: condition.rawValue,
-                value: .record(["names": Self.list(all.prefix(12)), "total": .count(all.count)]))
-        }
+        let empty = AppConditions(inspection.facts.apps, env: query.env).apps(.empty)
         return [
-            "conditions": .object(named),
+            "status": status,
+            "empty": .record(["names": .texts(empty.prefix(12)), "total": .count(empty.count)]),
             "counts": counts.json, "apps": .count(apps.count),
             "polls": .count(report.waiters),
-            "isKeeping": .boolean(report.isSelfPreserving),
-            "overdue": .count(report.overdue),
-            "lost": .list(lost.map { .text($0.address) }),
             "zones": .list(
                 zones.sorted { $0.key < $1.key }.map { name, ages in
                     .record(["name": .text(name), "ages": .list(ages.map { .count($0) })])
@@ -103,6 +92,8 @@ struct DashboardPages {
             "events": events(of: nil, countMax: 12), "steering": steering,
         ]
     }
+
+    private var status: JSONTree { query.node.status(inspection.facts).tree }
 
     // MARK: Apps
 
@@ -131,10 +122,7 @@ struct DashboardPages {
             }
             apps[appid] = app
         }
-        let conditions = AppConditions(
-            inspection.census, env: query.env,
-            failingOpen: Set(apps.filter(\.value.counts.isFailingOpen).keys)
-        ).all
+        let conditions = AppConditions(inspection.census, env: query.env).all
         for id in conditions.keys where apps[id] == nil {
             apps[id] = App(isNamed: search.matches(id))
         }
@@ -149,15 +137,11 @@ struct DashboardPages {
                     .record([
                         "id": .text(id), "counts": app.counts.json, "zones": Self.tally(app.zones),
                         "versions": Self.tally(app.versions),
-                        "condition": .text(condition.rawValue),
+                        "condition": .text(condition.name),
                         "found": .list(app.isNamed ? [] : app.found.map { .text($0) }),
                     ])
                 }),
         ]
-    }
-
-    private static func list(_ texts: some Sequence<String>) -> JSONTree {
-        .list(texts.map { .text($0) })
     }
 
     /// Pairs of a name and a number, the largest first.
@@ -211,8 +195,8 @@ struct DashboardPages {
         return .record([
             "host": .text(row.hostname), "zone": .text(row.zone),
             "state": .text(row.state.name), "liveness": .text(row.instance.liveness.name),
-            "marks": Self.list(row.marks.map(\.name)), "shares": shares.of(row.instance.key),
-            "reasons": Self.list(
+            "marks": .texts(row.marks.map(\.name)), "shares": shares.of(row.instance.key),
+            "reasons": .texts(
                 row.reasons(health: inspection.health[row.instance.key], drain: drain)),
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
@@ -243,18 +227,7 @@ struct DashboardPages {
             "instances": .count(registry.rows.count), "polls": .count(report.waiters),
             "zone": .text(query.node.zone), "drains": .count(report.drains),
             "unsaved": .count(report.unsaved),
-            "peers": .list(
-                report.peers.map { peer in
-                    .record([
-                        "address": .text(peer.address), "zone": .text(peer.zone),
-                        "isReachable": .boolean(peer.isReachable),
-                        "isGo": .boolean(peer.kind == .go), "isTarget": .boolean(peer.isTarget),
-                        "queue": .count(peer.writesQueued), "lag": .milliseconds(peer.lag),
-                        "divergent": peer.statistics.comparisons == 0
-                            ? .null : .count(peer.statistics.divergent),
-                        "silence": peer.silence.map { .milliseconds($0) } ?? .null,
-                    ])
-                }),
+            "status": status,
         ]
     }
 

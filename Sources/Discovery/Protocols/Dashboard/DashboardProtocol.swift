@@ -23,7 +23,7 @@ package struct DashboardProtocol: RegistryProtocol {
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
         let status = AnyEncoder(StatusEncoder())
-        let node = DashboardNode(context.node, hasActions: hasActions)
+        let node = DashboardNode(context, hasActions: hasActions)
         var routes = Self.files.map { path, file in
             HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
                 .response(file)
@@ -50,6 +50,7 @@ package struct DashboardProtocol: RegistryProtocol {
                 let scope = Query.Scope.catalog(env: try node.env(in: parameters), latest: latest)
                 return .operation(.query(Query(scope, wait: Query.Wait(hold: Self.hold))))
             })
+        routes.append(StatusQuery.route(at: "/ui/status", in: context))
         let decoder = BilibiliDecoder(context)
         let native: [Route] = hasActions ? [.consumers, .drain, .undrain] : [.consumers]
         return routes + native.map { decoder.route($0, at: "/ui/\($0.name)") }

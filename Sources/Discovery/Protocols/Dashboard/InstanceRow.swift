@@ -127,13 +127,6 @@ extension InstanceRow {
 }
 
 extension JSONTree {
-    /// An object with these members, in the order of their names.
-    static func record(_ members: [String: JSONTree]) -> JSONTree {
-        .object(members.sorted { $0.key < $1.key }.map { Member(name: $0.key, value: $0.value) })
-    }
-
-    static func count(_ value: Int) -> JSONTree { .integer(Int64(value)) }
-
     /// A time for a browser, whose numbers have no room for nanoseconds.
     static func milliseconds(_ duration: TimeSpan) -> JSONTree {
         .integer(duration / TimeSpan.millisecond)

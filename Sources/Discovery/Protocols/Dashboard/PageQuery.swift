@@ -10,12 +10,19 @@ struct DashboardNode: Hashable, Sendable {
     let lease: TimeSpan
     let overdueAfter: TimeSpan
     let hasActions: Bool
+    let status: @Sendable (NodeFacts) -> NodeStatus
 
-    init(_ settings: NodeSettings, hasActions: Bool) {
+    init(_ context: ProtocolContext, hasActions: Bool) {
+        let settings = context.node
         (env, zone, hostname) = (settings.env, settings.zone, settings.hostname)
         (lease, overdueAfter) = (settings.lease, settings.overdueAfter)
-        self.hasActions = hasActions
+        (self.hasActions, status) = (hasActions, context.status)
     }
+
+    /// A process has one node, of which only this setting can change.
+    static func == (one: Self, other: Self) -> Bool { one.hasActions == other.hasActions }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(hasActions) }
 
     /// The env that a request is about: the node's own, unless it names another.
     func env(in parameters: Parameters) throws(Rejection) -> [UInt8] {

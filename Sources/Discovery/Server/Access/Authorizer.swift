@@ -240,7 +240,7 @@ private struct RenewalFilter: ResponseEncoder {
     }
 }
 
-/// Shows an encoder only the readable apps of a catalog. Callers with equal ACLs share responses.
+/// Shows an encoder only the readable apps. Callers with equal ACLs share responses.
 private struct CatalogFilter: ResponseEncoder {
     let encoder: AnyEncoder
     let readable: [AppPattern]
@@ -251,6 +251,9 @@ private struct CatalogFilter: ResponseEncoder {
         var outcome = outcome
         if case .catalog(let view) = outcome {
             outcome = .catalog(view.filter(for: readable.hashValue, readable.allowsReading))
+        } else if case .status(var facts) = outcome {
+            facts.isReadable = { [readable] in readable.allowsReading($0) }
+            outcome = .status(facts)
         }
         return try encoder.base.encode(outcome, into: &body)
     }

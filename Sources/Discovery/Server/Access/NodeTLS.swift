@@ -38,11 +38,8 @@ struct NodeTLS: Sendable {
         -> FileReading<NodeTLS>?
     {
         if settings.listen == nil { return nil }
-        let paths = [
-            settings.certificate, settings.key, settings.clientAuthorities, settings.authorities,
-        ]
         let mayBeInvalid = Atomic(atStart)
-        return try FileReading<NodeTLS>(paths) { () throws(ConfigurationProblems) in
+        return try FileReading<NodeTLS>(settings.paths) { () throws(ConfigurationProblems) in
             let reason: String
             do throws(TLSProblem) {
                 let tls = try NodeTLS(settings)

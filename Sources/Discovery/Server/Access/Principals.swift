@@ -112,6 +112,22 @@ final class Principals: Sendable {
             isOperator: known.contains(where: \.isOperator))
     }
 
+    /// The tables without what their file may vary freely: order, comments and white space. Nodes
+    /// of different releases compare it, so a new key must leave it alone unless the key is used.
+    var meaning: String {
+        func text(_ items: [some CustomStringConvertible]) -> String {
+            Set(items.map(\.description)).sorted().joined(separator: ",")
+        }
+        return all.map { principal in
+            let fields: [String] = [
+                principal.name, text(principal.tokens), text(principal.certificates),
+                text(principal.addresses), text(principal.write), principal.read.map(text) ?? "*",
+                "\(principal.isOperator)", principal.expires?.description ?? "",
+            ]
+            return fields.joined(separator: " ")
+        }.sorted().joined(separator: "\n")
+    }
+
     /// The principal that has the token.
     func owner(of token: [UInt8]) -> Principal? { byToken[TokenDigest(of: token)] }
 

@@ -23,6 +23,13 @@ final class Rights: Sendable {
         let mode: AuthSettings.Mode
         /// nil if the mode is `off`.
         let principals: Principals?
+        /// Equal on nodes whose rules mean the same.
+        let digest: String
+
+        init(mode: AuthSettings.Mode, principals: Principals?) {
+            (self.mode, self.principals) = (mode, principals)
+            digest = SharedSettings.digest(of: mode.rawValue + (principals?.meaning ?? ""))
+        }
     }
 
     private let audit: AuditLog
@@ -34,7 +41,7 @@ final class Rights: Sendable {
     /// Throws if the file cannot be read or has a mistake. In the mode `off` it is not read: an
     /// operator must be able to turn rights off just when their file is broken.
     static func read(_ settings: AuthSettings) throws(ConfigurationProblems) -> FileReading<Rules> {
-        let paths = settings.mode == .off ? [] : [settings.file]
+        let paths = settings.paths
         return try FileReading<Rules>(paths) { () throws(ConfigurationProblems) in
             if paths.isEmpty { return Rules(mode: .off, principals: nil) }
             let file = try ConfigurationFile(path: settings.file)
@@ -69,6 +76,8 @@ final class Rights: Sendable {
     }
 
     func watch() { file.start() }
+
+    var digest: String { file.status.value.digest }
 
     var isEnforced: Bool { file.status.value.mode == .enforce }
 

@@ -11,6 +11,9 @@ struct AuthSettings: Sendable, Equatable {
     /// The file with the principals. A relative path begins where the node was started.
     var file = ""
 
+    /// The files that the node reads.
+    var paths: [String] { mode == .off ? [] : [file] }
+
     init() {}
 
     init(reading reader: inout SettingReader, admission: NodeAdmission) {

@@ -23,6 +23,12 @@ struct TLSSettings: Sendable, Equatable {
     /// trusts.
     var authorities = ""
 
+    /// The files that the node reads.
+    var paths: [String] {
+        listen == nil
+            ? [] : [certificate, key, clientAuthorities, authorities].filter { !$0.isEmpty }
+    }
+
     init() {}
 
     init(reading reader: inout SettingReader) {

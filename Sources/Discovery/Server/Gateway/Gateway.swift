@@ -211,6 +211,9 @@ final class Gateway {
             try authorizer.authorize(
                 operation, policy.right, for: caller, in: &batch, encoder: &entered.encoder)
         }
+        if policy.access == .replication {
+            context.shared.note(request, at: Instant(Int64(clamping: loop.monotonicNanoseconds)))
+        }
         if policy.right == .writeApps, caller?.principal != nil, entry.route.warnsOfPassword {
             context.audit.noteTokenInAddress(of: request)
         }

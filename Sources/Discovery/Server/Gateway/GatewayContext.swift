@@ -17,6 +17,7 @@ struct GatewayContext: Sendable {
     /// Decides which callers may write as a node does.
     let peers: PeerGuard
     let cluster: ClusterIdentity
+    let shared: SharedSettings
     /// Decides which clients may write and read which apps.
     let rights: Rights
     let audit: AuditLog

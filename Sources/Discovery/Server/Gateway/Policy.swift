@@ -62,6 +62,7 @@ struct Policy: Equatable {
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
+            case .status: Policy(.readCatalog, .limited, .read)
             case .why: Policy(.readEvents, .limited, .read, backlog: .questions)
             case .events: Policy(.readEvents, .limited, .read, backlog: .eventReaders)
             case .consumers: Policy(.readConsumers, .limited, .read, backlog: .inspections)
@@ -80,7 +81,7 @@ struct Policy: Equatable {
         case .query(let query): right = Right(query)
         case .exchange(let exchange, _): backlog = Backlog(exchange)
         case .orders(let app): if app != nil { right = .readApps }
-        case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect: break
+        case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status: break
         }
     }
 

@@ -15,6 +15,8 @@ internal import Synchronization
 /// other nodes that it leaves, serves for one more second, and ends.
 struct Daemon {
     let loaded: Configuration.Loaded
+    /// The path of the configuration, if it has one.
+    let file: String?
     let logger: Logger
     /// Where `logger` writes to, and from which level on.
     let log: LogQueue
@@ -46,7 +48,7 @@ struct Daemon {
         logger.notice(
             "this build is not optimised: use it neither for benchmarks nor in production")
         #endif
-        let services = try NodeServices(configuration, logger: logger, level: level)
+        let services = try NodeServices(loaded, logger: logger, level: level)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
         let context = makeContext(services, reloader: reloader, onJoined: opening.begin)
@@ -108,23 +110,24 @@ struct Daemon {
         repeatEvery(milliseconds: 1_000, "lists") {
             lists.sweep(retiredBytes: queue.look { $0.retiredBytes })
         }
-        if services.scheduler != nil {
-            let review = ScheduleReview(logger: logger)
-            repeatEvery(milliseconds: ScheduleReview.intervalMilliseconds, "schedules") {
-                review.run(on: queue)
-            }
-        }
+        let problems = ProblemList(
+            name: configuration.identity.host, services: services,
+            start: file.flatMap { StartCheck(file: $0, load: load) }, logger: logger)
+        problems.watch(queue)
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(
             identity: configuration.identity, queue: queue, counts: counts, services: services,
-            reloader: reloader, log: log, libevent: LoopLog.libeventVersion)
+            reloader: reloader, problems: problems, log: log, libevent: LoopLog.libeventVersion)
         let large = LargeResponses(memory: memory) { response, ticket in
             loops[ticket.loop].tell { $0.deliver(large: response, to: ticket) }
         }
         var protocolContext = ProtocolContext(
             id: id, node: settings, wire: configuration.wire,
             host: configuration.advertise.isLoopback ? nil : configuration.advertise.host)
-        protocolContext.isStoreFailing = { [store = services.store] in !store.isWorking }
+        protocolContext.isStoreFailing = { [store = services.store] in
+            !store.isWorking || store.isHung
+        }
+        protocolContext.status = { problems.status($0) }
         protocolContext.needsOperatorToken = { [rights = services.rights] in rights.namesOperators }
         let gateway = GatewayContext(
             protocols: configuration.protocols, protocolContext: protocolContext,
@@ -135,11 +138,12 @@ struct Daemon {
                 isOnLoopback: configuration.admin?.isLoopback ?? false),
             adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),
             cluster: configuration.clusterIdentity,
-            rights: services.rights, audit: services.audit, memory: memory, large: large,
+            shared: services.shared, rights: services.rights, audit: services.audit, memory: memory,
+            large: large,
             counts: counts, rates: services.rates)
         return LoopDriver.Context(queue: queue, loops: loops, gateway: gateway) {
             [configuration] loop in
-            PeerCaller(loop: loop, node: id, tls: services.tls, configuration: configuration)
+            PeerCaller(loop: loop, node: id, services: services, configuration: configuration)
         }
     }
 

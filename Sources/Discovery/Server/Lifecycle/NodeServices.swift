@@ -9,6 +9,7 @@ struct NodeServices: Sendable {
     let store: StoreWriter
     let audit: AuditLog
     let rights: Rights
+    let shared: SharedSettings
     /// nil: without TLS.
     let tls: FileWatcher<FileSet<NodeTLS>>?
     let memory: MemoryBudget
@@ -18,7 +19,8 @@ struct NodeServices: Sendable {
     private let level: LogLevelSwitch
 
     /// Throws if a file that the configuration names cannot be used.
-    init(_ configuration: Configuration, logger: Logger, level: LogLevelSwitch) throws {
+    init(_ loaded: Configuration.Loaded, logger: Logger, level: LogLevelSwitch) throws {
+        let configuration = loaded.configuration
         self.level = level
         scheduler = SchedulerFolder(settings: configuration.scheduler, logger: logger)
             .map(FileWatcher.init)
@@ -26,6 +28,7 @@ struct NodeServices: Sendable {
             settings: configuration.store, limits: configuration.wire.limits, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
+        shared = SharedSettings(loaded, rights: rights, scheduler: scheduler)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
             if let problem = $0.value.certificate.validity.problem {
                 logger.error("[tls]: \(problem)")

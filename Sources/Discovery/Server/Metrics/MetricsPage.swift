@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Collects and writes everything that `/metrics` shows. Callable from any thread.
 struct MetricsPage: Sendable {
@@ -9,6 +10,7 @@ struct MetricsPage: Sendable {
     let counts: [RequestCounts]
     let services: NodeServices
     let reloader: SettingsReloader
+    let problems: ProblemList
     let log: LogQueue
     let libevent: String
 
@@ -16,7 +18,9 @@ struct MetricsPage: Sendable {
         var text = PrometheusText()
         writeBuild(&text)
         writeRequests(&text)
-        let report = queue.report(at: Clocks.now)
+        let facts = queue.look { $0.facts(at: Clocks.now) }
+        let report = facts.report
+        writeProblems(problems.status(facts).problems, &text)
         writeNode(report, &text)
         writeTraffic(report.traffic, zone: identity.zone, &text)
         writePeers(report.peers, refused: report.membersRefused, &text)
@@ -40,6 +44,17 @@ struct MetricsPage: Sendable {
                 "version": Version.number, "libevent": libevent, "zone": identity.zone,
                 "env": identity.env,
             ], 1)
+    }
+
+    private func writeProblems(_ problems: [Problem], _ text: inout PrometheusText) {
+        for kind in Problem.Kind.allCases {
+            for severity in Problem.Severity.allCases {
+                text.gauge(
+                    "discovery_problems", help: "Entries in the list that discovery status shows.",
+                    labels: ["kind": kind.rawValue, "severity": severity.rawValue],
+                    problems.count { $0.kind == kind && $0.severity == severity })
+            }
+        }
     }
 
     private func writeRequests(_ text: inout PrometheusText) {
@@ -226,7 +241,7 @@ struct MetricsPage: Sendable {
     private func writeStore(_ report: NodeReport, _ text: inout PrometheusText) {
         text.gauge(
             "discovery_store_working", help: "1 while the store can be written.",
-            services.store.isWorking ? 1 : 0)
+            services.store.isWorking && !services.store.isHung ? 1 : 0)
         text.gauge(
             "discovery_store_unsaved", help: "Records that the store has not written yet.",
             report.unsaved)

@@ -11,6 +11,10 @@ final class PeerCaller {
     private unowned let loop: EventLoop
     private var headers: [(name: String, value: String)]
     private let tls: FileWatcher<FileSet<NodeTLS>>?
+    private let shared: SharedSettings
+    /// The digests of `shared` that the peers in `told` were sent, and since when.
+    private var telling: (digests: [String], since: Instant) = ([], .longAgo)
+    private var told: Set<String> = []
     private let limits: WireLimits
     private var translator: Translator
     private let names: PeerNames
@@ -32,12 +36,8 @@ final class PeerCaller {
     /// more record.
     private static let replyBytesMax = 4 << 20
 
-    init(
-        loop: EventLoop, node: NodeID, tls: FileWatcher<FileSet<NodeTLS>>?,
-        configuration: Configuration
-    ) {
-        self.loop = loop
-        self.tls = tls
+    init(loop: EventLoop, node: NodeID, services: NodeServices, configuration: Configuration) {
+        (self.loop, tls, shared) = (loop, services.tls, services.shared)
         limits = configuration.wire.limits
         translator = Translator(configuration.goNodes, seed: node.rawValue)
         names = PeerNames(loop: loop)
@@ -144,6 +144,9 @@ final class PeerCaller {
             let half = request.timeout / TimeSpan.millisecond / 2
             headers.append((name: "x1-bmspy-timeout", value: "\(half)"))
         }
+        if question == .exchange, let value = settingsHeader(for: request.address) {
+            headers.append((name: "\(SharedSettings.header)", value: value))
+        }
         let security = tls?.status.value.calls
         var call = OutgoingCall(
             message.isPost ? .post : .get, message.target,
@@ -162,15 +165,25 @@ final class PeerCaller {
             call.distanceMilliseconds = Int(clamping: distance / TimeSpan.millisecond)
         }
         if request.isCompressed { call.compress() }
-        loop.call(call) { [self, id = request.id] outcome in
+        loop.call(call) { [self, id = request.id, peer = request.address] outcome in
             switch outcome {
             case .success(let reply): read(reply, to: id, question)
             case .failure(let failure):
+                told.remove(peer)
                 // The node may have another address by now.
                 if !hosts.isEmpty { names.refresh(address.host) }
                 answered(id, PeerAnswer(outcome: .noAnswer(failure.description)))
             }
         }
+    }
+
+    /// Nil if the peer has got the present settings lately.
+    private func settingsHeader(for peer: String) -> String? {
+        let digests = shared.own
+        if digests != telling.digests || now >= telling.since + SharedSettings.interval {
+            (telling, told) = ((digests, now), [])
+        }
+        return told.insert(peer).inserted ? shared.headerValue(of: digests) : nil
     }
 
     func answered(_ request: UInt64, _ answer: PeerAnswer) {

@@ -25,6 +25,8 @@ extension Outcome {
         case .drains(let drains): drains.count * Self.drainBytes
         case .feed(let page): page.events.count * Self.drainBytes
         case .orders(let listing): listing.count * Self.drainBytes
+        case .status(let facts):
+            (facts.rules.count + facts.apps.apps.count + facts.entries.count) * Self.drainBytes
         case .steered(let report):
             (report.effect.exempt.count + report.effect.apps.reduce(0) { $0 + $1.callers.count })
                 * Self.drainBytes
@@ -47,6 +49,8 @@ extension Outcome {
                 return cached == nil ? sum + view.byteCount : sum
             }
         case .everything, .inspection, .consumers: .max
+        // Judging an app takes a pass over all consumers.
+        case .status(let facts) where !facts.apps.apps.isEmpty: .max
         default: byteCount
         }
     }

@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Logging
@@ -9,11 +10,25 @@ final class StoreHealth: Sendable {
     private let logger: Logger
     private let failures = Atomic<UInt64>(0)
     private let hasFailed = Atomic(false)
+    /// When the write under way began, by the monotonic clock; 0 between writes.
+    private let writeStart = Atomic<UInt64>(0)
+
+    /// Transactions are small, so no working disk takes so long for one.
+    private static let hangNanoseconds: UInt64 = 20_000_000_000
 
     init(folder: String, logger: Logger) { (self.folder, self.logger) = (folder, logger) }
 
     var failuresTotal: UInt64 { failures.load(ordering: .relaxed) }
     var isWorking: Bool { !hasFailed.load(ordering: .relaxed) }
+
+    var isHung: Bool {
+        let start = writeStart.load(ordering: .relaxed)
+        return start > 0 && Clocks.monotonic > start + Self.hangNanoseconds
+    }
+
+    func beganWrite() { writeStart.store(Clocks.monotonic, ordering: .relaxed) }
+
+    func endedWrite() { writeStart.store(0, ordering: .relaxed) }
 
     func succeeded() { hasFailed.store(false, ordering: .relaxed) }
 

@@ -46,6 +46,8 @@ final class StoreWriter: Sendable {
     var failuresTotal: UInt64 { health.failuresTotal }
     /// Whether the last attempt to read or write has succeeded.
     var isWorking: Bool { health.isWorking }
+    /// Whether a write has been waiting for the disk for a long time.
+    var isHung: Bool { health.isHung }
 
     /// Whether the store holds records that the node has not been given. Waits for a write.
     var isUnread: Bool { state.withLock { $0.store != nil && !$0.isLoaded } }
@@ -85,6 +87,8 @@ final class StoreWriter: Sendable {
     }
 
     private func attempt() {
+        health.beganWrite()
+        defer { health.endedWrite() }
         do throws(StoreError) {
             try load()
             let start = ProcessorUse.now

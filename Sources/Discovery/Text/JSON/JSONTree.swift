@@ -32,6 +32,22 @@ package indirect enum JSONTree: Equatable, Sendable {
         return tree
     }
 
+    /// An object with these members, in the order of their names.
+    package static func record(_ members: [String: JSONTree]) -> JSONTree {
+        .object(members.sorted { $0.key < $1.key }.map { Member(name: $0.key, value: $0.value) })
+    }
+
+    package static func count(_ value: Int) -> JSONTree { .integer(Int64(value)) }
+
+    package static func texts(_ texts: some Sequence<String>) -> JSONTree {
+        .list(texts.map { .text($0) })
+    }
+
+    /// The same object with further members, which replace those of their names.
+    package func adding(_ others: [String: JSONTree]) -> JSONTree {
+        .record(Dictionary(members.map { ($0.name, $0.value) }) { $1 }.merging(others) { $1 })
+    }
+
     // MARK: Reading values
 
     /// The value of the member `name`; null if there is none, or if this is not an object.

@@ -23,7 +23,7 @@ package enum ResponseFormat: Hashable, Sendable {
         switch outcome {
         case .apps(let views, _): views.isEmpty && isAboutOneApp ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

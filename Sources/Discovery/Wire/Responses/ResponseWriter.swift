@@ -50,7 +50,8 @@ package enum ResponseWriter {
         case .consumers(let report, let view): ConsumerWriter.append(report, among: view, to: &out)
         case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
-        case .catalog, .inspection: preconditionFailure("no route of this API asks for that")
+        case .catalog, .inspection, .status:
+            preconditionFailure("no route of this API asks for that")
         }
     }
 

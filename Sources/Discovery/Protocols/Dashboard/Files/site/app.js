@@ -85,11 +85,11 @@ const rest = (answer, shown) =>
 function overview(answer) {
     const { counts } = answer, all = sum(counts);
     return [
-        headline(answer, all),
-        answer.conditions.empty.total > 0 && h("p", { class: "lead" },
+        problems(answer.status) || headline(answer, all),
+        answer.empty.total > 0 && h("p", { class: "lead" },
             "Apps that lost their last instance today or yesterday, ",
             "and are not read at this node: ",
-            names(answer.conditions.empty)),
+            names(answer.empty)),
         h("div", { class: "facts" },
             fact(to("/apps"), number(answer.apps), answer.apps === 1 ? "app" : "apps"),
             fact(to("/apps"), number(counts.serving), "serving"),
@@ -97,11 +97,12 @@ function overview(answer) {
                 fact(to("/apps", { only: state }), number(counts[state]), [mark(state), state])),
             fact(to("/nodes"), number(answer.polls), "polls held at this node")),
         orders(answer.steering),
-        h("section", null, h("h2", null, "Time since the last renewal"),
+        answer.zones.length > 0 && h("section", null,
+            h("h2", null, "Time since the last heartbeat"),
             h("p", { class: "lead" },
                 "A program that has stopped moves to the right, ",
-                `and is evicted after ${duration(answer.lease)}.`),
-            answer.zones.map((zone) => pulse(answer, zone))),
+                "and is evicted at the end of its own lease."),
+            answer.zones.map(pulse)),
         h("section", null, h("h2", null, h("a", { href: to("/events") }, "History")),
             feed(answer.events, true)),
     ];
@@ -112,35 +113,32 @@ const names = ({ names: first, total }) => [
     total > first.length
         && [" and ", h("a", { href: to("/apps") }, `${number(total - first.length)} more`)]];
 
+/// The subject of a problem with an app is `ENV/APPID`.
+function problemText({ kind, subject, text }) {
+    if (!kind.startsWith("app_")) return text;
+    const [env, ...id] = subject.split("/");
+    const href = to(`/apps/${encodeURIComponent(id.join("/"))}`, { env });
+    return [h("a", { class: "name", href }, breakable(subject)), text.slice(subject.length)];
+}
+
+/// The node's list of problems; nothing if it is empty.
+function problems({ problems: all, more_problems: more }) {
+    const shown = all.slice(0, 12), others = all.length + more - shown.length;
+    return all.length > 0 && [
+        h("h1", null, mark(all[0].severity), many(all.length + more, "problem")),
+        h("ul", { class: "problems" }, shown.map((problem) =>
+            h("li", { "data-key": `${problem.kind} ${problem.subject}` },
+                badge(problem.severity, problem.severity), h("p", null, problemText(problem))))),
+        others > 0 && h("p", { class: "lead" }, `${number(others)} more: `,
+            h("code", null, "discovery status"))];
+}
+
 function headline(answer, all) {
-    const { counts, lost, conditions: { down, failing_open: open } } = answer;
-    if (down.total || open.total) {
-        return [h("h1", null, mark("critical"), and([
-            down.total && `${many(down.total, "app is", "apps are")} down`,
-            open.total && `${many(open.total, "app fails", "apps fail")} open`].filter(Boolean))),
-        down.total > 0 && h("p", { class: "lead urgent" }, "No instance is serving: ", names(down)),
-        open.total > 0 && h("p", { class: "lead urgent" }, "Failing open: ", names(open), ". ",
-            failingOpen, "Is a rack or a link down?")];
-    }
+    const { counts } = answer;
     if (!all) {
         return [h("h1", null, "Nothing is registered yet"),
             h("p", { class: "lead" }, "Register the first instance: ",
                 h("code", null, "discovery register demo.hello --addr http://10.0.0.1:8080"))];
-    }
-    if (answer.isKeeping) {
-        return [h("h1", null, mark("overdue"),
-            `${many(answer.overdue, "instance")} stopped renewing at the same time`),
-            h("p", { class: "lead" },
-                "The registry suspects the network, so it keeps their records. ",
-                "Is a rack or a link down? ",
-                h("a", { class: "name", href: to("/apps", { only: "overdue" }) },
-                    "Show their apps"))];
-    }
-    if (lost.length) {
-        return [h("h1", null, mark("overdue"), `This node does not reach ${and(lost)}`),
-            h("p", { class: "lead" },
-                "Consumers of each node still get answers. ",
-                "Changes are sent as soon as the node is reachable.")];
     }
     if (counts.critical) {
         return [h("h1", null, mark("critical"),
@@ -150,19 +148,18 @@ function headline(answer, all) {
                     "Show their apps"))];
     }
     if (counts.overdue) {
-        return [h("h1", null, `${many(counts.overdue, "instance")} missed renewals`),
-            h("p", { class: "lead" }, 
-                `They are evicted after ${duration(answer.lease)} without a renewal.`)];
+        return [h("h1", null, `${many(counts.overdue, "instance")} missed heartbeats`),
+            h("p", { class: "lead" }, "They are evicted at the end of their leases.")];
     }
-    return [h("h1", null, "Everything renews"),
+    return [h("h1", null, "No problems"),
         h("p", { class: "lead" }, `${many(all, "instance")} in ${answer.env}.`)];
 }
 
 const fact = (href, value, text) => h("a", { href }, h("b", null, value), text);
 
-function pulse({ lease, overdueAfter }, { name, ages }) {
+function pulse({ name, ages }) {
     const top = Math.max(...ages), width = 100 / ages.length;
-    const late = Math.round((ages.length - 1) * overdueAfter / lease);
+    const late = Math.round((ages.length - 1) * 2 / 3);
     const silent = ages.slice(late).reduce((all, count) => all + count, 0);
     return h("div", { class: "zone", "data-key": name },
         h("p", null, h("b", null, name), " ",
@@ -175,8 +172,8 @@ function pulse({ lease, overdueAfter }, { name, ages }) {
             return h("rect", { class: kind, x, width: width - 0.2, y: 40 - height, height });
         })),
         h("p", { class: "scale", "aria-hidden": "true" },
-            [0, 1 / 3, 2 / 3, 1].map((part) => h("span", null, duration(lease * part),
-                part === 1 && " and more"))));
+            ["just now", "⅓ of the lease", "overdue", "expired"].map((text) =>
+                h("span", null, text))));
 }
 
 // ---- Apps
@@ -342,36 +339,38 @@ function instance({ id, hasActions }, one) {
 
 // ---- Nodes: does this one reach the others, and are they in sync?
 
+function lag(node, isOwn) {
+    if (isOwn) return "";
+    if (node.writes_queued === undefined) return "via another node";
+    return node.writes_queued
+        ? `${duration(node.lag_milliseconds)}, ${many(node.writes_queued, "write")}` : "none";
+}
+
 function nodes(answer) {
-    const bad = answer.peers.filter((peer) => !peer.isReachable),
-        differing = answer.peers.filter((peer) => peer.divergent);
-    const title = !answer.peers.length ? "This node is alone"
-        : bad.length ? `This node does not reach ${and(bad.map((peer) => peer.address))}`
-        : differing.length
-            ? `Out of sync with ${and(differing.map((peer) => peer.address))} when last compared`
-        : answer.peers.some((peer) => peer.divergent === null) ? "This node reaches all peers"
-            : "All nodes are in sync";
+    const all = answer.status.nodes, lost = all.filter((node) => !node.reachable);
+    const title = all.length === 1 ? "This node is alone"
+        : `${many(all.length, "node")}, ${lost.length || "none"} unreachable`;
     return [
-        h("h1", null, (bad.length > 0 || differing.length > 0) && mark("overdue"), title),
+        h("h1", null, lost.length > 0 && mark("critical"), title),
         h("p", { class: "lead" },
             `${answer.node} in ${answer.zone} holds ${many(answer.instances, "instance")}. `,
             answer.drains > 0 && `${many(answer.drains, "instance")} drained. `,
             answer.unsaved > 0 && `Its store is ${many(answer.unsaved, "record")} behind. `,
-            answer.peers.length > 0
-                && "Below is what this node knows of its peers. Each peer has this page too."),
-        answer.peers.length > 0 && table("Nodes",
-            [["Node"], ["Zone"], ["Reached"], ["Writes behind", "n"],
-                ["Instances that differ", "n"], ["Kind", "wide"]],
-            answer.peers.map((peer) => h("tr", { "data-key": peer.address },
-                h("th", { scope: "row", class: "name" }, peer.address), h("td", null, peer.zone),
-                h("td", null, peer.isReachable ? badge("up", "yes") : badge("overdue", "no")),
-                h("td", { class: "n" },
-                    peer.isTarget
-                    ? (peer.queue ? `${number(peer.queue)}, ${duration(peer.lag)}` : "0")
-                    : "via another node"),
-                h("td", { class: "n" },
-                    peer.divergent === null ? "not compared yet" : number(peer.divergent)),
-                h("td", { class: "wide" }, peer.isGo ? "bilibili/discovery" : "this program")))),
+            all.length > 1 && ["The table is this node's view. ",
+                h("code", null, "discovery status"), " asks all nodes."]),
+        table("Nodes",
+            [["Node"], ["Zone", "wide"], ["Version"], ["Reached"], ["Lag", "n"],
+                ["Instances that differ", "n wide"]],
+            all.map((node, index) => h("tr", { "data-key": node.address },
+                h("th", { scope: "row" }, breakable(node.name ?? "not registered"),
+                    h("small", { class: "reason address" }, node.address)),
+                h("td", { class: "wide" }, node.zone),
+                h("td", null, node.bilibili ? "bilibili" : node.version),
+                h("td", null, index === 0 ? "this node"
+                    : node.reachable ? badge("up", "yes") : badge("critical", "no")),
+                h("td", { class: "n" }, lag(node, index === 0)),
+                h("td", { class: "n wide" },
+                    index > 0 && (node.divergent?.toLocaleString("en") ?? "not compared yet"))))),
     ];
 }
 

@@ -1,0 +1,57 @@
+internal import ArgumentParser
+internal import DiscoveryWire
+
+/// `discovery status`: the nodes of the cluster, and all that is wrong.
+struct StatusCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Show the nodes of the cluster, and its problems.",
+        discussion: """
+            Use this command first when something seems wrong. It asks every node for its list of \
+            problems, and each problem says what to do. Under ACLs it shows only the apps that \
+            the token may read.
+
+            EXAMPLE
+              $ discovery status
+
+            EXIT CODES
+              0 no problem   1 a problem   2 refused by the registry   3 no node responds
+              4 a setting is wrong   64 wrong usage
+            """)
+
+    @Option(help: "The expected number of nodes. Default: as many as are registered.")
+    var count: Int?
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    func carryOut() throws(CommandFailure) {
+        let status = try ClusterStatus(at: try nodes.connect(), count: count)
+        if format.json {
+            try format.show(
+                .record([
+                    "nodes": .list(status.nodes.map(\.tree)),
+                    "problems": .list(status.problems.map(\.tree)),
+                    "more_problems": .integer(status.unlistedCount),
+                ]))
+        } else {
+            try show(status)
+        }
+        if !status.problems.isEmpty { throw .nothing("") }
+    }
+
+    private func show(_ status: ClusterStatus) throws(CommandFailure) {
+        var table = TextTable("NODE", "ADDRESS", "ZONE", "VERSION", "RESPONDS", "LAG")
+        for node in status.nodes {
+            table.add(
+                node.name, "\(node.address)", node.zone, node.version.isEmpty ? "-" : node.version,
+                node.responds ? "yes" : "no", "\(node.lagMilliseconds) ms")
+        }
+        var lines = status.problems.map { "\($0.severity): \($0.line(among: status.nodes.count))" }
+        if status.unlistedCount > 0 { lines.append("and at least \(status.unlistedCount) more") }
+        for line in table.lines + [""] + (lines.isEmpty ? ["no problems"] : lines) {
+            try CommandOutput.write(line: Message.shown(line))
+        }
+    }
+}

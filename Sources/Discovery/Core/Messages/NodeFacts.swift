@@ -1,0 +1,15 @@
+/// What the node contributes to its list of problems, all from one moment.
+package struct NodeFacts: Sendable {
+    package let report: NodeReport
+    /// Whether a copy of the registry is still arriving.
+    package let isCopying: Bool
+    /// This node, and then its peers of all zones.
+    package let entries: [NodeEntry]
+    /// The instances of `infra.discovery`.
+    package let registered: [Instance]
+    /// Only the apps that fail open or have no serving instance.
+    package let apps: AppCensus
+    package let rules: TrafficListing
+    /// Whether the caller may learn of an app.
+    package var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
+}

@@ -1,0 +1,215 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// What the process around the node contributes to the list of problems.
+struct ProcessFacts: Sendable {
+    /// The machine's own clocks, right or wrong.
+    var now: Moment
+    var isStoreFailing = false
+    var isStoreHung = false
+    /// The setting, or the file, with which the node would not start.
+    var startObstacle: String?
+    /// The settings whose files have changed, but cannot be used.
+    var ignoredFiles: [String] = []
+    /// In seconds since 1970.
+    var certificate: (start: Int, end: Int)?
+    var nextACLEnd: CalendarDay?
+    /// The settings in which a peer, by its name, differs from this node.
+    var differences: [String: [SharedSettings.Group]] = [:]
+}
+
+/// Finds the problems of a node. A pure function of its facts, which ignores `Problem.Kind.grace`.
+///
+/// Anybody who may list the nodes may read these sentences, so they name settings, and never quote
+/// a path or a file.
+struct Diagnosis {
+    let node: NodeFacts
+    let process: ProcessFacts
+    /// This node comes first.
+    let members: [NodeStatus.Member]
+
+    private static let lagMax = 10 * TimeSpan.second
+    private static let storeLagMax = TimeSpan.minute
+    /// A step of the shortest warm-up. Responses tell the time in whole seconds.
+    private static let clockErrorMax = 10 * TimeSpan.second
+    private static let noticeSeconds = 14 * 86_400
+
+    private var own: String { members[0].title }
+
+    /// The critical ones come first, and among them those of nodes.
+    var problems: [Problem] {
+        let parts = [
+            readiness, members.dropFirst().flatMap(problems(of:)), clocks, store, files, expiries,
+            protections, apps, rules,
+        ]
+        let all = parts.joined()
+        return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
+    }
+
+    // MARK: The cluster
+
+    private var readiness: [Problem] {
+        let report = node.report
+        let cause: String
+        if report.isStopping {
+            cause = "is about to stop"
+        } else if report.isJoining || node.isCopying {
+            cause = "has not finished copying the registry: wait for it"
+        } else if report.isProtectedAtStart {
+            cause = "has started without records, and refuses reads for now: wait for it"
+        } else {
+            return []
+        }
+        return [Problem(.notReady, own, .warning, blocksRestart: true, "\(own) \(cause)")]
+    }
+
+    private func problems(of peer: NodeStatus.Member) -> [Problem] {
+        let (name, isNear) = (peer.title, peer.entry.zone == members[0].entry.zone)
+        var found = (peer.name.flatMap { process.differences[$0] } ?? []).map { group in
+            let pair = [own, name].sorted().joined(separator: " and ")
+            return Problem(
+                .settingsDiffer, "\(group.rawValue) of \(pair)",
+                group == .acls ? .critical : .warning, "\(pair) \(group.difference)")
+        }
+        if peer.entry.isRefusing {
+            let text =
+                "\(name) refuses every message: compare cluster.token, the env and the release"
+            return found + [Problem(.peerRefusing, name, .critical, blocksRestart: true, text)]
+        }
+        guard let link = peer.link else { return found }
+        if link.kind == .own, !link.isSteady {
+            let text = "calls to or from \(name) keep failing: check its load and its network"
+            found.append(Problem(.peerUnsteady, name, .warning, text))
+        }
+        if !peer.isReachable {
+            let text = "\(name) is unreachable: start it, repair the network, or remove the seed"
+            found.append(Problem(.peerUnreachable, name, .critical, blocksRestart: isNear, text))
+        } else if link.lag > Self.lagMax {
+            let text = "writes for \(name) wait for over 10 s: check its load and the bandwidth"
+            found.append(Problem(.peerBehind, name, .warning, blocksRestart: true, text))
+        }
+        return found
+    }
+
+    /// The clock in the middle counts as right. Of two in the middle, the later one does.
+    private var clocks: [Problem] {
+        let ownOffset = process.now.wall - WallTime(process.now.monotonic.nanoseconds)
+        let offsets =
+            [(name: own, offset: ownOffset)]
+            + members.filter(\.isReachable).compactMap { peer in
+                peer.link?.clockOffset.map { (name: peer.title, offset: $0) }
+            }
+        let middle = offsets.map(\.offset).sorted()[offsets.count / 2]
+        return offsets.compactMap { name, offset in
+            let error = offset.subtractingSaturated(middle)
+            guard error.magnitude > Self.clockErrorMax else { return nil }
+            let side = error > .zero ? "ahead of" : "behind"
+            return Problem(
+                .wrongClock, name, .warning,
+                "the clock of \(name) is more than 10 s \(side) other nodes: run NTP on all nodes")
+        }
+    }
+
+    // MARK: The process
+
+    private var store: [Problem] {
+        let cause: String
+        if process.isStoreFailing {
+            cause = "cannot write its store: its log says why"
+        } else if process.isStoreHung || node.report.savingLag > Self.storeLagMax {
+            cause = "cannot write its store in time: check whether its disk hangs"
+        } else {
+            return []
+        }
+        return [Problem(.storeFailing, own, .critical, blocksRestart: true, "\(own) \(cause)")]
+    }
+
+    private var files: [Problem] {
+        let advice = "run discovery check-config on its machine"
+        let obstacle = process.startObstacle.map {
+            Problem(
+                .cannotStart, own, .critical, blocksRestart: true,
+                "\(own) would not start again, because of a mistake in \($0): \(advice)")
+        }
+        return (obstacle.map { [$0] } ?? [])
+            + process.ignoredFiles.filter { $0 != process.startObstacle }.map {
+                Problem(
+                    .fileIgnored, "\($0) of \(own)", .warning,
+                    "\(own) cannot use a file of \($0), and keeps what it had: \(advice)")
+            }
+    }
+
+    private var expiries: [Problem] {
+        let now = Int(process.now.wall.nanoseconds / 1_000_000_000)
+        var found: [Problem] = []
+        // A certificate that is issued for a day is always near its end.
+        if let (start, end) = process.certificate,
+            end - now < min(Self.noticeSeconds, (end - start) / 5)
+        {
+            let state = end < now ? "has expired" : "expires soon"
+            found.append(
+                Problem(
+                    .expiring, "certificate of \(own)", end < now ? .critical : .warning,
+                    "the certificate of \(own), or an issuer in its chain, \(state): renew it"))
+        }
+        if let day = process.nextACLEnd, day.start - now < Self.noticeSeconds {
+            let text = "an ACL expires on \(day): extend or remove it in auth.file"
+            found.append(Problem(.expiring, "ACL", .warning, text))
+        }
+        return found
+    }
+
+    // MARK: The apps
+
+    private var protections: [Problem] {
+        let advice = "check whether a rack or a link is down"
+        let paused = Problem(
+            .evictionsPaused, "registry", .critical,
+            "evictions are paused, because many instances miss their heartbeats: \(advice)")
+        let timeouts = Problem(
+            .massTimeout, "registry", .critical,
+            "the checks of most machines in a zone time out: \(advice)")
+        return (node.report.isSelfPreserving ? [paused] : [])
+            + (node.report.health.isInMassTimeout ? [timeouts] : [])
+    }
+
+    private var apps: [Problem] {
+        if node.apps.apps.isEmpty { return [] }
+        let consumers = node.apps.activeConsumers()
+        let sorted = node.apps.apps.filter { !Node.isNodesApp($0.app.packed.span) }
+            .sorted { $0.app.isListed(before: $1.app) }
+        return sorted.compactMap { figures in
+            let (app, name) = (figures.app, figures.app.fullName)
+            let isRead = consumers[app] != nil
+            switch figures.condition(hasConsumers: isRead) {
+            case .down:
+                // An operator or the app itself may have taken all instances out on purpose.
+                let isFault = figures.states[.failing] + figures.states[.unreachable] > 0
+                return Problem(
+                    .appDown, name, isRead || isFault ? .critical : .warning, app: app,
+                    "\(name) has no serving instance: discovery why shows the cause")
+            case .failingOpen:
+                return Problem(
+                    .appFailingOpen, name, .critical, app: app,
+                    "\(name) fails open, so its unreachable instances stay listed: check whether "
+                        + "a rack or a link is down")
+            case .degraded, .empty, .well: return nil
+            }
+        }
+    }
+
+    private var rules: [Problem] {
+        let advice = "change or clear the rule"
+        let evacuations = node.rules.entries.filter { $0.subject.app == nil && $0.exemptCount > 0 }
+        return evacuations.map {
+            Problem(
+                .ruleIneffective, $0.subject.name, .warning,
+                "\($0.subject.name): apps without a healthy instance elsewhere still get requests "
+                    + "there: start such instances before you turn anything off")
+        }
+            + node.rules.faults.map { app, rule, cause in
+                let fault = "\(rule): \(cause)"
+                return Problem(.ruleIneffective, fault, .warning, app: app, "\(fault); \(advice)")
+            }
+    }
+}

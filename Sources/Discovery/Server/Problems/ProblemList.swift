@@ -1,0 +1,106 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Logging
+internal import Synchronization
+
+/// The problems of this node. Each reader gets them from fresh facts. A regular review keeps only
+/// how long each has lasted, and logs its beginning and its end. Callable from any thread.
+final class ProblemList: Sendable {
+    private struct Key: Hashable {
+        let kind: Problem.Kind
+        let subject: String
+
+        init(_ problem: Problem) { (kind, subject) = (problem.kind, problem.subject) }
+    }
+
+    private struct Seen {
+        let since: Instant
+        var isLogged = false
+    }
+
+    static let reviewMilliseconds = 5_000
+    /// Further problems are logged in later reviews.
+    private static let linesMax = 20
+
+    private let name: String
+    private let services: NodeServices
+    private let start: FileWatcher<StartCheck>?
+    private let logger: Logger
+    private let seen = Mutex<[Key: Seen]>([:])
+
+    init(name: String, services: NodeServices, start: StartCheck?, logger: Logger) {
+        (self.name, self.services, self.logger) = (name, services, logger)
+        self.start = start.map(FileWatcher.init)
+    }
+
+    func watch(_ queue: NodeQueue) {
+        start?.start()
+        repeatEvery(milliseconds: Self.reviewMilliseconds, "problems") { [self] in
+            review(queue.look { $0.facts(at: Clocks.now) })
+        }
+    }
+
+    func status(_ facts: NodeFacts) -> NodeStatus {
+        var status = diagnose(facts)
+        let (seen, now) = (seen.withLock { $0 }, Clocks.now.monotonic)
+        status.problems = Self.listed(status.problems) { now - (seen[Key($0)]?.since ?? now) }
+            .filter { $0.app.map(facts.isReadable) ?? true }
+        return status
+    }
+
+    /// A link is unsteady while its peer is unreachable too, which says enough.
+    private static func listed(_ all: [Problem], age: (Problem) -> TimeSpan) -> [Problem] {
+        let unreachable = Set(all.filter { $0.kind == .peerUnreachable }.map(\.subject))
+        return all.filter {
+            age($0) >= $0.kind.grace
+                && !($0.kind == .peerUnsteady && unreachable.contains($0.subject))
+        }
+    }
+
+    private func diagnose(_ facts: NodeFacts) -> NodeStatus {
+        var status = NodeStatus(facts, name: name, version: Version.number)
+        status.problems = Diagnosis(node: facts, process: process, members: status.members).problems
+        return status
+    }
+
+    private var process: ProcessFacts {
+        var facts = ProcessFacts(now: Clocks.now)
+        let rights = services.rights.figures(at: Int(Clocks.wall / 1_000_000_000))
+        let tls = services.tls?.status
+        (facts.isStoreFailing, facts.isStoreHung) = (
+            !services.store.isWorking, services.store.isHung
+        )
+        facts.startObstacle = start.flatMap { $0.status }
+        if rights.hasProblem { facts.ignoredFiles.append(StartCheck.acls) }
+        if tls?.hasProblem == true { facts.ignoredFiles.append(StartCheck.certificates) }
+        if services.scheduler?.status.problems ?? 0 > 0 { facts.ignoredFiles.append("[scheduler]") }
+        facts.certificate = (tls?.value.certificate.validity).map { ($0.start, $0.end) }
+        facts.nextACLEnd = rights.nextEnd
+        facts.differences = services.shared.differences(at: facts.now.monotonic)
+        return facts
+    }
+
+    /// A problem is logged when a second review finds it, so that a restart leaves no lines.
+    private func review(_ facts: NodeFacts) {
+        let (all, now) = (diagnose(facts).problems, Clocks.now.monotonic)
+        let old = seen.withLock { $0 }
+        var new = Dictionary(all.map { (Key($0), old[Key($0)] ?? Seen(since: now)) }) { $1 }
+        let begun = Self.listed(all) { now - (old[Key($0)]?.since ?? now) }
+            .filter { old[Key($0)]?.isLogged == false }
+        for problem in begun.prefix(Self.linesMax) {
+            new[Key(problem)]?.isLogged = true
+            logger.log(
+                level: problem.severity == .critical ? .error : .warning,
+                "problem: \(Message.shown(problem.text))",
+                metadata: ["kind": "\(problem.kind.rawValue)"])
+        }
+        for (key, entry) in old where entry.isLogged && new[key] == nil {
+            logger.notice(
+                "a problem has ended",
+                metadata: ["kind": "\(key.kind.rawValue)", "subject": "\(key.subject)"])
+        }
+        seen.withLock { [new] in $0 = new }
+    }
+}

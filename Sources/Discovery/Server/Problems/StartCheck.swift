@@ -1,0 +1,56 @@
+internal import DiscoveryShared
+
+/// Reads the files that the next start would read, whenever one of them has changed.
+struct StartCheck: WatchedSource {
+    static let pollMilliseconds = 500
+    static let (acls, certificates) = ("auth.file", "[tls]")
+
+    private let file: String
+    private let load: @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
+    /// The files that the configuration named when it was last readable.
+    private var named: [String] = []
+    private var detector = ChangeDetector()
+    /// What would stop the start; nil if nothing would.
+    private(set) var status: String?
+
+    /// Nil for what can be read only once, such as a pipe.
+    init?(
+        file: String,
+        load: @escaping @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
+    ) {
+        (self.file, self.load) = (file, load)
+        do { _ = try detector.look(at: [file]) } catch { return nil }
+    }
+
+    mutating func poll() -> Never? {
+        if isDue() { status = obstacle() }
+        return nil
+    }
+
+    func log() {}
+
+    private mutating func isDue() -> Bool {
+        do {
+            return try detector.look(at: [file] + named) == .settled
+        } catch {
+            // A file that returns unchanged has to be read again too.
+            detector = ChangeDetector()
+            return true
+        }
+    }
+
+    private mutating func obstacle() -> String? {
+        var reading = "its configuration file"
+        do {
+            let configuration = try load().configuration
+            named = configuration.auth.paths + configuration.tls.paths
+            reading = Self.acls
+            _ = try Rights.read(configuration.auth)
+            reading = Self.certificates
+            _ = try NodeTLS.read(configuration.tls, atStart: true)
+            return nil
+        } catch {
+            return reading
+        }
+    }
+}
