@@ -66,7 +66,10 @@ let program: [Target] = [
         ]),
     .executableTarget(
         name: "Discovery",
-        dependencies: ["DiscoveryCommands", "DiscoveryServer", "DiscoveryShared", .argumentParser],
+        dependencies: [
+            "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared", "DiscoveryWire",
+            .argumentParser,
+        ],
         path: "Sources/Discovery/Program", swiftSettings: .strict),
 ]
 

@@ -10,6 +10,7 @@ package enum ClientCommands {
             name: "Reading",
             subcommands: [
                 StatusCommand.self, AppsCommand.self, FetchCommand.self, WatchCommand.self,
+                WaitCommand.self,
                 BalanceCommand.self,
                 WhyCommand.self, EventsCommand.self, ConsumersCommand.self, NodesCommand.self,
                 TopCommand.self, UpgradeCheckCommand.self,
@@ -24,7 +25,8 @@ package enum ClientCommands {
         CommandGroup(
             name: "Traffic",
             subcommands: [
-                ScheduleCommand.self, SplitCommand.self, WarmUpCommand.self, EvacuateCommand.self,
+                RulesCommand.self, ScheduleCommand.self, SplitCommand.self, WarmUpCommand.self,
+                EvacuateCommand.self,
             ]),
         CommandGroup(
             name: "Store",

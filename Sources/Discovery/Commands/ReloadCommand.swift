@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// `discovery reload`: makes a running node read its configuration again.
 struct ReloadCommand: ClientCommand {
@@ -33,11 +34,15 @@ struct ReloadCommand: ClientCommand {
             """, valueName: "host:port"))
     var admin: String?
 
+    @OptionGroup var format: OutputOptions
+
     func carryOut() throws(CommandFailure) {
-        let caller = try RegistryConnection([])
-        for address in try NodeOptions.adminAddresses(admin) {
-            try CommandOutput.write(
-                line: String(try caller.page("/reload", at: address, method: .post).dropLast()))
+        let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
+        for address in caller.nodes {
+            let text = String(try caller.page("/reload", at: address, method: .post).dropLast())
+            let lines = text.split(separator: "\n").map(String.init)
+            let tree = JSONTree.record(["admin": .text("\(address)"), "outcome": .texts(lines)])
+            try CommandOutput.write(line: format.json ? tree.json : text)
         }
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 internal import DiscoveryServer
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// `discovery check-config FILE`: says what `serve` would say about a file, without starting.
 struct CheckConfigCommand: ParsableCommand {
@@ -20,11 +21,20 @@ struct CheckConfigCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("Configuration file to check.", valueName: "file"))
     var file: String
 
+    @Flag(help: "Print JSON instead of text.")
+    var json = false
+
     mutating func run() throws {
         do throws(ConfigurationProblems) {
-            for line in try Server.check(file: file) { StandardStream.output.write(line: line) }
-            StandardStream.output.write(line: "ok")
+            let lines = try Server.check(file: file)
+            let tree = JSONTree.record(["ok": .boolean(true), "settings": .texts(lines)])
+            for line in json ? [tree.json] : lines + ["ok"] {
+                StandardStream.output.write(line: line)
+            }
         } catch {
+            let problems = error.description.split(separator: "\n").map(String.init)
+            let tree = JSONTree.record(["ok": .boolean(false), "problems": .texts(problems)])
+            if json { StandardStream.output.write(line: tree.json) }
             StandardStream.error.write(line: error.description)
             throw ExitCode.failure
         }

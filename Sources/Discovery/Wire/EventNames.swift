@@ -39,6 +39,7 @@ extension Event.Kind {
     /// The kinds that a person means by the name of one, or of a group.
     package static func named(_ text: String) throws(Rejection) -> [Event.Kind] {
         let name = text.lowercased().filter { !$0.isWhitespace }
+        if ["deregistered", "deregistration"].contains(name) { return [.cancelled] }
         let kinds = allCases.filter { [$0.name, $0.group, $0.group + "s"].contains(name) }
         guard kinds.isEmpty else { return kinds }
         let groups = Set(allCases.map(\.group)).sorted().joined(separator: ", ")

@@ -36,9 +36,9 @@ struct EventsCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How far back to start, like 90s, 10m or 2h. Default: 1h, or now with --follow.",
+            "How far back to start, like 10m or 1d, or a date. Default: 1h; now with --follow.",
             valueName: "time"))
-    var since: TimeArgument?
+    var since: MomentArgument?
 
     @Option(
         help: ArgumentHelp(
@@ -63,7 +63,7 @@ struct EventsCommand: ClientCommand {
 
     func validate() throws {
         try NameArgument.check([("the appid", app), ("--env", env)])
-        try since?.check("--since", in: 1...3_650 * 86_400_000)
+        try since?.checkStart()
         for name in kind.flatMap({ $0.split(separator: ",") }) {
             do throws(Rejection) {
                 _ = try Event.Kind.named(String(name))
@@ -77,11 +77,13 @@ struct EventsCommand: ClientCommand {
         let registry = try nodes.connect()
         var filter = kind.map { ("kind", $0) }
         if let app {
-            filter += [("appid", app), ("env", try EnvOptions.value(env, at: registry))]
+            let env = try EnvOptions.value(env, at: registry)
+            filter += [("appid", app), ("env", env)]
+            AppSpelling.warn(about: app, env: env, at: registry)
         } else if let env {
             filter.append(("env", env))
         }
-        let length = since?.milliseconds ?? (follow ? nil : 3_600_000)
+        let length = since?.behind.milliseconds ?? (follow ? nil : 3_600_000)
         var pages = [try ask(registry, filter + (length.map { [("since", "\($0)ms")] } ?? []))]
         while let last = pages.last, last["more"] == .boolean(true), pages.count < Self.pagesMax {
             pages.append(try ask(registry, filter + [("cursor", last["cursor"].text)], hold: 1))

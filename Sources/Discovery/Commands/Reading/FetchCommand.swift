@@ -1,6 +1,5 @@
 internal import ArgumentParser
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery fetch APPID…`: the instances of apps.
@@ -18,22 +17,43 @@ struct FetchCommand: ClientCommand {
             unreachable or unknown. If an instance is critical or has a warning, the column \
             HEALTH has the reason. A line on the standard error names each app that fails open.
 
+            A search looks at all apps of the env, unless you name some.
+
             EXAMPLE
               $ discovery fetch demo.hello
+              $ discovery fetch --address 10.1.2.3
               $ discovery fetch demo.hello --env prod --status all --json | jq
 
             \(CommandFailure.exitCodes)
             """)
 
-    @OptionGroup var apps: AppsOptions
+    @OptionGroup var apps: AppNames
 
     @OptionGroup var env: EnvOptions
 
     @Option(help: ArgumentHelp("Only instances in this zone. Default: all.", valueName: "name"))
     var zone: String?
 
-    @Option(help: "Only instances with this status: up takes traffic, waiting does not.")
-    var status = Status.up
+    @Option(
+        help: """
+            Only instances with this status: up takes traffic, waiting does not. Default: up, or \
+            all in a search.
+            """)
+    var status: Status?
+
+    @Option(
+        help: ArgumentHelp(
+            "Search for instances at this host, like 10.1.2.3 or 10.1.2.3:8080.", valueName: "host")
+    )
+    var address: String?
+
+    @Option(help: ArgumentHelp("Search for instances of this version.", valueName: "version"))
+    var appVersion: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Search for instances in these states, like failing,drained.", valueName: "states"))
+    var state: [String] = []
 
     @OptionGroup var nodes: NodeOptions
 
@@ -51,85 +71,87 @@ struct FetchCommand: ClientCommand {
         }
     }
 
+    private var isSearch: Bool { address != nil || appVersion != nil || !state.isEmpty }
+
+    func validate() throws {
+        if apps.appIDs.isEmpty, !isSearch {
+            throw ValidationError(
+                "Give the name of an app, or --address, --app-version or --state.")
+        }
+        // An unset shell variable must not find every instance.
+        if address == "" || appVersion == "" || (!state.isEmpty && states.isEmpty) {
+            throw ValidationError("--address, --app-version and --state need a value.")
+        }
+        if !state.isEmpty, status != nil { throw ValidationError("Give --state or --status.") }
+        do throws(Rejection) {
+            var search = InstanceSearch()
+            try search.require(states: states)
+        } catch {
+            throw ValidationError("--\(error.message)")
+        }
+    }
+
+    private var states: [String] {
+        if !state.isEmpty { return state.flatMap { $0.split(separator: ",").map(String.init) } }
+        guard let status, status != .all else { return [] }
+        return InstanceState.allCases.filter { ($0 >= .unknown) == (status == .up) }.map(\.name)
+    }
+
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        var fields = [("env", try env.value(at: registry)), ("status", status.mask)]
-        if let zone { fields.append(("zone", zone)) }
-        fields += apps.appIDs.map { ("appid", $0) }
-        // Nodes before release 1.3 ignore this.
-        if !format.json { fields.append(("format", "liveness")) }
-        let answer = try registry.get(.fetchs, fields).checked("")
-        let table = InstanceTable(answer.data, notServing: answer.tree["not_serving"].items)
+        let env = try env.value(at: registry)
+        let fields = [("env", env), ("zone", zone ?? "")] + apps.appIDs.map { ("appid", $0) }
+        try isSearch ? search(fields, in: env, at: registry) : fetch(fields, in: env, at: registry)
+    }
+
+    private func fetch(
+        _ fields: [(String, String)], in env: String, at registry: RegistryConnection
+    )
+        throws(CommandFailure)
+    {
+        let status = status ?? .up
+        let fields = fields + [("status", status.mask)]
+        // Nodes before release 1.3 ignore the format.
+        let answer = try registry.get(.fetchs, fields + [("format", "liveness")]).checked("")
+        // That format is always by zone, and JSON has to keep the shape that the node is set to.
+        let data = format.json ? try registry.get(.fetchs, fields).checked("").data : answer.data
+        let table = try show(data, InstanceStates(answer))
         let missing = apps.appIDs.filter { table.states[$0] == nil }
-        if format.json {
-            try format.show(answer.data)
-        } else {
-            try table.show()
-        }
         if missing.isEmpty { return }
-        let env = fields[0].1
         if status == .up {
             throw try StateTally.explainMissing(missing, env: env, zone: zone, at: registry)
         }
         let kind = status == .waiting ? " that take no traffic" : ""
         throw .nothing("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")
     }
-}
 
-/// The instances in the `data` of fetchs or polls.
-struct InstanceTable {
-    private var table: TextTable
-    /// The states of the instances by app. Apps without instances are left out.
-    private(set) var states: [String: [String]] = [:]
-    private let appsFailingOpen: [String]
-
-    /// `notServing`: the list that `format=liveness` adds to the response.
-    init(_ data: JSONTree, notServing: [JSONTree]) {
-        let entries = Dictionary(
-            notServing.map { ([$0["appid"].text, $0["zone"].text, $0["hostname"].text], $0) }
-        ) { $1 }
-        let hasLiveness = notServing.contains { $0["liveness"].text != Liveness.healthy.name }
-        let failingOpen = notServing.filter { $0["failing_open"] == .boolean(true) }
-        appsFailingOpen = Set(failingOpen.map { $0["appid"].text }).sorted()
-        let instances = data.members.flatMap(\.value.instancesByZone).flatMap(\.value.items)
-        let hasHealth = instances.contains { !$0["metadata"][Health.markKey].text.isEmpty }
-        var head = ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
-        if hasLiveness { head.append("LIVENESS") }
-        if hasHealth { head.append("HEALTH") }
-        table = TextTable(head)
-        for app in data.members {
-            for zone in app.value.instancesByZone {
-                for instance in zone.value.items {
-                    let entry = entries[[app.name, zone.name, instance["hostname"].text]] ?? .null
-                    let isUp = instance["status"].integer == 1
-                    let usual: InstanceState = isUp ? .serving : .waiting
-                    let state = entry["state"].textIfAny ?? usual.name
-                    states[app.name, default: []].append(state)
-                    let health = Self.orDash(instance["metadata"][Health.markKey].text)
-                    var cells = [
-                        app.name, zone.name, instance["hostname"].text,
-                        isUp ? "up" : state,
-                        Self.orDash(instance["metadata"]["weight"].text),
-                        Self.orDash(instance["version"].text),
-                        instance["addrs"].items.map(\.text).joined(separator: " "),
-                    ]
-                    if hasLiveness {
-                        cells.append(entry["liveness"].textIfAny ?? Liveness.healthy.name)
-                    }
-                    if hasHealth { cells.append(health) }
-                    table.add(cells)
-                }
-            }
+    private func search(
+        _ fields: [(String, String)], in env: String, at registry: RegistryConnection
+    )
+        throws(CommandFailure)
+    {
+        let filter = [
+            ("address", address ?? ""), ("version", appVersion ?? ""),
+            ("state", states.joined(separator: ",")),
+        ]
+        let answer: RegistryConnection.Answer
+        do throws(CommandFailure) {
+            answer = try registry.get(path: InstanceSearch.path, fields + filter, seconds: 60)
+        } catch .refused(404, let message) {
+            throw .refused(code: 404, message: "a search needs a node of release 1.4 (\(message))")
         }
+        guard try show(answer.checked("").data, InstanceStates(answer)).states.isEmpty else {
+            return
+        }
+        for app in apps.appIDs { AppSpelling.warn(about: app, env: env, at: registry) }
+        throw .nothing("no such instance is in env \(env)")
     }
 
-    private static func orDash(_ text: String) -> String { text.isEmpty ? "-" : text }
-
-    /// Prints nothing, not even a head, if there are no instances.
-    func show() throws(CommandFailure) {
-        if !states.isEmpty { try table.show() }
-        for appID in appsFailingOpen {
-            StandardStream.error.write(line: Message.shown(InstanceStory.failingOpen(appID)))
-        }
+    private func show(_ data: JSONTree, _ states: InstanceStates) throws(CommandFailure)
+        -> InstanceTable
+    {
+        let table = InstanceTable(data, states)
+        try format.json ? format.show(states.annotating(data)) : table.show()
+        return table
     }
 }

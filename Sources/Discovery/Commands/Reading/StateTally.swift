@@ -20,7 +20,7 @@ struct StateTally {
     ) throws(CommandFailure) -> [String: StateTally] {
         let fields = [("env", env), ("zone", zone ?? ""), ("status", "3"), ("format", "liveness")]
         let answer = try registry.get(.fetchs, fields + appIDs.map { ("appid", $0) })
-        return InstanceTable(answer.data, notServing: answer.tree["not_serving"].items).states
+        return InstanceTable(answer.data, InstanceStates(answer)).states
             .mapValues(StateTally.init)
     }
 
@@ -31,6 +31,7 @@ struct StateTally {
         let tallies = try all(of: appIDs, env: env, zone: zone, at: registry)
         let place = "in env \(env)" + (zone.map { ", zone \($0)" } ?? "")
         let absent = appIDs.filter { tallies[$0] == nil }
+        for app in absent { AppSpelling.warn(about: app, env: env, at: registry) }
         let lines = appIDs.compactMap { app in
             tallies[app].map {
                 "no instance of \(app) \(place) takes traffic: \($0.text); "

@@ -9,7 +9,7 @@ struct EvacuateCommand: ClientCommand {
         discussion: """
             An evacuation applies to all apps of all envs, and also to instances that register \
             later. An app is exempt for as long as it has no healthy instance elsewhere that takes \
-            traffic. discovery schedule list shows the evacuations in force.
+            traffic. discovery rules shows the evacuations in force.
 
             Only operators may evacuate. \(OrderOptions.whoMay)
 
@@ -37,8 +37,8 @@ struct EvacuateCommand: ClientCommand {
     @Option(
         name: .customLong("for"),
         help: ArgumentHelp(
-            "How long, like 30m or 2h. At most 168h, which is a week.", valueName: "time"))
-    var length: TimeArgument?
+            "How long, like 30m or 2d, or until which date. At most a week.", valueName: "time"))
+    var length: MomentArgument?
 
     @Flag(help: "End the evacuation now.")
     var end = false
@@ -48,13 +48,15 @@ struct EvacuateCommand: ClientCommand {
 
     @OptionGroup var order: OrderOptions
 
+    @OptionGroup var removal: RemovalOptions
+
     func validate() throws {
         // An unset shell variable must not turn the evacuation of a machine into that of a zone.
         if zone == "" || machine == "" || (zone ?? machine) == nil {
             throw ValidationError("Give --zone or --machine, with a name.")
         }
         try NameArgument.check([("--zone", zone), ("--machine", machine)])
-        try length?.check("--for", in: 1_000...604_800_000)
+        try length?.checkEnd()
         if end ? length != nil : length == nil || order.reason == nil {
             throw ValidationError("Give either --for and --reason, or --end.")
         }
@@ -62,11 +64,12 @@ struct EvacuateCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let fields: [(String, String?)] = [
-            ("zone", zone), ("machine", machine), ("seconds", length?.seconds),
+            ("zone", zone), ("machine", machine), ("seconds", length?.ahead.seconds),
             ("revoke", "\(end)"), ("force", "\(force)"),
         ]
-        try order.send(
-            .evacuate, fields, to: try order.nodes.connect(),
-            nothing: "no such evacuation is in force; see discovery schedule list")
+        let registry = try order.nodes.connect()
+        guard end else { return try order.send(.evacuate, fields, to: registry) }
+        try order.end(
+            .evacuate, fields, at: registry, removal, nothing: "no such evacuation is in force")
     }
 }

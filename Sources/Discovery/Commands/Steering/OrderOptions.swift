@@ -19,12 +19,26 @@ struct OrderOptions: ParsableArguments {
         DISCOVERY_TOKEN to the cluster.token of the nodes.
         """
 
+    /// Ends a rule. `nothing`: the message if there is none.
+    func end(
+        _ route: Route, _ fields: [(String, String?)], at registry: RegistryConnection,
+        _ removal: RemovalOptions, nothing: String
+    ) throws(CommandFailure) {
+        try removal.run(format) { () throws(CommandFailure) in
+            try send(route, fields, to: registry, nothing: "\(nothing); see discovery rules")
+        }
+    }
+
     /// Sends the order, and prints its effect. `nothing`: the message if there is none to end.
     func send(
         _ route: Route, _ fields: [(String, String?)], to registry: RegistryConnection,
         nothing: String = ""
     ) throws(CommandFailure) {
         let all = fields + [("reason", reason), ("dry_run", "\(dryRun)")]
+        let named = Dictionary(fields) { $1 }
+        if let app = named["appid"] ?? nil, let env = named["env"] ?? nil {
+            AppSpelling.warn(about: app, env: env, at: registry)
+        }
         let answer = try OrderReport.explainingOldNodes(of: route) { () throws(CommandFailure) in
             try registry.post(route, all.compactMap { name, value in value.map { (name, $0) } })
         }
@@ -40,8 +54,4 @@ struct OrderOptions: ParsableArguments {
             try CommandOutput.write(line: Message.shown(line))
         }
     }
-}
-
-extension TimeArgument {
-    var seconds: String { "\(milliseconds / 1_000)" }
 }

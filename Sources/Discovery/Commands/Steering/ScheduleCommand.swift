@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery schedule`: how the requests for an app are shared among zones.
@@ -83,9 +82,9 @@ struct ScheduleCommand: ParsableCommand {
         @Option(
             name: .customLong("for"),
             help: ArgumentHelp(
-                "How long, like 30m or 2h; at most 168h. Default: until it is cleared.",
+                "How long, like 2h, or until which date. At most a week. Default: no end.",
                 valueName: "time"))
-        var length: TimeArgument?
+        var length: MomentArgument?
 
         @Flag(help: "Set the traffic rule even if the node knows no such app, env or zone.")
         var force = false
@@ -93,7 +92,7 @@ struct ScheduleCommand: ParsableCommand {
         @OptionGroup var order: OrderOptions
 
         func validate() throws {
-            try length?.check("--for", in: 1_000...604_800_000)
+            try length?.checkEnd()
             let isRule = scope.from != nil && !to.isEmpty && spillOver == nil
             guard isRule || (scope.from == nil && to.isEmpty && percent?.isEmpty == false) else {
                 throw ValidationError("Give either --from and --to, or --spill-over.")
@@ -106,7 +105,7 @@ struct ScheduleCommand: ParsableCommand {
             let registry = try order.nodes.connect()
             let fields: [(String, String?)] = [
                 ("shares", to.isEmpty ? nil : to.joined(separator: ",")), ("spill_over", percent),
-                ("seconds", length?.seconds), ("force", "\(force)"),
+                ("seconds", length?.ahead.seconds), ("force", "\(force)"),
             ]
             try order.send(.schedule, try scope.fields(at: registry) + fields, to: registry)
         }
@@ -133,6 +132,8 @@ struct ScheduleCommand: ParsableCommand {
 
         @OptionGroup var order: OrderOptions
 
+        @OptionGroup var removal: RemovalOptions
+
         func validate() throws {
             if spillOver, scope.from != nil {
                 throw ValidationError("Give --from or --spill-over.")
@@ -144,9 +145,9 @@ struct ScheduleCommand: ParsableCommand {
             let fields: [(String, String?)] = [
                 ("revoke", "true"), ("spill_over", spillOver ? "0" : nil),
             ]
-            try order.send(
-                .schedule, try scope.fields(at: registry) + fields, to: registry,
-                nothing: "no such traffic rule is in force; see discovery schedule list")
+            try order.end(
+                .schedule, try scope.fields(at: registry) + fields, at: registry, removal,
+                nothing: "no such traffic rule is in force")
         }
     }
 
@@ -155,8 +156,7 @@ struct ScheduleCommand: ParsableCommand {
             commandName: "list",
             abstract: "Show all traffic rules in force, also splits, warm-ups and evacuations.",
             discussion: """
-                Scheduler files are not listed. A warning names each split and each file that does \
-                not do what it says.
+                discovery rules also lists drains and scheduler files.
 
                 EXAMPLE
                   $ discovery schedule list
@@ -164,47 +164,16 @@ struct ScheduleCommand: ParsableCommand {
                 \(CommandFailure.exitCodes)
                 """)
 
-        @Argument(help: ArgumentHelp("Only the traffic rules of this app.", valueName: "appid"))
-        var appID: String?
-
-        @OptionGroup var env: EnvOptions
-
-        @OptionGroup var nodes: NodeOptions
-
-        @OptionGroup var format: OutputOptions
-
-        func validate() throws {
-            if appID == nil, env.env != nil {
-                throw ValidationError("--env needs the name of an app.")
-            }
-        }
+        @OptionGroup var options: RuleListOptions
 
         func carryOut() throws(CommandFailure) {
-            let registry = try nodes.connect()
-            var fields: [(String, String)] = []
-            if let appID { fields = [("env", try env.value(at: registry)), ("appid", appID)] }
-            let data = try OrderReport.explainingOldNodes(of: .orders) {
-                () throws(CommandFailure) in
-                try registry.get(.orders, fields)
-            }.checked("").data
-            if format.json { try format.show(data) }
-            if !format.json { try show(data) }
-            if data["orders"].items.isEmpty { throw .nothing("no traffic rule is in force") }
-        }
-
-        private func show(_ data: JSONTree) throws(CommandFailure) {
-            var table = TextTable("RULE", "EFFECT", "UNTIL", "BY", "REASON")
-            for order in data["orders"].items {
-                let text = OrderText(order: order)
-                table.add(
-                    text.name, text.content, text.end, order["author"].text, order["reason"].text)
+            let list = try options.read(at: try options.nodes.connect())
+            if options.format.json {
+                try options.format.show(list.tree)
+            } else {
+                try list.show(list.orders.map(RuleList.row(ofOrder:)))
             }
-            if !data["orders"].items.isEmpty { try table.show() }
-            let zones = data["spilling"].items.map(\.text).joined(separator: ", ")
-            let spilling = zones.isEmpty ? [] : ["requests spill over from \(zones)"]
-            for line in spilling + OrderText.warnings(in: data) {
-                try CommandOutput.write(line: Message.shown(line))
-            }
+            if list.orders.isEmpty { throw .nothing("no traffic rule is in force") }
         }
     }
 }

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import DiscoveryShared
+internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// `discovery split`: how the requests for an app are shared among its versions.
@@ -10,14 +10,14 @@ struct SplitCommand: ParsableCommand {
         discussion: """
             A split gives a version a percentage of the requests in each zone, however many \
             instances it has. Send the command to any node, and all nodes apply it. discovery \
-            schedule list shows the splits in force.
+            split list shows the splits in force.
 
             EXAMPLE
               $ discovery split update demo.hello --to 2=5
 
             \(CommandFailure.exitCodes)
             """,
-        subcommands: [Update.self, Set.self, Clear.self])
+        subcommands: [Update.self, Set.self, Clear.self, List.self])
 
     /// What `update` and `set` have in common.
     struct Shares: ParsableArguments {
@@ -128,14 +128,29 @@ struct SplitCommand: ParsableCommand {
 
         @OptionGroup var order: OrderOptions
 
+        @OptionGroup var removal: RemovalOptions
+
         func carryOut() throws(CommandFailure) {
             let registry = try order.nodes.connect()
             let fields: [(String, String?)] = [
                 ("env", try env.value(at: registry)), ("appid", app.appID), ("revoke", "true"),
             ]
-            try order.send(
-                .split, fields, to: registry,
-                nothing: "the app has no split; see discovery schedule list")
+            try order.end(.split, fields, at: registry, removal, nothing: "the app has no split")
         }
+    }
+
+    struct List: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Show the splits in force.",
+            discussion: """
+                EXAMPLE
+                  $ discovery split list
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var options: RuleListOptions
+
+        func carryOut() throws(CommandFailure) { try options.show([.split]) }
     }
 }

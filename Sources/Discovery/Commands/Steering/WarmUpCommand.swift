@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -8,7 +9,7 @@ struct WarmUpCommand: ParsableCommand {
         commandName: "warm-up",
         abstract: "Raise the weight of new instances step by step.",
         discussion: """
-            Send the command to any node, and all nodes apply it. discovery schedule list shows \
+            Send the command to any node, and all nodes apply it. discovery warm-up list shows \
             the warm-ups in force.
 
             EXAMPLE
@@ -16,7 +17,7 @@ struct WarmUpCommand: ParsableCommand {
 
             \(CommandFailure.exitCodes)
             """,
-        subcommands: [Set.self, Clear.self])
+        subcommands: [Set.self, Clear.self, List.self])
 
     /// One app, or all apps of an env.
     struct Scope: ParsableArguments {
@@ -99,11 +100,28 @@ struct WarmUpCommand: ParsableCommand {
 
         @OptionGroup var order: OrderOptions
 
+        @OptionGroup var removal: RemovalOptions
+
         func carryOut() throws(CommandFailure) {
             let registry = try order.nodes.connect()
-            try order.send(
-                .warmUp, try scope.fields(at: registry) + [("revoke", "true")], to: registry,
-                nothing: "no such warm-up is in force; see discovery schedule list")
+            try order.end(
+                .warmUp, try scope.fields(at: registry) + [("revoke", "true")], at: registry,
+                removal, nothing: "no such warm-up is in force")
         }
+    }
+
+    struct List: ClientCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Show the warm-ups in force.",
+            discussion: """
+                EXAMPLE
+                  $ discovery warm-up list
+
+                \(CommandFailure.exitCodes)
+                """)
+
+        @OptionGroup var options: RuleListOptions
+
+        func carryOut() throws(CommandFailure) { try options.show([.warmUp, .envWarmUp]) }
     }
 }

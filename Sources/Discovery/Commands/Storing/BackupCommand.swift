@@ -37,6 +37,8 @@ struct BackupCommand: ClientCommand {
             """, valueName: "host:port"))
     var admin: String?
 
+    @OptionGroup var format: OutputOptions
+
     /// Room for some ten million instances.
     private static let (seconds, bytesMax) = (300, 1 << 32)
 
@@ -45,7 +47,10 @@ struct BackupCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let stored = try snapshot()
+        let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
+        let (stored, address) = try snapshot(from: caller)
+        let node = SavedNode(admin: address, caller)
+        if let warning = node.warning { StandardStream.error.write(line: Message.shown(warning)) }
         let kept: String?
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
         if let kept {
@@ -55,20 +60,25 @@ struct BackupCommand: ClientCommand {
                     + "which is kept as \(kept)"
             )
         }
+        if format.json {
+            return try format.show(stored.counts.adding(["file": .text(file), "node": node.tree]))
+        }
         try CommandOutput.write(line: "\(file): \(stored.summary)")
+        try CommandOutput.write(line: Message.shown("saved from \(node.title)"))
     }
 
-    private func snapshot() throws(CommandFailure) -> Transaction {
-        let caller = try RegistryConnection([])
+    private func snapshot(from caller: RegistryConnection) throws(CommandFailure)
+        -> (Transaction, Endpoint)
+    {
         var failures: [String] = []
-        var partial: Transaction?
-        for address in try NodeOptions.adminAddresses(admin) {
+        var partial: (Transaction, Endpoint)?
+        for address in caller.nodes {
             do {
                 let body = try caller.download(
                     "/backup", at: address, seconds: Self.seconds, bytesMax: Self.bytesMax)
                 let stored = try SnapshotCoding.read(body.span)
-                if stored.missing == 0 { return stored }
-                partial = stored
+                if stored.missing == 0 { return (stored, address) }
+                partial = (stored, address)
                 failures.append(
                     "\(address): the node may lack records: it has just started, "
                         + "or has not read its store")
@@ -89,15 +99,23 @@ struct BackupCommand: ClientCommand {
 extension Transaction {
     var trafficRuleCount: Int { rows.count { $0.record?.trafficRule?.isEnd == false } }
 
-    /// How many records of each kind there are, for people.
-    var summary: String {
-        let instances = rows.count { $0.record?.state != nil }
-        let drains = rows.count { $0.record?.drain?.isEnd == false }
+    private var tally: [(count: Int, kind: String)] {
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
-        let rules = trafficRuleCount > 0 ? [(trafficRuleCount, "traffic rule")] : []
-        let counts =
-            [(instances, "instance"), (drains, "drain")] + rules
-            + [(tombstones, "tombstone"), (events.count, "event")]
-        return counts.map { OrderText.many(Int64($0), $1) }.joined(separator: ", ")
+        return [
+            (rows.count { $0.record?.state != nil }, "instance"),
+            (rows.count { $0.record?.drain?.isEnd == false }, "drain"),
+            (trafficRuleCount, "traffic rule"), (tombstones, "tombstone"), (events.count, "event"),
+        ]
+    }
+
+    /// How many records of each kind there are, for programs and for people.
+    var counts: JSONTree {
+        let pairs = tally.map { ($1.replacing(" ", with: "_") + "s", JSONTree.count($0)) }
+        return .record(Dictionary(pairs) { $1 })
+    }
+
+    var summary: String {
+        tally.filter { $0.count > 0 || $0.kind != "traffic rule" }
+            .map { OrderText.many(Int64($0), $1) }.joined(separator: ", ")
     }
 }

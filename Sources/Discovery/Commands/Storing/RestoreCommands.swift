@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryStore
+internal import DiscoveryWire
 
 /// `discovery restore FILE --store FOLDER`: makes a backup the store of a stopped node.
 struct RestoreCommand: ClientCommand {
@@ -30,20 +31,19 @@ struct RestoreCommand: ClientCommand {
     @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
     var store: String
 
+    @OptionGroup var format: OutputOptions
+
     func carryOut() throws(CommandFailure) {
         let outcome: Backup.Outcome
         let isNew = !Backup.exists(store)
         do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
-        try outcome.show("restored", in: store)
-        if isNew {
-            try CommandOutput.write(line: "\(store) is new: the user of the node has to own it")
+        var notes = isNew ? ["\(store) is new: the user of the node has to own it"] : []
+        if let time = outcome.stored?.time, Clocks.now.wall - time > Transaction.awayMax {
+            notes.append(
+                "the backup is older than ten minutes, so the node will leave out its instances, "
+                    + "except permanent ones")
         }
-        guard let time = outcome.stored?.time,
-            Clocks.now.wall - time > Transaction.awayMax
-        else { return }
-        try CommandOutput.write(
-            line: "the backup is older than ten minutes, so the node will leave out its instances, "
-                + "except permanent ones")
+        try outcome.show("restored", in: store, notes: notes, format)
     }
 }
 
@@ -67,13 +67,17 @@ struct DowngradeStoreCommand: ClientCommand {
     @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
     var store: String
 
+    @OptionGroup var format: OutputOptions
+
     func carryOut() throws(CommandFailure) {
         let outcome: Backup.Outcome?
         do { outcome = try Backup.downgrade(store) } catch { throw .broken("\(error)") }
         guard let outcome else {
-            return try CommandOutput.write(line: "release 1.0 reads this store as it is")
+            let note = "release 1.0 reads this store as it is"
+            if format.json { return try format.show(.record(["notes": .texts([note])])) }
+            return try CommandOutput.write(line: note)
         }
-        try outcome.show("rewritten for release 1.0", in: store, hasOrders: false)
+        try outcome.show("rewritten for release 1.0", in: store, hasOrders: false, format)
         if let orders = outcome.stored?.trafficRuleCount, orders > 0 {
             StandardStream.error.write(
                 line: "warning: release 1.0 has no traffic rules, so these are left out: \(orders)"
@@ -90,17 +94,20 @@ struct DowngradeStoreCommand: ClientCommand {
 }
 
 extension Backup.Outcome {
-    fileprivate func show(_ what: String, in folder: String, hasOrders: Bool = true)
-        throws(CommandFailure)
-    {
+    fileprivate func show(
+        _ what: String, in folder: String, hasOrders: Bool = true, notes further: [String] = [],
+        _ format: OutputOptions
+    ) throws(CommandFailure) {
         var written = stored ?? Transaction(time: .epoch)
         if !hasOrders { written.rows.removeAll { $0.record?.trafficRule != nil } }
-        try CommandOutput.write(line: "\(what): \(written.summary)")
-        if let kept { try CommandOutput.write(line: "the former store is \(folder)/\(kept)") }
+        var notes = kept.map { ["the former store is \(folder)/\($0)"] } ?? []
         if unreadableCount > 0 {
-            try CommandOutput.write(
-                line: "\(unreadableCount) rows are damaged or of a later release, "
+            notes.append(
+                "\(unreadableCount) rows are damaged or of a later release, "
                     + "and kept in the table unreadable")
         }
+        notes += further
+        if format.json { return try format.show(written.counts.adding(["notes": .texts(notes)])) }
+        for line in ["\(what): \(written.summary)"] + notes { try CommandOutput.write(line: line) }
     }
 }

@@ -45,7 +45,12 @@ struct DeclarationOptions: ParsableArguments {
             throw .broken(Message.wrong("--addr", "\"\(address)\"", mustBe: allowed))
         }
         var pairs = metadata
-        if let lease { pairs.append(Pair(key: Declarations.leaseKey, value: lease)) }
+        if let lease {
+            // Nodes read only whole numbers.
+            let length = lease.contains(".") ? TimeArgument(argument: lease) : nil
+            let text = length?.defaultValueDescription ?? lease
+            pairs.append(Pair(key: Declarations.leaseKey, value: text))
+        }
         for (index, value) in check.enumerated() {
             let key = Declarations.checkKey(at: index)
             pairs.append(Pair(key: key, value: value))

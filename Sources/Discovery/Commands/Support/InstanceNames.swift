@@ -22,6 +22,7 @@ struct InstanceNames {
         let names = listed.data.instancesByZone.flatMap(\.value.items).map { $0["hostname"].text }
         self.init(given, among: names)
         guard matches.isEmpty else { return }
+        if names.isEmpty { AppSpelling.warn(about: app, env: env, at: registry) }
         let events: [JSONTree]
         do throws(CommandFailure) {
             events = try registry.get(.why, fields).data["events"].items
@@ -36,6 +37,18 @@ struct InstanceNames {
 
     private var matches: [String] {
         known.contains(given) ? [given] : known.filter { Self.id(of: $0) == given }.sorted()
+    }
+
+    var isKnown: Bool { !matches.isEmpty }
+
+    /// The zones in which a listed instance has the name.
+    static func zones(
+        of given: String, in app: String, env: String, at registry: RegistryConnection
+    ) throws(CommandFailure) -> [String] {
+        let listed = try registry.get(.fetch, [("env", env), ("appid", app), ("status", "3")])
+        return listed.data.instancesByZone.filter { zone in
+            InstanceNames(given, among: zone.value.items.map { $0["hostname"].text }).isKnown
+        }.map(\.name)
     }
 
     /// What was given, if nothing fits.

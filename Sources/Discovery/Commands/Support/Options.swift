@@ -113,19 +113,23 @@ struct HostOptions: ParsableArguments {
     var hostname: String? { argument ?? option }
 }
 
-/// The apps that a command is about.
+/// The apps that a command is about: at least one.
 struct AppsOptions: ParsableArguments {
+    @OptionGroup var names: AppNames
+
+    func validate() throws {
+        if names.appIDs.isEmpty { throw ValidationError("Give the name of an app.") }
+    }
+
+    var appIDs: [String] { names.appIDs }
+}
+
+struct AppNames: ParsableArguments {
     @Argument(help: ArgumentHelp("Names of the apps.", valueName: "appid"))
     var arguments: [String] = []
 
     @Option(name: .customLong("appid"), help: .hidden)
     var options: [String] = []
-
-    func validate() throws {
-        if arguments.isEmpty, options.isEmpty {
-            throw ValidationError("Give the name of an app.")
-        }
-    }
 
     /// Each name once. No name has a comma, so commas separate names too.
     var appIDs: [String] {
@@ -218,18 +222,47 @@ struct InstanceOptions: ParsableArguments {
 }
 
 extension InstanceOptions {
-    /// The same for an instance that is there, which an ID may name.
+    /// The same for an instance that is there, which an ID may name. Without `--zone` it may be in
+    /// another zone, unless the usual zone has or remembers an instance of that name: a repeated
+    /// deregistration must not go on to a namesake.
     func existing(at registry: RegistryConnection) throws(CommandFailure)
         -> (fields: [(String, String)], hint: String)
     {
-        let fields = try fields(at: registry)
-        let value = Dictionary(fields) { $1 }
-        let names = try InstanceNames(
-            value["hostname"] ?? "", of: app.appID, env: value["env"] ?? "", zone: value["zone"],
-            at: registry)
-        return (
-            fields.filter { $0.0 != "hostname" } + [("hostname", try names.hostname)], names.hint
-        )
+        var value = Dictionary(try fields(at: registry)) { $1 }
+        let (given, env) = (value["hostname"] ?? "", value["env"] ?? "")
+        var names = try InstanceNames(
+            given, of: app.appID, env: env, zone: value["zone"], at: registry)
+        if !names.isKnown, zone.zone == nil, host.hostname != nil {
+            let zones = try InstanceNames.zones(of: given, in: app.appID, env: env, at: registry)
+            if zones.count > 1 {
+                let all = zones.prefix(10).joined(separator: ", ")
+                throw .broken(Message.shown("\(given) is in several zones, so give --zone: \(all)"))
+            }
+            if let other = zones.first {
+                value["zone"] = other
+                names = try InstanceNames(given, of: app.appID, env: env, zone: other, at: registry)
+            }
+        }
+        value["hostname"] = try names.hostname
+        return (value.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }, names.hint)
+    }
+}
+
+/// Makes a removal repeatable.
+struct RemovalOptions: ParsableArguments {
+    @Flag(help: "Exit with 0 if there is nothing to remove.")
+    var ifExists = false
+
+    func run(_ format: OutputOptions, _ remove: () throws(CommandFailure) -> Void)
+        throws(CommandFailure)
+    {
+        do throws(CommandFailure) {
+            try remove()
+        } catch {
+            guard case .nothing = error, ifExists else { throw error }
+            if format.json { return try format.show(.record(["existed": .boolean(false)])) }
+            error.tell()
+        }
     }
 }
 
@@ -243,29 +276,6 @@ enum NameArgument {
                     what, "\"\(Message.shown(name))\"",
                     mustBe: "\(KeyField.unpaddedRule), and without control characters."))
         }
-    }
-}
-
-/// A time on the command line: `500ms`, `2s`, `1m`.
-struct TimeArgument: ExpressibleByArgument {
-    let milliseconds: Int
-
-    init(milliseconds: Int) { self.milliseconds = milliseconds }
-
-    init?(argument: String) {
-        guard let milliseconds = DurationText.milliseconds(argument) else { return nil }
-        self.milliseconds = milliseconds
-    }
-
-    var defaultValueDescription: String { DurationText.text(milliseconds: milliseconds) }
-
-    /// Throws a usage error if the time is out of range.
-    func check(_ flag: String, in range: ClosedRange<Int>) throws {
-        if range.contains(milliseconds) { return }
-        let (least, most) = (range.lowerBound, range.upperBound)
-        throw ValidationError(
-            "\(flag) must be from \(DurationText.text(milliseconds: least)) to "
-                + "\(DurationText.text(milliseconds: most)).")
     }
 }
 

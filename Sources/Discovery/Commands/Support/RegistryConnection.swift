@@ -28,8 +28,8 @@ final class RegistryConnection: Sendable {
     /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
     private static let tooLarge = [413, 414, 431]
 
-    /// `nodes`: the nodes that `get` and `post` ask. `page` needs none. `isConsumer`: whether the
-    /// nodes are to list this program among the consumers of the apps that it polls.
+    /// `nodes`: the addresses that may be called. `isConsumer`: whether the nodes
+    /// are to list this program among the consumers of the apps that it polls.
     init(_ nodes: [Endpoint], isConsumer: Bool = false) throws(CommandFailure) {
         (self.nodes, self.isConsumer, credentials) = (
             nodes, isConsumer, try Credentials(for: nodes)
@@ -150,15 +150,19 @@ final class RegistryConnection: Sendable {
     func download(
         _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
     ) throws(CommandFailure) -> [UInt8] {
-        let call = OutgoingCall(
-            method, address.path + path, at: CallAddress(address, nil),
+        let present = credentials.present
+        var call = OutgoingCall(
+            method, address.path + path, at: CallAddress(address, present.authorities),
             timeoutMilliseconds: seconds * 1000, replyBytesMax: bytesMax)
+        if !present.token.isEmpty { call.headers = [("Discovery-Token", present.token)] }
         switch carryOut(call) {
         case .failure(let failure): throw .unreachable("\(address): \(failure)")
         case .success(let reply) where reply.status == 200: return reply.body
         case .success(let reply) where reply.status == 503:
             throw .unreachable(
                 "\(address): \(String(decoding: reply.body.prefix(200), as: UTF8.self))")
+        case .success(let reply) where reply.status == 401:
+            throw .refused(code: 401, message: "\(address) needs an operator's DISCOVERY_TOKEN")
         case .success(let reply) where reply.status == 422:
             throw .broken(String(decoding: reply.body, as: UTF8.self))
         case .success(let reply):

@@ -68,8 +68,8 @@ struct DrainCommand: ClientCommand {
     @Option(
         name: .customLong("for"),
         help: ArgumentHelp(
-            "How long, like 30m or 2h. At most 168h, which is a week.", valueName: "time"))
-    var length: TimeArgument
+            "How long, like 30m or 2d, or until which date. At most a week.", valueName: "time"))
+    var end: MomentArgument
 
     @Option(help: ArgumentHelp("The reason, shown by discovery drains.", valueName: "text"))
     var reason: String
@@ -82,7 +82,7 @@ struct DrainCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func validate() throws {
-        try length.check("--for", in: 1_000...604_800_000)
+        try end.checkEnd()
         try NameArgument.check([
             ("the appid", instance.app.appID), ("the hostname", instance.hostname),
             ("--env", instance.env.env), ("--zone", instance.zone),
@@ -94,7 +94,7 @@ struct DrainCommand: ClientCommand {
         let (named, hint) = try instance.fields(at: registry)
         let fields =
             named + [
-                ("seconds", "\(length.milliseconds / 1_000)"), ("reason", reason),
+                ("seconds", end.ahead.seconds), ("reason", reason),
                 ("force", "\(force)"),
             ]
         let answer = try registry.post(.drain, fields)
@@ -109,7 +109,7 @@ struct DrainCommand: ClientCommand {
         }
         _ = try answer.checked("")
         if format.json { return try format.show(answer.data) }
-        let time = DurationText.text(milliseconds: length.milliseconds)
+        let time = DurationText.text(milliseconds: end.ahead.milliseconds)
         try CommandOutput.write(
             line: Message.shown("\(instance.hostname) takes no traffic for \(time)"))
         for warning in answer.data["warnings"].items {
@@ -156,7 +156,11 @@ struct UndrainCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    func carryOut() throws(CommandFailure) {
+    @OptionGroup var removal: RemovalOptions
+
+    func carryOut() throws(CommandFailure) { try removal.run(format, undrain) }
+
+    private func undrain() throws(CommandFailure) {
         let registry = try nodes.connect()
         let answer = try registry.post(.undrain, try instance.fields(at: registry).fields)
             .checked("\(instance.hostname) is not drained; see discovery drains")
@@ -178,18 +182,22 @@ struct DrainsCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
+    @Option(help: ArgumentHelp("Only drains in this env. Default: all.", valueName: "name"))
+    var env: String?
+
     @OptionGroup var nodes: NodeOptions
 
     @OptionGroup var format: OutputOptions
 
     func carryOut() throws(CommandFailure) {
-        let answer = try nodes.connect().get(.drains, []).checked("")
-        if format.json { try format.show(answer.data) }
-        if answer.data.items.isEmpty { throw .nothing("no instance is drained") }
+        let drains = try nodes.connect().get(.drains, []).checked("").data.items
+            .filter { env == nil || $0["env"].text == env }
+        if format.json { try format.show(.list(drains)) }
+        if drains.isEmpty { throw .nothing("no instance is drained") }
         if format.json { return }
         var table = TextTable("APP", "ENV", "ZONE", "HOSTNAME", "LEFT", "BY", "REASON")
         let now = Int64(time(nil))
-        for drain in answer.data.items {
+        for drain in drains {
             let left = drain["end_timestamp"].integer / 1_000_000_000 - now
             table.add(
                 drain["appid"].text, drain["env"].text, drain["zone"].text,

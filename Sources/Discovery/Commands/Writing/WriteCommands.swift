@@ -225,7 +225,11 @@ struct CancelCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    func carryOut() throws(CommandFailure) {
+    @OptionGroup var removal: RemovalOptions
+
+    func carryOut() throws(CommandFailure) { try removal.run(format, cancel) }
+
+    private func cancel() throws(CommandFailure) {
         let registry = try nodes.connect()
         let (fields, hint) = try instance.existing(at: registry)
         let answer = try registry.post(.cancel, fields)

@@ -28,7 +28,7 @@ package struct BilibiliProtocol: RegistryProtocol {
         ) { _, _, _ in .response(Self.openAPI) }
         let status = StatusQuery.route(at: NodeStatus.path, in: context)
         return Route.allCases.map { decoder.route($0, at: $0.path) }
-            + [ImportedQuery.route, status, file]
+            + [ImportedQuery.route, SearchQuery.route(in: context), status, file]
     }
 
     private static let openAPI = makeOpenAPI()

@@ -8,7 +8,19 @@ package enum TrafficWriter {
 
     package static func tree(of listing: TrafficListing, countMax: Int = .max) -> JSONTree {
         let warnings = listing.warnings.prefix(countMax).map { JSONTree.text($0) }
+        let files = listing.fileSchedules.prefix(countMax).flatMap { app, schedule in
+            schedule.rules.map { rule in
+                let name = OperatorRule.Subject.shares(app, from: rule.caller).name
+                return object(
+                    [
+                        "name": .text(name), "callers": text(rule.caller),
+                        "shares": tree(rule.shares),
+                    ],
+                    of: app)
+            }
+        }
         return object([
+            "files": files.isEmpty ? nil : .list(files),
             "orders": .list(listing.entries.prefix(countMax).map(tree)),
             "spilling": .list(listing.spilling.map(text)),
             "warnings": warnings.isEmpty ? nil : .list(warnings),

@@ -111,7 +111,7 @@ package enum ViewWriter {
         return parts.end(with: "]}")
     }
 
-    private static func appendLiveness(of instance: Instance, to out: inout [UInt8]) {
+    static func appendLiveness(of instance: Instance, to out: inout [UInt8]) {
         let key = instance.key
         out.append(#"{"appid":"#)
         out.append(quoted: key.appid, of: key.packed)
@@ -121,6 +121,8 @@ package enum ViewWriter {
         out.append(quoted: key.hostname, of: key.packed)
         out.append(#","liveness":"\#(instance.liveness.name)""#)
         out.append(#","state":"\#(instance.state.name)""#)
+        out.append(#","causes":"#)
+        out.append(list: instance.availability.causes.map { Array($0.name.utf8) })
         out.append(#","failing_open":\#(instance.isFailingOpen)}"#)
     }
 

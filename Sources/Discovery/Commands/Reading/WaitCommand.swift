@@ -1,0 +1,108 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+import Glibc
+
+/// `discovery wait APPID`: returns when enough instances are healthy.
+struct WaitCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "wait",
+        abstract: "Wait until an app has enough healthy instances.",
+        discussion: """
+            Use this command between the steps of a deployment. An instance counts if it is \
+            serving, or if only a split of 0 % keeps it from that. At the time-out, the command \
+            says which instances do not count, and why.
+
+            EXAMPLE
+              $ discovery wait demo.hello --healthy 3 --app-version 2 --timeout 5m
+
+            EXIT CODES
+              0 done   1 time-out   2 refused by the registry   3 no node responds
+              4 a setting is wrong   64 wrong usage
+            """)
+
+    @OptionGroup var app: AppOptions
+
+    @Option(help: ArgumentHelp("How many instances must be healthy.", valueName: "count"))
+    var healthy = 1
+
+    @Option(help: ArgumentHelp("Count only instances of this version.", valueName: "version"))
+    var appVersion: String?
+
+    @Option(help: ArgumentHelp("Count only instances in this zone.", valueName: "name"))
+    var zone: String?
+
+    @Option(help: ArgumentHelp("The longest wait, like 30s or 5m.", valueName: "time"))
+    var timeout = TimeArgument(milliseconds: 300_000)
+
+    @OptionGroup var env: EnvOptions
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    /// A poll sees nothing of instances that stay out of traffic, so none is held for longer.
+    private static let holdMilliseconds = 2_000
+    /// Keeps an app that changes all the time from being fetched without a pause.
+    private static let pauseMicroseconds: UInt32 = 200_000
+
+    func validate() throws {
+        if healthy < 1 { throw ValidationError("--healthy must be 1 or more.") }
+        if appVersion == "" || zone == "" {
+            throw ValidationError("--app-version and --zone need a value.")
+        }
+        try timeout.check("--timeout", in: 0...604_800_000)
+        try NameArgument.check([("the appid", app.appID), ("--env", env.env), ("--zone", zone)])
+    }
+
+    func carryOut() throws(CommandFailure) {
+        let registry = try nodes.connect()
+        let deadline = Clocks.now.monotonic + timeout.milliseconds * TimeSpan.millisecond
+        let env = try env.value(at: registry)
+        let fields = [("env", env), ("appid", app.appID), ("zone", zone ?? "")]
+        AppSpelling.warn(about: app.appID, env: env, at: registry)
+        var latest: [String: Int64] = [:]
+        while true {
+            let isOver = Clocks.now.monotonic >= deadline
+            do throws(CommandFailure) {
+                let count = try HealthyCount(fields, version: appVersion, at: registry)
+                if count.healthy.count >= healthy || isOver { return try finish(count) }
+                let left = Int((deadline - Clocks.now.monotonic) / TimeSpan.millisecond)
+                let hold = max(1, min(left, Self.holdMilliseconds))
+                let answer = try registry.poll(seconds: 10, hold: hold) {
+                    fields + [("latest_timestamp", "\(latest["\($0)"] ?? 0)")]
+                }
+                if let time = answer.data[app.appID]["latest_timestamp"].integerIfAny {
+                    latest["\(answer.node)"] = time
+                }
+            } catch {
+                if isOver || !error.mayPass { throw error }
+                sleep(1)
+            }
+            usleep(Self.pauseMicroseconds)
+        }
+    }
+
+    private func finish(_ count: HealthyCount) throws(CommandFailure) {
+        let name = app.appID + (appVersion.map { " with version \($0)" } ?? "")
+        let summary = "healthy instances of \(name): \(count.healthy.count), wanted: \(healthy)"
+        if format.json { try format.show(count.tree) }
+        guard count.healthy.count < healthy else {
+            if !format.json { try CommandOutput.write(line: Message.shown(summary)) }
+            return
+        }
+        throw .nothing((["time-out; \(summary)"] + count.explanation).joined(separator: "\n"))
+    }
+}
+
+extension CommandFailure {
+    /// Whether the same request may succeed later.
+    fileprivate var mayPass: Bool {
+        switch self {
+        case .unreachable: true
+        case .refused: !endsFollower(hasWorked: false)
+        case .nothing, .broken, .ended: false
+        }
+    }
+}

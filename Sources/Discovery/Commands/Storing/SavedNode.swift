@@ -1,0 +1,56 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// The node behind the admin port that a backup is from. The other commands take their nodes from
+/// `DISCOVERY_NODES`, so an operator may well believe that `backup` does too.
+struct SavedNode {
+    private let admin: Endpoint
+    /// Null for a node before release 1.4.
+    private var own = JSONTree.null
+
+    init(admin: Endpoint, _ caller: RegistryConnection) {
+        self.admin = admin
+        do {
+            let page = try caller.page("/ui/status", at: admin)
+            let status = try JSONTree.read(page.utf8.span, "the answer")
+            own = status["data"]["nodes"].items.first ?? .null
+        } catch {
+            // The backup is good without the name.
+        }
+    }
+
+    var title: String {
+        own == .null
+            ? "the node at \(admin)"
+            : "\(own["name"].text) (\(own["address"].text)) in zone \(own["zone"].text)"
+    }
+
+    var tree: JSONTree {
+        .record([
+            "admin": .text("\(admin)"), "name": own["name"], "address": own["address"],
+            "zone": own["zone"],
+        ])
+    }
+
+    /// Nil without `DISCOVERY_NODES`, and for a node of their cluster.
+    var warning: String? {
+        guard let variable = DeprecatedUsage.nodesVariable(), !isAmong(variable.value) else {
+            return nil
+        }
+        return "warning: \(title) is not one of \(variable.name); --admin or DISCOVERY_ADMIN "
+            + "chooses the node to save"
+    }
+
+    private func isAmong(_ text: String) -> Bool {
+        do throws(CommandFailure) {
+            let nodes = try NodeOptions.addresses(text, of: "")
+            if own == .null { return nodes.contains { $0.host == admin.host } }
+            if nodes.contains(where: { "\($0)" == own["address"].text }) { return true }
+            // The variable may have names, ports for TLS, or a load balancer.
+            let all = try ClusterNode.all(at: try RegistryConnection(nodes), seconds: 3) ?? []
+            return all.contains { [$0.name, $0.zone] == [own["name"].text, own["zone"].text] }
+        } catch {
+            return false
+        }
+    }
+}

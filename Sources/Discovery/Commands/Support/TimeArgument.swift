@@ -1,0 +1,75 @@
+internal import ArgumentParser
+internal import DiscoveryCore
+import Glibc
+
+/// A length of time on the command line: `500ms`, `1.5m`, `1d12h`.
+struct TimeArgument: ExpressibleByArgument {
+    let milliseconds: Int
+
+    private static let units: [Substring: Double] = [
+        "ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000, "w": 604_800_000,
+    ]
+
+    init(milliseconds: Int) { self.milliseconds = milliseconds }
+
+    init?(argument: String) {
+        var (rest, total) = (argument == "0" ? "0s" : argument[...], 0.0)
+        repeat {
+            let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
+            let unit = rest[number.endIndex...].prefix(while: \.isLetter)
+            guard let count = Double(number), let scale = Self.units[unit] else { return nil }
+            total += count * scale
+            rest = rest[unit.endIndex...]
+        } while !rest.isEmpty
+        guard let whole = Int(exactly: total.rounded()) else { return nil }
+        milliseconds = whole
+    }
+
+    var defaultValueDescription: String { DurationText.text(milliseconds: milliseconds) }
+    var seconds: String { "\(milliseconds / 1_000)" }
+
+    /// Throws a usage error if the time is out of range.
+    func check(_ flag: String, in range: ClosedRange<Int>) throws {
+        if range.contains(milliseconds) { return }
+        let (least, most) = (range.lowerBound, range.upperBound)
+        throw ValidationError(
+            "\(flag) must be from \(DurationText.text(milliseconds: least)) to "
+                + "\(DurationText.text(milliseconds: most)).")
+    }
+}
+
+/// A moment on the command line: a date, or its distance from now.
+struct MomentArgument: ExpressibleByArgument {
+    /// The distance if the moment is meant to lie ahead, and if it is meant to lie behind. One of
+    /// them is negative for a date.
+    let ahead: TimeArgument
+    let behind: TimeArgument
+    private var isDate = false
+
+    init?(argument: String) {
+        if let length = TimeArgument(argument: argument) {
+            (ahead, behind) = (length, length)
+            return
+        }
+        let now = time(nil)
+        guard let date = LocalTime.seconds(argument, now: now) else { return nil }
+        ahead = TimeArgument(milliseconds: (date - now) * 1_000)
+        (behind, isDate) = (TimeArgument(milliseconds: (now - date) * 1_000), true)
+    }
+
+    /// Throws a usage error unless the moment may be the end of a drain or a traffic rule.
+    func checkEnd() throws {
+        let range = 1_000...604_800_000
+        if isDate, !range.contains(ahead.milliseconds) {
+            throw ValidationError("A date after --for must lie within the next week.")
+        }
+        try ahead.check("--for", in: range)
+    }
+
+    func checkStart() throws {
+        if isDate, behind.milliseconds <= 0 {
+            throw ValidationError("A date after --since must lie in the past.")
+        }
+        try behind.check("--since", in: 1...36_500 * 86_400_000)
+    }
+}

@@ -1,0 +1,102 @@
+package import DiscoveryCore
+
+/// Finds instances in all apps of an env. The response has the form of `fetchs` with
+/// `format=liveness`, without timestamps.
+package struct InstanceSearch: Hashable, Sendable {
+    package static let path = "/discovery/search"
+
+    /// Empty: all.
+    package var appids: Set<[UInt8]> = []
+    package var zone: [UInt8]?
+    package var version: [UInt8]?
+    package var states = Set(InstanceState.allCases)
+    /// In lower case, and without brackets.
+    private var host: [UInt8]?
+    private var port: UInt16?
+
+    package init() {}
+
+    /// `address`: a host, a host with a port, or a URL.
+    package mutating func require(address: String) {
+        let text = Array(address.lowercased().utf8)
+        let layout = URLParts.Layout(text.span)
+        let isBareIPv6 =
+            text.count { $0 == UInt8(ascii: ":") } > 1 && !address.contains(where: "[/".contains)
+        host = isBareIPv6 ? text : Array(text[layout.host])
+        port = isBareIPv6 ? nil : URLParts(text)?.port
+    }
+
+    package mutating func require(states names: [String]) throws(Rejection) {
+        if names.isEmpty { return }
+        states = []
+        for name in names {
+            guard let state = InstanceState.allCases.first(where: { $0.name == name.lowercased() })
+            else {
+                let all = InstanceState.allCases.map(\.name).joined(separator: ", ")
+                throw Rejection(
+                    Message.wrong("state", Message.quote(name), mustBe: "one of \(all)"))
+            }
+            states.insert(state)
+        }
+    }
+
+    private func admits(_ instance: Instance) -> Bool {
+        let key = instance.key
+        guard states.contains(instance.state),
+            zone?.elementsEqual(key.packed[key.zone.range]) ?? true,
+            version?.elementsEqual(instance.content.effectiveVersion) ?? true
+        else { return false }
+        guard let host else { return true }
+        return instance.content.unpacked.addrs.contains { url in
+            let own = url[URLParts.Layout(url.span).host]
+            return own.count == host.count
+                && own.lazy.map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }.elementsEqual(host)
+                && (port == nil || URLParts(url)?.port == port)
+        }
+    }
+
+    /// `spill` is called after each app; see `ViewWriter`.
+    package func append<Failure: Error>(
+        _ view: CatalogView, to out: inout [UInt8], _ spill: ViewWriter.Spill<Failure>
+    ) throws(Failure) {
+        var (notServing, isFirst) = ([UInt8](), true)
+        out.append(ResponseWriter.dataHead + "{")
+        for app in view.apps {
+            let appid = Array(app.key.packed[app.key.appid.range])
+            guard appids.isEmpty || appids.contains(appid) else { continue }
+            let found = app.instances.filter(admits)
+            if found.isEmpty { continue }
+            if !exchange(&isFirst, with: false) { out.append(",") }
+            out.append(quoted: appid.span)
+            let zones = Dictionary(grouping: found.map(Self.tree)) { $0["zone"].text }
+            let instances = JSONTree.record(zones.mapValues { .list($0) })
+            out.append(":" + JSONTree.record(["instances": instances]).json)
+            for instance in found where instance.state != .serving {
+                if !notServing.isEmpty { notServing.append(",") }
+                ViewWriter.appendLiveness(of: instance, to: &notServing)
+            }
+            if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
+        }
+        out.append(#"},"not_serving":["#)
+        out += notServing
+        out.append("]}")
+    }
+
+    private static func tree(of instance: Instance) -> JSONTree {
+        func text(_ bytes: some Collection<UInt8>) -> String {
+            String(decoding: bytes, as: UTF8.self)
+        }
+        let (key, content) = (instance.key, instance.shown.unpacked)
+        let metadata = content.metadata.map { (text($0.key), JSONTree.text(text($0.value))) }
+        return .record([
+            "env": .text(text(key.packed[key.env.range])),
+            "appid": .text(text(key.packed[key.appid.range])),
+            "zone": .text(text(key.packed[key.zone.range])),
+            "hostname": .text(text(key.packed[key.hostname.range])),
+            "region": .text(text(content.region)), "version": .text(text(content.version)),
+            "addrs": .texts(content.addrs.map { text($0) }),
+            "metadata": .record(Dictionary(metadata) { $1 }),
+            "status": .integer(Int64(instance.status.rawValue)),
+        ])
+    }
+}
