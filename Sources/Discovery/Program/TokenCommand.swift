@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import DiscoveryCommands
 internal import DiscoveryServer
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// `discovery token`: the commands for the tokens of clients.
 struct TokenCommand: ParsableCommand {
@@ -17,15 +18,16 @@ struct NewTokenCommand: ClientCommand {
         abstract: "Make a token that lets clients write some apps, or read them.",
         discussion: """
             Use this command when the nodes have ACLs ([auth] in the configuration). The command \
-            prints the token once, on stderr. On stdout it prints the lines to add to the ACL file \
-            (auth.file). The ACL file holds no secret, and nodes read it again within a second of \
-            a change.
+            prints the token once, on stderr. With --file it adds the token to the ACL file \
+            (auth.file), beside any earlier token of that name. Otherwise it prints the lines for \
+            that file on stdout. The ACL file holds no secret, and nodes read it again within a \
+            second of a change.
 
             The commands send the token that is in DISCOVERY_TOKEN. Other clients send the token \
             in the header Discovery-Token, or as Authorization: Bearer TOKEN.
 
             EXAMPLE
-              $ discovery token new shop-team --write 'prod/shop.*' >> auth.toml
+              $ discovery token new shop-team --write 'prod/shop.*' --file auth.toml
               the token of shop-team, shown only now:
               6b0c…
             """)
@@ -60,15 +62,40 @@ struct NewTokenCommand: ClientCommand {
             valueName: "day"))
     var expires: String?
 
+    @Option(help: ArgumentHelp("ACL file to add the token to.", valueName: "path"))
+    var file: String?
+
+    @Flag(help: "Print the token and the lines as JSON, on stdout.")
+    var json = false
+
+    func validate() throws { if file == "" { throw ValidationError("--file needs a path.") } }
+
     func carryOut() throws(CommandFailure) {
-        do throws(ConfigurationProblems) {
-            let made = try Server.makeToken(
+        let made = try Self.explaining { () throws(ConfigurationProblems) in
+            try Server.makeToken(
                 for: name, write: write, read: read, isOperator: isOperator, expires: expires)
-            StandardStream.error.write(
-                line: "the token of \(name), shown only now:\n\(made.token)")
-            StandardStream.output.write(line: made.lines)
-        } catch {
-            throw .broken(error.description)
         }
+        if let file {
+            let hasRights = !write.isEmpty || !read.isEmpty || isOperator || expires != nil
+            try FileEdit.change(file) { text throws(CommandFailure) in
+                try Self.explaining { () throws(ConfigurationProblems) in
+                    try Server.add(made, hasRights: hasRights, to: text, path: file)
+                }
+            }
+        }
+        if json {
+            let tree = JSONTree.record([
+                "name": .text(name), "token": .text(made.token), "lines": .text(made.lines),
+            ])
+            return StandardStream.output.write(line: tree.json)
+        }
+        StandardStream.error.write(line: "the token of \(name), shown only now:\n\(made.token)")
+        if file == nil { StandardStream.output.write(line: made.lines) }
+    }
+
+    private static func explaining<Value>(_ make: () throws(ConfigurationProblems) -> Value)
+        throws(CommandFailure) -> Value
+    {
+        do { return try make() } catch { throw .broken(error.description) }
     }
 }

@@ -27,6 +27,8 @@ package struct HTTPRoute {
     /// Whether the route takes what others leave. A path that would end here is first tried again
     /// without repeated slashes and a last one.
     package var isFallback = false
+    /// Whether the admin port serves the route without a login.
+    package var isPublic = false
     /// The server sets this to `RegistryProtocol.name`.
     package var protocolName = ""
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded

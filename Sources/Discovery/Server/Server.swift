@@ -86,6 +86,15 @@ package enum Server {
         return (token, lines)
     }
 
+    /// The text of the ACL file at `path` with a token of `makeToken`. Throws if the file has a
+    /// mistake, or a table of that name with other rights than those that were given.
+    package static func add(
+        _ made: (token: String, lines: String), hasRights: Bool, to text: String, path: String
+    ) throws(ConfigurationProblems) -> String {
+        try PrincipalsEdit.adding(
+            made.token, lines: made.lines, hasRights: hasRights, to: text, path: path)
+    }
+
     private static func load(
         _ file: String?, _ flags: ConfigurationFlags, _ protocols: [any RegistryProtocol.Type]
     ) throws(ConfigurationProblems) -> Configuration.Loaded {

@@ -60,10 +60,11 @@ package final class LoopHandle: Sendable {
     }
 
     /// Shows the new certificate to everybody who connects from now on over TLS.
-    package func replaceCertificate(by certificate: Certificate) {
+    /// `reserved`: another one for the reserved listeners.
+    package func replaceCertificate(by certificate: Certificate, reserved: Certificate? = nil) {
         perform { loop in
             for listener in loop.listeners where listener.certificate != nil {
-                listener.certificate = certificate
+                listener.certificate = (listener.isReserved ? reserved : nil) ?? certificate
             }
         }
     }

@@ -25,9 +25,11 @@ package struct DashboardProtocol: RegistryProtocol {
         let status = AnyEncoder(StatusEncoder())
         let node = DashboardNode(context, hasActions: hasActions)
         var routes = Self.files.map { path, file in
-            HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
+            var route = HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
                 .response(file)
             }
+            route.isPublic = true
+            return route
         }
         routes += PageQuery.Page.allCases.map { page in
             HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", .inspect, encoder: status) {

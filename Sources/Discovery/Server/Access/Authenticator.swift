@@ -25,6 +25,7 @@ struct Authenticator {
         var caller = Caller(
             source: request.source, address: request.remoteAddress, isNode: peers.knows(request),
             isAdmin: isAdmin)
+        caller.trustsLoopback = peers.trustsLoopback
         guard let principals, !caller.isNode else { return caller }
         if let token {
             caller.hasUnknownToken = principals.owner(of: token)?.isInForce(at: now) != true

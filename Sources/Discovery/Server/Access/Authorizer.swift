@@ -193,7 +193,7 @@ struct Authorizer {
         let remedy =
             needsName
             ? "give \(team)the token of a principal with operator = true"
-            : "send \(team)\(PeerGuard.operatorAdvice)"
+            : "send \(team)\(peers.operatorAdvice)"
         throw Rejection("\(allowed)\(cause): \(remedy)", refusal: .forbidden)
     }
 

@@ -15,6 +15,8 @@ struct Caller {
     /// Nil if there are no ACLs. A node has one only if it shows the token of an operator.
     var principal: Principals.Principal?
 
+    /// See `NodeAdmission.trustsLoopback`.
+    var trustsLoopback = true
     /// The protocol has found a token that is nobody's, or has expired.
     var hasUnknownToken = false
     /// The usual headers have a token that is nobody's, so the caller counts as having none.
@@ -27,7 +29,8 @@ struct Caller {
 
     /// Whether the caller may drain any instance, and give any traffic rule.
     var isOperator: Bool {
-        isAdmin || isNode || operatorName != nil || IPAddress(address)?.isLoopback == true
+        isAdmin || isNode || operatorName != nil
+            || (trustsLoopback && IPAddress(address)?.isLoopback == true)
     }
 
     var operatorName: String? { principal?.isOperator == true ? principal?.name : nil }

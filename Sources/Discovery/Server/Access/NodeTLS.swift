@@ -6,6 +6,8 @@ internal import Synchronization
 struct NodeTLS: Sendable {
     /// For all who connect to this node.
     let certificate: Certificate
+    /// For the admin port. It asks for no client certificate, which a health probe cannot show.
+    let adminCertificate: Certificate
     /// For the calls to other nodes; nil: they are made without TLS.
     let calls: (authorities: TrustedAuthorities, port: UInt16)?
 
@@ -19,6 +21,10 @@ struct NodeTLS: Sendable {
             }
         certificate = try Certificate(
             chain: settings.certificate, key: settings.key, clients: clients)
+        adminCertificate =
+            authority.isEmpty
+            ? certificate
+            : try Certificate(chain: settings.certificate, key: settings.key, clients: .none)
         guard settings.coversPeers, let port = settings.listen?.port else {
             calls = nil
             return

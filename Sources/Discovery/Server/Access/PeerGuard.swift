@@ -20,6 +20,8 @@ struct PeerGuard: Sendable {
     /// Empty: none.
     private let token: [UInt8]
     private let allow: [AddressRange]
+    /// Whether a caller on loopback is an operator.
+    private(set) var trustsLoopback = true
 
     init(token: String, allow: [AddressRange]) {
         self.token = Array(token.utf8)
@@ -28,14 +30,19 @@ struct PeerGuard: Sendable {
 
     init(_ settings: NodeAdmission) {
         self.init(token: settings.token, allow: settings.allow)
+        trustsLoopback = settings.trustsLoopback
     }
 
     var isOpen: Bool { token.isEmpty && allow.isEmpty }
 
+    func isClusterToken(_ given: Span<UInt8>) -> Bool {
+        !token.isEmpty && Token.isSame(token, given)
+    }
+
     /// Whether a caller with this address, an IP literal, and this token counts as a node.
     func admits(remote: String, token given: Span<UInt8>?) -> Bool {
         if isOpen { return true }
-        if let given, !token.isEmpty, Token.isSame(token, given) { return true }
+        if let given, isClusterToken(given) { return true }
         guard !allow.isEmpty, let address = IPAddress(remote) else { return false }
         return allow.contains { $0.contains(address) }
     }
@@ -56,8 +63,10 @@ struct PeerGuard: Sendable {
     private static let bearer = Array("Bearer ".utf8)
 
     /// The ways to be an operator, for the end of a refusal.
-    static let operatorAdvice =
+    var operatorAdvice: String {
         "the token of a principal with operator = true or the cluster.token in the header "
-        + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN. Or ask a "
-        + "node at 127.0.0.1 on its own machine, or from an address in its cluster.allow"
+            + "Discovery-Token, which the commands take from the variable DISCOVERY_TOKEN. Or ask "
+            + (trustsLoopback ? "a node at 127.0.0.1 on its own machine, or " : "a node ")
+            + "from an address in its cluster.allow"
+    }
 }

@@ -42,6 +42,11 @@ final class Principals: Sendable {
         /// Whether no credential names it, as none names `[others]`.
         var isAnonymous: Bool { tokens.isEmpty && certificates.isEmpty && addresses.isEmpty }
 
+        /// Equal for principals that may do the same, for equally long.
+        var rights: [String] {
+            [text(write), read.map(text) ?? "*", "\(isOperator)", expires?.description ?? ""]
+        }
+
         func isInForce(at now: Int) -> Bool { expires.map { now < $0.start } ?? true }
 
         /// `key`: a packed key of the app, or of an instance of it.
@@ -115,17 +120,15 @@ final class Principals: Sendable {
     /// The tables without what their file may vary freely: order, comments and white space. Nodes
     /// of different releases compare it, so a new key must leave it alone unless the key is used.
     var meaning: String {
-        func text(_ items: [some CustomStringConvertible]) -> String {
-            Set(items.map(\.description)).sorted().joined(separator: ",")
+        all.map {
+            [$0.name, text($0.tokens), text($0.certificates), text($0.addresses)] + $0.rights
         }
-        return all.map { principal in
-            let fields: [String] = [
-                principal.name, text(principal.tokens), text(principal.certificates),
-                text(principal.addresses), text(principal.write), principal.read.map(text) ?? "*",
-                "\(principal.isOperator)", principal.expires?.description ?? "",
-            ]
-            return fields.joined(separator: " ")
-        }.sorted().joined(separator: "\n")
+        .map { $0.joined(separator: " ") }.sorted().joined(separator: "\n")
+    }
+
+    /// Names ignore case, as all keys do.
+    func named(_ name: String) -> Principal? {
+        all.first { $0.name.lowercased() == name.lowercased() }
     }
 
     /// The principal that has the token.
@@ -135,6 +138,11 @@ final class Principals: Sendable {
     func nextEnd(after now: Int) -> CalendarDay? {
         all.compactMap(\.expires).filter { $0.start > now }.min { $0.start < $1.start }
     }
+}
+
+/// The same for lists that differ only in order.
+private func text(_ items: [some CustomStringConvertible]) -> String {
+    Set(items.map(\.description)).sorted().joined(separator: ",")
 }
 
 /// The apps that a right is about: `prod/shop.api` is one app, `prod/shop.*` and `prod/*` are all

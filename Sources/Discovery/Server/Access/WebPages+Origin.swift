@@ -6,11 +6,13 @@ internal import DiscoveryWire
 extension WebPages {
     /// The answer to a write that a web page sends; nil if no page sends it, or the dashboard does.
     /// Browsers name the page's site in `Origin`, and no SDK sends that header.
-    static func rejection(ofWrite request: borrowing Request, isAdmin: Bool) -> Rejection? {
+    static func rejection(ofWrite request: borrowing Request, isAdmin: Bool, hasLogin: Bool)
+        -> Rejection?
+    {
         guard let origin = text(of: "Origin", in: request) else { return nil }
         guard isAdmin, let host = text(of: "Host", in: request), origin.hasSuffix("//\(host)")
         else { return foreignPage }
-        return hasForeignHost(request) ? foreignName : nil
+        return !hasLogin && hasForeignHost(request) ? foreignName : nil
     }
 
     private static let foreignName = Rejection(

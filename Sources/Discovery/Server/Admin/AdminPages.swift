@@ -13,6 +13,8 @@ struct AdminPages: Sendable {
     let backup: BackupPage
     /// Whether only this machine reaches the listener. Then no browser needs a name for it.
     let isOnLoopback: Bool
+    /// Nil if the port is open to all who reach it.
+    let login: AdminLogin?
     /// Writes `/metrics`, which takes a while where there are many zones, and reads files.
     private let worker = DispatchQueue(label: "discovery.admin", qos: .utility)
 
@@ -39,9 +41,26 @@ struct AdminPages: Sendable {
         case backup = "/backup"
     }
 
+    /// Responds and returns true if the request may not use the admin port. `isPublic`: whether a
+    /// protocol serves it without a login.
+    func refuse(
+        _ request: borrowing Request, isPublic: Bool, _ peers: PeerGuard, on loop: EventLoop
+    ) -> Bool {
+        // A stranger's web page does not have the token, whatever name it calls the port by.
+        guard let login else { return refuseForeignHost(request, on: loop) }
+        let need: AdminLogin.Need =
+            switch page(of: request) {
+            case .live, .ready: .nothing
+            case .metrics, .apps: .reader
+            case .clients, .backup: .operatorRights
+            case nil: isPublic ? .nothing : .operatorRights
+            }
+        return login.refuse(request, need, peers, on: loop)
+    }
+
     /// Responds and returns true if the request reads by a name that a stranger may own. Writes are
     /// checked by their `Origin` instead.
-    func refuseForeignHost(_ request: borrowing Request, on loop: EventLoop) -> Bool {
+    private func refuseForeignHost(_ request: borrowing Request, on loop: EventLoop) -> Bool {
         guard isOnLoopback, request.method == .get || request.method == .head,
             ![.metrics, .apps, .live, .ready].contains(page(of: request)),
             WebPages.hasForeignHost(request)

@@ -59,6 +59,8 @@ struct NodeAdmission: Sendable, Equatable {
     var token = ""
     /// The addresses of nodes that cannot send a token: Go nodes.
     var allow: [AddressRange] = []
+    /// Whether a caller on the node's own machine is an operator without a token.
+    var trustsLoopback = true
 
     private static let tokenBytesMax = 255
     /// A shorter token can be guessed, because the number of attempts is not limited.

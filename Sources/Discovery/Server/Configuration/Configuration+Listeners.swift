@@ -3,19 +3,20 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 extension Configuration {
-    func loopConfiguration(_ certificate: Certificate?) -> LoopConfiguration {
+    func loopConfiguration(_ certificates: NodeTLS?) -> LoopConfiguration {
         var service = ListenerConfiguration(host: listen.host, port: listen.port)
         service.opensLater = true
-        var listeners = [service]
+        var listeners = tls.isOnly ? [] : [service]
         if let admin {
             var listener = ListenerConfiguration(host: admin.host, port: admin.port)
             listener.isReserved = true
+            if adminAccess.usesTLS { listener.certificate = certificates?.adminCertificate }
             listeners.append(listener)
         }
         if let secure = tls.listen {
             var listener = ListenerConfiguration(host: secure.host, port: secure.port)
             listener.opensLater = true
-            listener.certificate = certificate
+            listener.certificate = certificates?.certificate
             listeners.append(listener)
         }
         for (_, endpoint) in protocols.ownListeners {
@@ -38,12 +39,33 @@ extension Configuration {
 
     /// For each listener of `loopConfiguration` that speaks HTTP.
     var audiences: [Audience] {
-        [.role(.clients)] + (admin == nil ? [] : [.role(.admin)])
-            + (tls.listen == nil ? [] : [.role(.clients)])
+        let roles: [ListenerRole?] = [
+            tls.isOnly ? nil : .clients, admin.map { _ in .admin },
+            tls.listen.map { _ in .clients },
+        ]
+        return roles.compactMap { $0.map(Audience.role) }
             + protocols.ownListeners.map { .protocol($0.index) }
     }
 
     /// Positions in `loopConfiguration`; nil: there is no such listener.
-    var adminListener: Int? { admin == nil ? nil : 1 }
-    var secureListener: Int? { tls.listen == nil ? nil : 1 + (adminListener ?? 0) }
+    var plainListener: Int? { tls.isOnly ? nil : 0 }
+    var adminListener: Int? { admin.map { _ in tls.isOnly ? 0 : 1 } }
+    var secureListener: Int? {
+        tls.listen.map { _ in (tls.isOnly ? 0 : 1) + (admin == nil ? 0 : 1) }
+    }
+
+    /// The port of a single protocol has no TLS, and would undo `tls.only`.
+    /// The port of `httpServer.addr` is part of the node's name, so the system cannot choose it.
+    func checkTLSOnly(_ reader: inout SettingReader) {
+        if tls.isOnly, advertise.port == 0 {
+            reader.reject(
+                "httpServer.addr", found: "\"\(listen)\"",
+                allowed: "an address with a port other than 0, because tls.only is true")
+        }
+        for (index, endpoint) in protocols.ownListeners where tls.isOnly && !endpoint.isLoopback {
+            reader.reject(
+                "\(type(of: protocols.all[index]).name).listen", found: "\"\(endpoint)\"",
+                allowed: "\"\" or an address on loopback, because tls.only is true")
+        }
+    }
 }

@@ -19,6 +19,7 @@ struct Configuration: Sendable, Equatable {
     /// Where `/metrics`, `/livez` and `/readyz` are served. Nil serves them nowhere. Loopback by
     /// default because they tell a stranger too much.
     var admin: Endpoint? = Endpoint(host: "127.0.0.1", port: 7172)
+    var adminAccess = AdminSettings()
     /// Empty: none; see `ClusterIdentity`.
     var clusterName = ""
     /// How many event loops share the listening port.
@@ -192,9 +193,12 @@ extension Configuration {
         readCalls(&reader)
         readCluster(&reader)
         auth = AuthSettings(reading: &reader, admission: admission)
+        admission.trustsLoopback = reader.boolean("auth.trust_loopback", default: true)
         node.isolatesApps = auth.mode == .enforce
         tls = TLSSettings(reading: &reader)
+        adminAccess = AdminSettings(reading: &reader, tls: tls, admission: admission, auth: auth)
         self.protocols = Protocols(protocols, reading: &reader)
+        checkTLSOnly(&reader)
         readNodeMeta(&reader)
         scheduler = SchedulerSettings(reading: &reader)
         store = StoreSettings(reading: &reader)

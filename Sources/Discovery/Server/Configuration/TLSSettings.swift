@@ -22,6 +22,8 @@ struct TLSSettings: Sendable, Equatable {
     /// The authorities that sign the certificates of the other nodes. Empty: those that the system
     /// trusts.
     var authorities = ""
+    /// Whether `httpServer.addr` stays closed. Its address is still the name of the node.
+    var isOnly = false
 
     /// The files that the node reads.
     var paths: [String] {
@@ -39,6 +41,12 @@ struct TLSSettings: Sendable, Equatable {
         clients = reader.choice("tls.clients", default: clients)
         coversPeers = reader.boolean("tls.peers", default: coversPeers)
         authorities = reader.path("tls.ca")
+        isOnly = reader.boolean("tls.only", default: isOnly)
+        if isOnly, !coversPeers {
+            reader.reject(
+                "tls.only", found: "true",
+                allowed: "false unless tls.peers is true: other nodes would call the closed port")
+        }
         if clients == .require, clientAuthorities.isEmpty {
             reader.reject(
                 "tls.client_ca", found: "missing",

@@ -53,7 +53,7 @@ final class Gateway {
     /// Adds the request's operation to the batch, or responds at once, or postpones the request.
     func receive(_ request: borrowing Request, into batch: inout Batch) {
         let isAdmin = request.listener == context.adminListener
-        if isAdmin, context.admin.refuseForeignHost(request, on: loop) { return }
+        if isAdmin, refusesAdmin(request) { return }
         let (router, method) = (routers[request.listener], request.method)
         let (ticket, now) = (request.ticket, loop.monotonicNanoseconds)
         switch request.withTarget({ path, _ in router.find(method, path) }) {
@@ -79,6 +79,16 @@ final class Gateway {
             }
             batch.rewind(to: mark)
         }
+    }
+
+    private func refusesAdmin(_ request: borrowing Request) -> Bool {
+        let (router, method) = (routers[request.listener], request.method)
+        var isPublic = false
+        if case .found(let entry, _) = request.withTarget({ path, _ in router.find(method, path) })
+        {
+            isPublic = entry.route.isPublic
+        }
+        return context.admin.refuse(request, isPublic: isPublic, authorizer.peers, on: loop)
     }
 
     private enum Admission {

@@ -8,10 +8,12 @@ final class Screening {
     private let rates: ClientRates
     private let audit: AuditLog
     private let adminListener: Int?
+    private let hasLogin: Bool
 
     init(loop: EventLoop, context: GatewayContext) {
         (self.loop, rates) = (loop, context.rates[loop.index])
         (audit, adminListener) = (context.audit, context.adminListener)
+        hasLogin = context.admin.login != nil
     }
 
     /// Returns true if the request was postponed, and throws if it is refused unread.
@@ -41,7 +43,10 @@ final class Screening {
     /// Throws if a browser sends this write for a web page that is not the dashboard.
     private func refuseWebPage(_ request: borrowing Request) throws(Rejection) {
         let isAdmin = request.listener == adminListener
-        guard let rejection = WebPages.rejection(ofWrite: request, isAdmin: isAdmin) else { return }
+        guard
+            let rejection = WebPages.rejection(
+                ofWrite: request, isAdmin: isAdmin, hasLogin: hasLogin)
+        else { return }
         audit.noteWebPage(request, isWrite: true)
         throw rejection
     }

@@ -135,7 +135,9 @@ struct Daemon {
             admin: AdminPages(
                 metrics: metrics, appsMax: configuration.metricsAppsMax,
                 backup: BackupPage(queue: queue, store: services.store, memory: memory),
-                isOnLoopback: configuration.admin?.isLoopback ?? false),
+                isOnLoopback: configuration.admin?.isLoopback ?? false,
+                login: configuration.adminAccess.needsToken
+                    ? AdminLogin(rights: services.rights, audit: services.audit) : nil),
             adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),
             cluster: configuration.clusterIdentity,
             shared: services.shared, rights: services.rights, audit: services.audit, memory: memory,
@@ -151,7 +153,7 @@ struct Daemon {
     private func startLoops(_ services: NodeServices, _ context: LoopDriver.Context) throws
         -> LoopGroup
     {
-        var loops = configuration.loopConfiguration(services.tls?.status.value.certificate)
+        var loops = configuration.loopConfiguration(services.tls?.status.value)
         loops.memory = services.memory
         let group = try LoopGroup.start(context.loops, loops) { loop in
             LoopDriver(loop: loop, context: context)
@@ -221,19 +223,21 @@ struct Daemon {
     private func listen(_ group: LoopGroup, _ context: LoopDriver.Context) -> Bool {
         if !openListeners(context) { return false }
         var listen = configuration.listen
-        listen.port = group.ports[0]
+        if let position = configuration.plainListener { listen.port = group.ports[position] }
         var advertise = configuration.advertise
         if advertise.port == 0 { advertise.port = listen.port }
+        var served = listen
         var secure: Endpoint?
         if let position = configuration.secureListener, var listen = configuration.tls.listen {
             listen.port = group.ports[position]
             secure = Endpoint(host: advertise.host, port: listen.port)
             logger.notice("TLS on \(listen)")
+            if configuration.tls.isOnly { served = listen }
         }
         logProtocolPorts(group.ports)
         tellNode(.announced(address: advertise.description, secure: secure?.description), context)
         logger.notice(
-            "listening on \(listen)",
+            "listening on \(served)",
             metadata: [
                 "advertise": "\(advertise)", "zone": "\(configuration.identity.zone)",
                 "env": "\(configuration.identity.env)", "loops": "\(configuration.loops)",

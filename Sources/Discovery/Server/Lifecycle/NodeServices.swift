@@ -44,7 +44,11 @@ struct NodeServices: Sendable {
     /// Takes new rights and certificates from their files from now on.
     func watchFiles() {
         rights.watch()
-        tls?.start { for loop in loops { loop.replaceCertificate(by: $0.certificate) } }
+        tls?.start { tls in
+            for loop in loops {
+                loop.replaceCertificate(by: tls.certificate, reserved: tls.adminCertificate)
+            }
+        }
     }
 
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.

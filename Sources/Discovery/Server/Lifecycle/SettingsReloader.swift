@@ -6,8 +6,8 @@ final class SettingsReloader: Sendable {
     /// The settings that take effect without a restart, besides the seeds and those of protocols.
     /// Certificates, rights and scheduler files are read again by themselves.
     static let changeable: Set<String> = [
-        "audit.file", "auth.file", "auth.mode", "cluster.allow", "cluster.compare_seconds",
-        "cluster.outbox_max", "cluster.token", "httpClient.dial",
+        "audit.file", "auth.file", "auth.mode", "auth.trust_loopback", "cluster.allow",
+        "cluster.compare_seconds", "cluster.outbox_max", "cluster.token", "httpClient.dial",
         "httpClient.keepAlive", "httpServer.timeout", "limits.address_percent",
         "limits.body_bytes_max", "limits.client_mode", "limits.client_requests_per_second",
         "limits.connections_max", "limits.head_bytes_max", "limits.head_seconds",

@@ -18,6 +18,9 @@ static const unsigned char orders_js[] = {
 static const unsigned char consumers_js[] = {
 #embed "site/consumers.js"
 };
+static const unsigned char login_js[] = {
+#embed "site/login.js"
+};
 static const unsigned char style_css[] = {
 #embed "site/style.css"
 };
@@ -31,6 +34,7 @@ static const dashboard_file files[] = {
     {"/parts.js", "text/javascript; charset=utf-8", parts_js, sizeof parts_js},
     {"/orders.js", "text/javascript; charset=utf-8", orders_js, sizeof orders_js},
     {"/consumers.js", "text/javascript; charset=utf-8", consumers_js, sizeof consumers_js},
+    {"/login.js", "text/javascript; charset=utf-8", login_js, sizeof login_js},
     {"/style.css", "text/css; charset=utf-8", style_css, sizeof style_css},
     {"/icon.svg", "image/svg+xml", icon_svg, sizeof icon_svg},
 };

@@ -1,4 +1,5 @@
 import { consumers } from "./consumers.js";
+import { call, isLoggedIn, logIn, loginPage, logOut, needsLogin } from "./login.js";
 import { orders, subsets, traffic } from "./orders.js";
 import { and, badge, clock, duration, h, many, mark, number, story, update } from "./parts.js";
 
@@ -276,8 +277,8 @@ const drainForm = (one) =>
                 " even if it is the app's last instance"),
         ],
         answer.needsToken && h("input", { type: "password", name: "token", autocomplete: "off",
-            required: token ? null : "", "aria-label": "Token",
-            placeholder: token ? "the same token" : "your token" }),
+            required: token || isLoggedIn() ? null : "", "aria-label": "Token",
+            placeholder: token || isLoggedIn() ? "the same token" : "your token" }),
         h("button", null, one.drain ? "Undrain" : "Drain"),
         refusal && h("p", { class: "warning", role: "alert" }, refusal));
 
@@ -288,9 +289,9 @@ async function drain(form) {
     for (const [name, value] of Object.entries({ env: answer.env, appid: answer.id,
         hostname: form.dataset.host, zone: form.dataset.zone })) body.set(name, value);
     try {
-        const headers = token ? { "Discovery-Token": token } : {};
-        const reply = await fetch(`/ui/${form.dataset.key}`, { method: "POST", body, headers });
-        const { code, message } = await reply.json();
+        const reply = await call(`/ui/${form.dataset.key}`, { method: "POST", body }, token);
+        const { code, message } = reply.status === 401
+            ? { code: -403, message: "The node refuses this token." } : await reply.json();
         refusal = code ? message : undefined;
         if (code === -403) token = "";
     } catch {
@@ -403,7 +404,8 @@ let callers;
 const age = () => performance.now() - arrived;
 
 async function ask(page, query) {
-    const reply = await fetch(`/ui/${page}?${query}`);
+    if (needsLogin()) throw new Error("not logged in");
+    const reply = await call(`/ui/${page}?${query}`);
     if (!reply.ok) throw new Error(`HTTP ${reply.status}`);
     return reply.json();
 }
@@ -432,6 +434,7 @@ async function look() {
 }
 
 function content() {
+    if (needsLogin()) return loginPage();
     if (!pages[place.page]) return [h("h1", null, "There is no such page"),
         h("p", { class: "lead" }, h("a", { class: "name", href: "#/" }, "Overview"))];
     if (!answer) return [h("h1", { class: "quiet" },
@@ -440,6 +443,11 @@ function content() {
 }
 
 function draw() {
+    if (needsLogin()) {
+        answer = callers = failedSince = undefined;
+        token = "";
+        find("node").replaceChildren();
+    }
     const isStale = failedSince !== undefined && answer;
     update(find("page"), h("main", { id: "page", tabindex: -1 },
         isStale && h("p", { class: "stale" }, mark("overdue"),
@@ -449,7 +457,8 @@ function draw() {
     if (!answer) return;
     update(find("node"), h("p", { id: "node" }, answer.node, answer.envs.map((env) =>
         [" · ", h("a", { href: link({ env }),
-            "aria-current": env === answer.env ? "true" : null }, env)])));
+            "aria-current": env === answer.env ? "true" : null }, env)]),
+    isLoggedIn() && [" · ", h("a", { id: "logout", href: "#/" }, "Log out")]));
 }
 
 /// Asks again when something has changed, and after some seconds in any case.
@@ -503,11 +512,19 @@ field.addEventListener("input", () => {
 addEventListener("submit", (event) => {
     event.preventDefault();
     if (event.target.dataset.host) drain(event.target);
+    if (event.target.id !== "login") return;
+    logIn(event.target);
+    look();
+});
+addEventListener("click", (event) => {
+    if (event.target.id !== "logout") return;
+    logOut();
+    draw();
 });
 addEventListener("keydown", (event) => {
     if (event.key === "Escape") field.blur();
     if (event.key !== "/" || event.ctrlKey || event.metaKey
-        || document.activeElement === field) return;
+        || document.activeElement.matches("input")) return;
     event.preventDefault();
     field.select();
 });

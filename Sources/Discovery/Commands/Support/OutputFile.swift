@@ -1,7 +1,7 @@
 internal import DiscoveryShared
 import Glibc
 
-/// The file that `watch` writes.
+/// A file that a command replaces while other programs read it.
 struct OutputFile {
     let path: String
 
@@ -59,10 +59,10 @@ struct OutputFile {
                 let next = try link(path)
                 let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { path[...$0] } ?? ""
                 path = next.hasPrefix("/") ? next : folder + next
-            default: throw .broken("\(output): not a regular file; choose another --output")
+            default: throw .broken("\(output): not a regular file; choose another file")
             }
         }
-        throw .broken("\(output): too many symbolic links in a row; choose another --output")
+        throw .broken("\(output): too many symbolic links in a row; choose another file")
     }
 
     /// The target of a link.
