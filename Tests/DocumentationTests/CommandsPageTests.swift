@@ -37,6 +37,11 @@ import Testing
         #expect(Set(rows.flatMap { $0[0].codeSpans }) == Set(commands().keys))
     }
 
+    @Test func `every command that reports something takes --json`() {
+        let others = commands().filter { !flags(of: $0.value).contains("--json") }.keys
+        #expect(Set(others) == ["serve", "run", "forward", "kubernetes import", "xds-bootstrap"])
+    }
+
     @Test func `every command line in the manual has only flags of its command`() throws {
         let commands = commands()
         // A command ends where the shell's next one, or the program of `run`, begins.

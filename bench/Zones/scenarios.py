@@ -2,10 +2,12 @@
 import argparse
 import os
 import statistics
+import subprocess
 import tempfile
 import threading
 import time
 import traceback
+import urllib.parse
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.connection import Connection
@@ -13,7 +15,7 @@ from pathlib import Path
 
 from fleet import HEARTBEAT_SECONDS, Fleet
 from slow_link import FORK, Quality
-from testbed import Testbed, seconds_until
+from testbed import PERFECT, Testbed, seconds_until
 
 Figures = dict[str, float]
 LIMIT_SECONDS = 150
@@ -116,7 +118,35 @@ def starved(bed: Testbed) -> Figures:
             far.metric("evicted_total") + far.metric("instances_by_liveness", "unknown")}
 
 
-SCENARIOS = {each.__name__: each for each in (rest, burst, copy, heartbeats, cut, starved)}
+def status(bed: Testbed) -> Figures:
+    """A release without these commands shows as not in time."""
+    fleet = populate(bed, 100_000, PERFECT)
+    node = bed.near[0]
+    address = urllib.parse.urlsplit(urllib.parse.parse_qs(fleet.registrations[0])["addrs"][0])
+    commands = {"nothing": ["--version"], "status": ["status", "--server", node.address],
+                "a search": ["fetch", "--address", address.hostname or "", "--env", "prod",
+                             "--server", node.address]}
+    figures: Figures = {}
+    for name, words in commands.items():
+        seconds, delays = [], []
+        for seed in range(1, 21):
+            # A change keeps the node from repeating its last response.
+            node.call("POST", "set", **fleet.keys[0], metadata=f'{{"round":"{seed}"}}')
+            begin = time.monotonic()
+            with subprocess.Popen([bed.program, *words], stdout=subprocess.DEVNULL) as command:
+                while command.poll() is None:
+                    sent = time.monotonic()
+                    node.post_all("renew", fleet.heartbeats[:1])
+                    delays.append(time.monotonic() - sent)
+                    time.sleep(0.002)
+            seconds.append(time.monotonic() - begin if command.returncode == 0 else float("inf"))
+        figures[f"ms for {name}, 100,000 instances"] = statistics.median(seconds) * 1000
+        figures[f"ms for the slowest heartbeat during {name}"] = max(delays, default=0) * 1000
+    return figures
+
+
+SCENARIOS = {
+    each.__name__: each for each in (rest, burst, copy, heartbeats, cut, starved, status)}
 
 
 def abort(failure: threading.ExceptHookArgs) -> None:

@@ -79,9 +79,10 @@ import Testing
         }
     }
 
-    @Test func `the example of a production node listens everywhere and says where it is`() throws {
+    @Test func `the example of a production node is locked down and says where it is`() throws {
         let node = try load("production.toml", environment: Self.token).configuration
-        #expect(node.listen.isWildcard)
+        #expect(node.tls.isOnly && node.adminAccess.usesTLS && node.adminAccess.needsToken)
+        #expect(node.auth.mode == .enforce && !node.admission.trustsLoopback)
         #expect(node.nodes.contains(node.advertise))
         #expect(node.nodes.count == 3)
         #expect(node.admission.token == Self.token["DISCOVERY_TOKEN"])

@@ -20,6 +20,7 @@ from cast import NODES
 from history import History
 from judge import Verdict, judge
 from plan import ROUND_SECONDS, Plan
+from problems import unseen
 from promises import Guarantee
 from providers import LIBRARY_CLIENTS, OWN_CLIENTS
 from stage import Stage
@@ -77,6 +78,7 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
             outcome.errors.append(str(error))
         history = stage.finish()
         outcome.verdict = judge(history)
+        outcome.errors += unseen(history, list(stage.problems.sightings))
         if outcome.errors or outcome.verdict.violations:
             explain(stage, history, outcome)
         else:

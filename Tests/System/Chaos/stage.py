@@ -16,6 +16,7 @@ from network import Network, command
 from operators import Operators
 from plan import Plan
 from pods import Pods
+from problems import Problems
 from processes import Launcher, Node
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
@@ -45,6 +46,7 @@ class Stage:
         self.operators = Operators(self.network, self.clock, self.history)
         self.steering = Steering(self.operators, plan.turns)
         self.callers = Callers(self.operators)
+        self.problems = Problems(self.clock, [each for each in NODES if each not in plan.released])
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.links: frozenset[Link] = frozenset()
@@ -128,6 +130,7 @@ class Stage:
         self.steering.play()
         self.callers.play()
         self.pods.play()
+        self.problems.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         moments |= {moment for fault in plan.faults if fault.effect is Effect.STUTTER
                     for moment in range(int(fault.begin), int(fault.end))}
@@ -143,6 +146,8 @@ class Stage:
             self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
+        is_full = any(self.has(Effect.FULL_DISK, each) for each in NODES)
+        self.wait_for(partial(self.problems.remaining, ["store_failing"] if is_full else []))
 
     def step(self, moment: float) -> None:
         self.require_running()

@@ -5,10 +5,11 @@ from collections.abc import Callable, Iterable
 import ads
 from cast import (
     KINDS, LEVERS, MACHINES, MUTED, NODES, RACK, SHARED_MACHINES, TARGETS, ZONES, Instance, State,
-    within)
+    ip_of, within)
 from history import Beat, Effect, Fault, History, Order, Reading, Reply, Shares, Turn, Write
 from judge import judge
 from plan import Plan, both_ways, calls
+from problems import Sighting, unseen
 from promises import Guarantee
 from spans import at_least, between
 
@@ -244,6 +245,12 @@ class Parts(unittest.TestCase):
         for number in reversed(ads.TO_SOCKETS):
             message = ads.field(9, b"other") + ads.field(number, message)
         self.assertEqual(ads.addresses_in(message), {"10.78.0.15:20000"})
+
+    def test_a_lasting_fault_must_be_listed_in_time_with_its_node(self) -> None:
+        history = history_of(Fault(10, 50, Effect.FULL_DISK, "a1"))
+        for time, node, missed in ((15, "a1", 0), (15, "a2", 1), (40, "a1", 1)):
+            sighting = Sighting(time, "store_failing", f"{node} ({ip_of(node)}:7171)")
+            self.assertEqual(len(unseen(history, [sighting])), missed)
 
     def test_a_seed_gives_one_plan(self) -> None:
         for seed in range(10):

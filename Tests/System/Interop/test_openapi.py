@@ -89,7 +89,8 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     api.schema.validate()
     source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
     routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
-    assert set(api.file["paths"]) == {f"/discovery/{route}" for route in [*routes, "imported"]}
+    routes |= {"imported", "search", "status"}
+    assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
 
 
 def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
@@ -157,6 +158,8 @@ def test_what_is_missing_unchanged_drained_or_critical(api):
         api.call(route, -304, {**APP, "latest_timestamp": latest})
     assert api.call("drain", 0, {**KEY, "seconds": 60, "reason": "deploy", "force": True})["stored"]
     assert api.call("drains", 0, {})
+    assert api.call("search", 0, {"env": "dev", "state": ["drained"]})
+    assert api.call("status", 0, {})["problems"]
     assert api.call("why", 0, KEY)["instances"][0]["permanent"]
     checked = {**KEY, "appid": "checked"}
     eventually(lambda: "critical" in api.call("why", 0, checked)["instances"][0])

@@ -57,12 +57,13 @@ class Machine:
         file = self.root / re.search(r"(?m)^EnvironmentFile=-(.*)", unit)[1]
         lines = file.read_text().split() if file.exists() else []
         self.node = self.host.start(DISCOVERY, *arguments, env=dict(x.split("=") for x in lines))
-        eventually(lambda: self.type("discovery nodes")[0] == 0, seconds=30)
+        probe = "curl -s http://127.0.0.1:7172/livez || curl -sk https://127.0.0.1:7172/livez"
+        eventually(lambda: self.type(probe)[1] == "ok\n", seconds=30)
 
     def type(self, commands):
         """The exit status and the output. Variables stay exported for later commands."""
         script = PRELUDE + self.exports + self.moved(commands)
-        self.exports += "".join(re.findall(r"(?m)^export .*\n", commands))
+        self.exports += "".join(re.findall(r"(?m)^export .*\n", self.moved(commands)))
         result = subprocess.run(
             ["nsenter", "-t", str(self.host.holder.pid), "-n", "bash", "-ec", script],
             env={"PATH": f"{self.root}:{os.environ['PATH']}", "OWN_ADDRESS": self.address},
@@ -72,19 +73,20 @@ class Machine:
 
     def follow(self, step):
         """Returns the output. Commands that wait for the cluster are repeated."""
-        if step.command.startswith(("discovery upgrade-check", "discovery fetch")):
+        if step.command.startswith(("discovery status", "discovery fetch")):
             eventually(lambda: step.accepts(*self.type(step.command)), seconds=40)
         status, printed = self.type(step.command)
         assert step.accepts(status, printed), f"{step.command}prints:\n{printed}"
         return printed
 
 
-def test_the_guide_leads_to_three_nodes_with_stores_a_token_and_acls(programs, tmp_path):
+def test_the_guide_leads_to_three_locked_down_nodes(programs, tmp_path):
     machines = [Machine(programs, tmp_path, name) for name in ADDRESSES]
     shop_token, compared = "", 0
     for place, language, text, shown in BLOCKS.findall(PAGE):
         for machine in (each for each in machines if place in ("all", each.name)):
             if language == "toml":
+                assert (ROOT / "config/production.toml").read_text().endswith(text)
                 machine.configure(text)
             elif text == "sudo systemctl restart discovery\n":
                 machine.restart()
@@ -99,5 +101,8 @@ def test_the_guide_leads_to_three_nodes_with_stores_a_token_and_acls(programs, t
     for machine in machines:
         assert (machine.settings / "environment").stat().st_mode & 0o777 == 0o600
         assert (machine.root / "var/lib/discovery/registry.db").exists()
+        assert machine.type("curl -s http://127.0.0.1:7171/discovery/nodes")[0] == 7
+        assert machine.type("curl -sk https://127.0.0.1:7172/readyz")[1] == "ok\n"
+        assert "401" in machine.type("curl -skI https://127.0.0.1:7172/backup")[1]
     # A team's token does not make its holder a node.
     assert "-403" in machines[0].type("discovery cancel infra.discovery discovery-2")[1]
