@@ -98,6 +98,7 @@ spec:
             preStop:
               sleep:
                 seconds: 5
+          # With admin.tls, all three probes need `scheme: HTTPS`.
           # A large store is read before the admin port opens.
           startupProbe:
             httpGet:

@@ -11,10 +11,10 @@ groups:
           summary: "{{ $labels.instance }}: no metrics for a minute"
       # Covers all that `discovery status` shows. Other rules below give single causes more detail.
       - alert: DiscoveryProblem
-        expr: max by (kind, severity) (discovery_problems) > 0
+        expr: discovery_problems > 0
         for: 2m
         annotations:
-          summary: "{{ $labels.kind }}: discovery status says what to do"
+          summary: "{{ $labels.instance }}: {{ $labels.kind }}; discovery status says what to do"
       # The next two rules need a job that scrapes /metrics/apps. With max, one node that is cut off
       # raises no alert.
       - alert: DiscoveryAppDown

@@ -77,11 +77,14 @@ struct NewTokenCommand: ClientCommand {
         }
         if let file {
             let hasRights = !write.isEmpty || !read.isEmpty || isOperator || expires != nil
+            var isNew = false
             try FileEdit.change(file) { text throws(CommandFailure) in
-                try Self.explaining { () throws(ConfigurationProblems) in
+                isNew = text.isEmpty
+                return try Self.explaining { () throws(ConfigurationProblems) in
                     try Server.add(made, hasRights: hasRights, to: text, path: file)
                 }
             }
+            if isNew { StandardStream.error.write(line: "\(file) was new or empty") }
         }
         if json {
             let tree = JSONTree.record([

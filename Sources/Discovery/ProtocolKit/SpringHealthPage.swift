@@ -6,9 +6,10 @@ package enum SpringHealthPage {
 
     /// Nil unless one of the declared checks calls that page.
     package static func warning(about declarations: some Sequence<String>) -> String? {
-        let targets = declarations.lazy.compactMap { $0.split(separator: " ").first }
+        let targets = declarations.lazy.map { $0.prefix { !" #?".contains($0) } }
         guard targets.contains(where: { $0.hasSuffix(path) }) else { return nil }
         return "a check calls \(path), which by default fails whenever Spring finds a fault in "
-            + "the registry; check \(path)/readiness instead"
+            + "the registry; set management.endpoint.health.probes.enabled=true, and check "
+            + "\(path)/readiness"
     }
 }

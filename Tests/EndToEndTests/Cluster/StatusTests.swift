@@ -83,6 +83,26 @@ extension SideBySideTests {
             #expect(try Command.run(["upgrade-check"], group[0]).code == 0)
         }
 
+        @Test func `a node that trusts loopback beside one that does not is a problem`() throws {
+            let folder = try TemporaryFolder()
+            let group = try pair(folder, more: "trust_loopback = false\n")
+            #expect(try group[0].comesToHave("settings_differ access"))
+        }
+
+        @Test(arguments: ["sh001", "sh002"])
+        func `a name is taken only within its zone`(zone: String) throws {
+            let seats = try ["sh001", zone].map { zone in
+                let port = try ReservedPort()
+                return NodeGroup.Seat(name: "twin", zone: zone, port: port, address: port.address)
+            }
+            let group = try NodeGroup(seats) {
+                NodeGroup.settings(of: $0, among: seats, NodeGroup.allowed, "")
+            }
+            if zone == "sh001" { return #expect(try group[0].comesToHave("name_taken twin")) }
+            try group.waitUntilMet()
+            #expect(try group[0].comesToHaveNoProblem())
+        }
+
         @Test(arguments: ["auth.file", "its configuration file"])
         func `no restart is approved while a node would not start`(file: String) throws {
             let folder = try TemporaryFolder()
@@ -127,9 +147,14 @@ extension SideBySideTests {
         @Test func `apps and rules are listed for those who may read them`() throws {
             let guarded = try GuardedNode(rights: "[others]\nread = [\"dev/open\"]\n")
             let (node, all) = (guarded.node, ["Discovery-Token: \(GuardedNode.clusterToken)"])
-            for (app, status) in [("open", "2"), ("closed", "2"), ("split", "1")] {
-                let form = Form.register("h", [("appid", app), ("status", status)])
+            for app in ["open", "closed", "standby", "split"] {
+                let form = Form.register(
+                    "h", [("appid", app), ("status", app == "standby" ? "2" : "1")])
                 #expect(try node.post("/discovery/register", form, all).code == 0)
+            }
+            for app in ["open", "closed"] {
+                let form = "env=dev&zone=sh001&appid=\(app)&hostname=h&seconds=600&force=true"
+                #expect(try node.post("/discovery/drain", form, all).code == 0)
             }
             let split = "env=dev&appid=split&shares=9=5&force=true"
             #expect(try node.post("/discovery/split", split, all).code == 0)

@@ -125,7 +125,11 @@ extension SideBySideTests {
             #expect(try run("cancel demo.app far --zone sh001").code == 1)
             #expect(try run("set demo.app far --meta a=b").code == 0)
             #expect(try run("cancel demo.app far").code == 0)
-            #expect(try (0..<2).map { _ in try run("cancel demo.app both").code } == [0, 1])
+            #expect(try run("cancel demo.app both").code == 0)
+            for number in 0..<210 { try register("h\(number)") }
+            for number in 0..<210 { #expect(try node.cancel("h\(number)").code == 0) }
+            let again = try run("cancel demo.app both")
+            #expect(again.code == 1 && again.errors.contains("with --zone b"), "\(again.errors)")
             #expect(try run("cancel demo.app two").errors.contains("several zones"))
             #expect(try node.hostnames() == ["both", "two", "two"])
         }

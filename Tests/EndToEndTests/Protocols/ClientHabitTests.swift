@@ -55,9 +55,27 @@ extension SideBySideTests {
             #expect(try weights() == ["9", "1"])
         }
 
-        @Test func `a tag may be the start of a name with dots, unless the plain name exists`()
-            throws
-        {
+        @Test func `a schedule's weights stay small for zones of any size`() throws {
+            for (zone, count) in [("sh001", 19), ("sh002", 20), ("sh003", 21)] {
+                for number in 0..<count {
+                    #expect(try node.register("\(zone)-\(number)", [("zone", zone)]).code == 0)
+                }
+            }
+            #expect(try schedule("sh001=34,sh002=33,sh003=33"))
+            let weights = try node.get("/v1/health/service/demo.app").text
+                .matches(of: /"weight":"([0-9]+)"/).compactMap { Int($0.1) }
+            let (sum, largest) = (weights.reduce(0, +), try #require(weights.max()))
+            #expect(weights.count == 60 && sum < 6_000)
+            #expect(abs(Double(19 * largest) / Double(sum) - 0.34) < 0.004)
+        }
+
+        @Test func `a name with dots needs no right to read its last label`() throws {
+            let guarded = try GuardedNode(rights: "[others]\nread = [\"dev/demo.hello\"]\n")
+            #expect(try guarded.node.get("/v1/health/service/hello?tag=demo").status == 200)
+            #expect(try guarded.node.get("/v1/health/service/hello?tag=other").status == 403)
+        }
+
+        @Test func `a tag may be the start of a name with dots, unless a service has it`() throws {
             func apps(_ target: String) throws -> [String] {
                 try node.get("/v1/health/service/\(target)").json.list.map {
                     try $0["Service"]["Service"].string
@@ -70,6 +88,8 @@ extension SideBySideTests {
             for tag in ["b", "other.a.b", "a..b", "a.b&tag=x"] {
                 #expect(try apps("c?tag=\(tag)") == [], "\(tag)")
             }
+            try node.agent("service/register", #"{"Name":"c"}"#)
+            #expect(try apps("c?tag=a.b") == ["a.b.c"])
             try node.agent("service/register", #"{"Name":"c","Tags":["a.b"]}"#)
             #expect(try apps("c?tag=a.b") == ["c"])
         }
@@ -104,13 +124,12 @@ extension SideBySideTests {
             #expect(try instance["securePort"]["@enabled"].string == "false")
         }
 
-        @Test(arguments: [("Java-EurekaClient/v2", "[::1]"), ("Prometheus/2.34.0", "::1")])
-        func `an IPv6 host has brackets unless the client adds them`(agent: String, host: String)
-            throws
-        {
+        @Test func `an IPv6 host has brackets in JSON, and XML's readers add them`() throws {
             #expect(try node.register("a", [("addrs", "http://[::1]:80")]).code == 0)
-            let list = try node.get("/eureka/apps", ["User-Agent: \(agent)"]).text
-            #expect(list.contains("<hostName>\(host)<") && list.contains("<ipAddr>::1<"))
+            let instance = try node.eurekaJSON("instances/a")["instance"]
+            #expect(
+                try instance["hostName"].string == "[::1]" && instance["ipAddr"].string == "::1")
+            #expect(try node.get("/eureka/apps").text.contains("<hostName>::1<"))
         }
 
         @Test(arguments: [true, false])

@@ -41,4 +41,10 @@ import Testing
     func `other rights and a broken file are refused`(text: String) {
         #expect(throws: ConfigurationProblems.self) { try add(to: text, write: ["dev/a"]) }
     }
+
+    @Test func `a mistyped name gets no token that reads every app`() {
+        #expect(throws: ConfigurationProblems.self) {
+            try add(to: "[shopp]\nread = [\"dev/a\"]\n", write: [])
+        }
+    }
 }

@@ -26,7 +26,8 @@ COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.M)
 # A command that only reads is repeated until it matches, because a typist is slower than a node.
 READS = re.compile(
     r"(discovery (apps|balance|consumers|diff|drains|events|export|fetch|nodes|rules|status|why"
-    r"|upgrade-check|\S+ list)|cat|dig|grep|tail|python3 client|curl(?!.* (-d|-X|--data|--json)))\b", re.S)
+    r"|upgrade-check|\S+ list)"
+    r"|cat|dig|grep|tail|python3 client|curl(?!.* (-d|-X|--data|--json)))\b", re.S)
 VARYING = re.compile(r"(\d{4}-\d\d-\d\d[ T])?\d\d:\d\d:\d\d(\.\d+)?|\d{4}-\d\d-\d\d|\d{10,}")
 SECONDS_PER_COMMAND = 40
 PRELUDE = """

@@ -53,7 +53,15 @@ final class Credentials: Sendable {
     private static func look(_ state: inout State) {
         state.nextLook = Clocks.monotonic + lookNanoseconds
         var problems: [CommandFailure] = []
-        do { state.present.token = try token() } catch { problems.append(error) }
+        do {
+            let token = try token()
+            if token != state.present.token {
+                StandardStream.error.write(line: "the token was read again, and has changed")
+            }
+            state.present.token = token
+        } catch {
+            problems.append(error)
+        }
         if state.present.authorities != nil, case let texts = certificateTexts, texts != state.texts
         {
             do {

@@ -46,10 +46,7 @@ struct DeclarationOptions: ParsableArguments {
         }
         var pairs = metadata
         if let lease {
-            // Nodes read only whole numbers.
-            let length = lease.contains(".") ? TimeArgument(argument: lease) : nil
-            let text = length?.defaultValueDescription ?? lease
-            pairs.append(Pair(key: Declarations.leaseKey, value: text))
+            pairs.append(Pair(key: Declarations.leaseKey, value: TimeArgument.forNodes(lease)))
         }
         for (index, value) in check.enumerated() {
             let key = Declarations.checkKey(at: index)

@@ -6,6 +6,8 @@ internal import DiscoveryWire
 struct InstanceNames {
     private let given: String
     private let known: Set<String>
+    /// Whether the name was found without the help of the history.
+    private(set) var isListed = true
 
     init(_ given: String, among known: some Sequence<String>) {
         (self.given, self.known) = (given, Set(known))
@@ -23,9 +25,13 @@ struct InstanceNames {
         self.init(given, among: names)
         guard matches.isEmpty else { return }
         if names.isEmpty { AppSpelling.warn(about: app, env: env, at: registry) }
+        isListed = false
         let events: [JSONTree]
         do throws(CommandFailure) {
-            events = try registry.get(.why, fields).data["events"].items
+            // The latest events of a busy app may not reach back to the instance's.
+            events =
+                try registry.get(.why, fields).data["events"].items
+                + (try registry.get(.why, fields + [("hostname", given)]).data["events"].items)
         } catch {
             // A Go node has no such route.
             guard case .refused = error else { throw error }
@@ -33,6 +39,7 @@ struct InstanceNames {
         }
         let inZone = events.filter { $0["zone"].text == zone ?? $0["zone"].text }
         self = InstanceNames(given, among: names + inZone.map { $0["hostname"].text })
+        isListed = false
     }
 
     private var matches: [String] {

@@ -222,7 +222,7 @@ struct InstanceOptions: ParsableArguments {
 }
 
 extension InstanceOptions {
-    /// The same for an instance that is there, which an ID may name. Without `--zone` it may be in
+    /// The same for an instance that is there, which an ID may name. Without a zone it may be in
     /// another zone, unless the usual zone has or remembers an instance of that name: a repeated
     /// deregistration must not go on to a namesake.
     func existing(at registry: RegistryConnection) throws(CommandFailure)
@@ -232,19 +232,24 @@ extension InstanceOptions {
         let (given, env) = (value["hostname"] ?? "", value["env"] ?? "")
         var names = try InstanceNames(
             given, of: app.appID, env: env, zone: value["zone"], at: registry)
-        if !names.isKnown, zone.zone == nil, host.hostname != nil {
+        var hint = names.hint
+        if !names.isListed, zone.zone ?? Environment["ZONE"] == nil, host.hostname != nil {
             let zones = try InstanceNames.zones(of: given, in: app.appID, env: env, at: registry)
-            if zones.count > 1 {
+            if names.isKnown, let other = zones.first {
+                hint = Message.shown("; there is one with --zone \(other)")
+            }
+            if !names.isKnown, zones.count > 1 {
                 let all = zones.prefix(10).joined(separator: ", ")
                 throw .broken(Message.shown("\(given) is in several zones, so give --zone: \(all)"))
             }
-            if let other = zones.first {
-                value["zone"] = other
+            if !names.isKnown, let other = zones.first {
+                StandardStream.error.write(line: Message.shown("\(given) is in the zone \(other)"))
+                (value["zone"], hint) = (other, "")
                 names = try InstanceNames(given, of: app.appID, env: env, zone: other, at: registry)
             }
         }
         value["hostname"] = try names.hostname
-        return (value.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }, names.hint)
+        return (value.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }, hint)
     }
 }
 

@@ -25,6 +25,12 @@ struct TimeArgument: ExpressibleByArgument {
         milliseconds = whole
     }
 
+    /// Nodes read neither fractions nor days. Any other text stays as it was typed.
+    static func forNodes(_ text: String) -> String {
+        guard DurationText.milliseconds(text) == nil else { return text }
+        return TimeArgument(argument: text)?.defaultValueDescription ?? text
+    }
+
     var defaultValueDescription: String { DurationText.text(milliseconds: milliseconds) }
     var seconds: String { "\(milliseconds / 1_000)" }
 

@@ -112,7 +112,7 @@ struct ImportCommand: ClientCommand {
         var parts = ["registered \(added) instances"]
         if update { parts.append("updated \(differing)") }
         if skipped > 0 { parts.append("skipped \(skipped) that were already registered") }
-        let prefix = dryRun ? "dry run, nothing is changed: " : ""
+        let prefix = dryRun ? "dry run, nothing is changed: would have " : ""
         try CommandOutput.write(line: prefix + parts.joined(separator: "; "))
     }
 

@@ -66,12 +66,16 @@ struct ImportLine {
         }
     }
 
+    private static let addedKeys =
+        [Health.markKey, DrainMark.key]
+        + Orders.Kind.allCases.map { String(decoding: $0.entry(nil).key, as: UTF8.self) }
+
     /// The fields as a node would store them, without what it adds to the metadata.
     private static func values(of instance: JSONTree) -> [String: JSONTree] {
         var values: [String: JSONTree] = ["addrs": instance["addrs"], "status": instance["status"]]
         for name in ["region", "version"] { values[name] = .text(instance[name].text) }
         for entry in instance["metadata"].members
-        where ![Health.markKey, DrainMark.key].contains(entry.name) {
+        where !addedKeys.contains(entry.name) {
             let text = entry.value == .null ? "" : entry.value.textIfAny ?? entry.value.json
             values["metadata.\(entry.name)"] = .text(text)
         }

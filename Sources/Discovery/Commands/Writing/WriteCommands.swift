@@ -126,7 +126,8 @@ struct RegisterCommand: ClientCommand {
             given.append(Pair(key: Declarations.leaseKey, value: Declarations.permanent))
         }
         if let removeAfter {
-            given.append(Pair(key: Declarations.removeAfterKey, value: removeAfter))
+            given.append(
+                Pair(key: Declarations.removeAfterKey, value: TimeArgument.forNodes(removeAfter)))
         }
         let meta = try declarations.declare(given, addresses: addr).metadata
         if addr.contains(where: { !$0.contains("://") }) {

@@ -3,6 +3,8 @@
 package enum Lookup: Sendable {
     /// The first of these apps that has instances, in this spelling or else in another case.
     case app([AppKey])
+    /// The same for one app, with its instances.
+    case instances(of: AppKey)
     /// The instance with this hostname, in whatever zone.
     case host(AppKey, hostname: [UInt8])
     case id(IDQuery)
@@ -57,6 +59,8 @@ package struct LookupResult: Sendable {
     package var instance: Instance?
     /// For apps of which none was found: whether another app's name ends with a dot and the first.
     package var isSuffix = false
+    /// For apps of which none was found: the last one that the caller may use.
+    package var lastAdmitted: AppKey?
     /// For an app, if several differ only in case: all of them.
     package var spellings: [AppKey] = []
     /// Several instances fit equally well. `instance` is nil then.

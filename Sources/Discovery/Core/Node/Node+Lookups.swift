@@ -19,7 +19,11 @@ extension Node {
             }
             if result.app == nil, let first = keys.first {
                 result.isSuffix = registry.hasApp(endingWith: first, admits: admits)
+                result.lastAdmitted = keys.last(where: admits)
             }
+        case .instances(let key):
+            result.app = registry.spelling(of: key, admits: admits)
+            result.instances = result.app.flatMap { held($0)?.instances } ?? []
         case .host(let app, let hostname):
             slots = registry.slots(of: hostname, in: app)
             if slots.isEmpty, isForRenewal,

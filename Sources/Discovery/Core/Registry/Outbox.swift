@@ -34,7 +34,7 @@ struct Outbox {
 
     /// How long the oldest write has been waiting. Walks all writes.
     func lag(at now: Instant) -> TimeSpan {
-        writes.values.map(\.since).min().map { max(.zero, now - $0) } ?? .zero
+        writes.values.lazy.map(\.since).min().map { max(.zero, now - $0) } ?? .zero
     }
 
     /// When the oldest of the writes at the heads of the lanes was made.

@@ -32,7 +32,8 @@ extension AppView {
             $0.rows.map(\.instance).filter { $0.status == .up && isUsable($0) }
         }
         let (basis, finals) = balance(
-            groups.map { $0.map { isReduced ? $0.reducedWeight : $0.weight } }, for: zone)
+            groups.map { $0.map { isReduced ? $0.reducedWeight : $0.weight } }, for: zone,
+            isReduced: isReduced)
         var rows: [Balanced.Row] = []
         for (group, weights) in zip(groups, finals) {
             for (instance, weight) in zip(group, weights) where weight > 0 {
@@ -43,11 +44,12 @@ extension AppView {
     }
 
     /// The final weights for a caller in `zone`. `weights`: those of the usable instances, for each
-    /// of `zones`.
-    package func balance(_ weights: [[Int64]], for zone: [UInt8])
+    /// of `zones`. `isReduced`: a schedule's weights may be 0.5 % off if they get large otherwise.
+    /// Spring and Kong build a table as long as their sum.
+    package func balance(_ weights: [[Int64]], for zone: [UInt8], isReduced: Bool = false)
         -> (basis: Balancing.Basis, finals: [[Int64]])
     {
-        Balancing.weights(
+        let (basis, finals) = Balancing.weights(
             of: weights,
             shares: schedule?.rule(for: zone).map { rule in
                 zones.map { group in
@@ -55,6 +57,11 @@ extension AppView {
                 }
             },
             own: zones.firstIndex { $0.name == zone })
+        guard isReduced, basis == .schedule, finals.joined().reduce(0, +) > 10_000 else {
+            return (basis, finals)
+        }
+        let scale = WeightScale(reducing: finals.joined().filter { $0 > 0 })
+        return (basis, finals.map { $0.map { $0 > 0 ? scale.scaled($0) : 0 } })
     }
 }
 

@@ -167,6 +167,10 @@ struct ConsulList: ResponseEncoder, ListForm {
             }
         }
         guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }
-        return tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
+        return hasTags(facts)
+    }
+
+    func hasTags(_ facts: InstanceFacts) -> Bool {
+        tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
     }
 }

@@ -18,7 +18,7 @@ struct ConsulRead {
 
     static let tagsMax = 32
     private static let dottedNamesMax = 4
-    /// A wait follows one app. While none of those that a query may mean exists, it ends so soon.
+    /// A wait follows one app. While the query may come to mean another, it ends so soon.
     private static let undecidedHold = 5 * TimeSpan.second
 
     init(_ kind: ConsulList.Kind, _ path: Parameters, _ caller: ConsulCaller, isForConnect: Bool)
@@ -100,26 +100,46 @@ struct ConsulRead {
         guard let app else { return read(.catalog(env: list.env), &batch, encoders) }
         let isOwn = list.name.lowercased() == ConsulEntry.ownName
         let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
-        return .lookup(.app([app] + (isOwn ? [] : dottedNames.map(\.app)))) { found, batch in
-            let chosen = meaning(found.app)
-            // Only a wait on the whole env follows several apps as one.
-            return found.spellings.isEmpty
-                ? chosen.read(.app(found.app ?? absent), &batch, encoders)
-                : chosen.read(.catalog(env: list.env), &batch, encoders)
+        if isOwn || dottedNames.isEmpty { return read(app, absent: absent, encoders) }
+        return .lookup(.app(dottedNames.map(\.app) + [app])) { found, batch in
+            guard let dotted = reading(as: found.app ?? found.lastAdmitted) else {
+                var plain = self
+                if found.app == nil { plain.hold = min(hold, Self.undecidedHold) }
+                return plain.read(found, absent: app, &batch, encoders)
+            }
+            let meant = found.app ?? found.lastAdmitted ?? app
+            // An app that merely has the last label as its name must not empty a template.
+            return .lookup(.instances(of: app)) { named, batch in
+                named.instances.contains { list.hasTags(InstanceFacts($0)) }
+                    ? read(app, absent: app, encoders)
+                    : dotted.read(found, absent: meant, &batch, encoders)
+            }
         }
     }
 
-    /// The query as it applies to the app that was found. Names of different lengths tell the
-    /// candidates apart in any spelling.
-    private func meaning(_ found: AppKey?) -> ConsulRead {
+    /// The query as it applies to one of `dottedNames`; nil for any other app. Names of different
+    /// lengths tell the candidates apart in any spelling.
+    private func reading(as app: AppKey?) -> ConsulRead? {
+        guard let dotted = dottedNames.first(where: { $0.app.packed.count == app?.packed.count })
+        else { return nil }
         var read = self
-        if let dotted = dottedNames.first(where: { $0.app.packed.count == found?.packed.count }) {
-            read.list.name = dotted.name
-            read.list.tags = dotted.tag.isEmpty ? [] : [dotted.tag.lowercased()]
-        } else if found == nil, !dottedNames.isEmpty {
-            read.hold = min(hold, Self.undecidedHold)
-        }
+        read.list.name = dotted.name
+        read.list.tags = dotted.tag.isEmpty ? [] : [dotted.tag.lowercased()]
+        read.hold = min(hold, Self.undecidedHold)
         return read
+    }
+
+    private func read(_ app: AppKey, absent: AppKey, _ encoders: EncoderPool) -> Decoded {
+        .lookup(.app([app])) { found, batch in read(found, absent: absent, &batch, encoders) }
+    }
+
+    private func read(
+        _ found: LookupResult, absent: AppKey, _ batch: inout Batch, _ encoders: EncoderPool
+    ) -> Decoded {
+        // Only a wait on the whole env follows several apps as one.
+        found.spellings.isEmpty
+            ? read(.app(found.app ?? absent), &batch, encoders)
+            : read(.catalog(env: list.env), &batch, encoders)
     }
 
     private func read(_ watched: Watched, _ batch: inout Batch, _ encoders: EncoderPool) -> Decoded

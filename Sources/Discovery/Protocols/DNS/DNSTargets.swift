@@ -101,8 +101,8 @@ final class DNSTargets {
         }
         var all: (numbers: [Int32], weights: [Int64]) = ([], [])
         // The weights of a zone are either all 0 or all above.
-        for (numbers, finals) in zip(usable, view.balance(own, for: zone ?? ownZone).finals)
-        where finals.first ?? 0 > 0 {
+        let finals = view.balance(own, for: zone ?? ownZone, isReduced: true).finals
+        for (numbers, finals) in zip(usable, finals) where finals.first ?? 0 > 0 {
             all.numbers += numbers
             all.weights += finals
         }

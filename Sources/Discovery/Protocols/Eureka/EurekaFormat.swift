@@ -7,8 +7,6 @@ enum EurekaFormat: Hashable {
     /// JSON in which the metadata `weight` is a number. APISIX refuses an app over a text there,
     /// and Steeltoe the whole list over a number.
     case jsonForAPISIX
-    /// XML in which an IPv6 `hostName` has no brackets, because Prometheus adds them.
-    case xmlForPrometheus
 
     /// XML, unless `Accept` names JSON with a weight above 0 and no less than that of XML.
     init(accept: String) {
@@ -23,7 +21,7 @@ enum EurekaFormat: Hashable {
         self = weights.json > 0 && weights.json >= weights.xml ? .json : .xml
     }
 
-    var isJSON: Bool { self == .json || self == .jsonForAPISIX }
+    var isJSON: Bool { self != .xml }
 
     var contentType: String { isJSON ? "application/json" : "application/xml" }
 

@@ -157,9 +157,8 @@ private struct EurekaRoutes {
 
     private static func format(of request: borrowing Request) -> EurekaFormat {
         let format = EurekaFormat(accept: request.text(of: "Accept") ?? "")
-        let agent = request.text(of: "User-Agent") ?? ""
-        if format == .json, agent.hasPrefix("lua-resty-http") { return .jsonForAPISIX }
-        return format == .xml && agent.hasPrefix("Prometheus/") ? .xmlForPrometheus : format
+        let isAPISIX = request.text(of: "User-Agent")?.hasPrefix("lua-resty-http") == true
+        return format == .json && isAPISIX ? .jsonForAPISIX : format
     }
 
     /// eureka-js-client is the one client that sends no name.

@@ -85,8 +85,9 @@ extension EurekaRecord {
         // Beside an `https://` address, only an `http://` one is known to serve the same callers.
         let plain = secure == nil || main?.scheme == "http" ? main : nil
         let host = (plain ?? secure)?.host ?? facts.bareHost ?? facts.hostname
-        // Most clients put `hostName` into a URL as it is.
-        let needsBrackets = host.contains(":") && main != nil && format != .xmlForPrometheus
+        // JSON's readers put `hostName` into a URL as it is. Prometheus and vmagent, which read
+        // XML, add the brackets.
+        let needsBrackets = host.contains(":") && main != nil && format.isJSON
         self.init(hostName: needsBrackets ? "[\(host)]" : host, ipAddr: host)
         if let plain { port = Port(number: plain.port, isEnabled: true) }
         if let secure, secure.host == host {

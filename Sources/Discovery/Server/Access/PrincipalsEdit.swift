@@ -15,6 +15,12 @@ enum PrincipalsEdit {
         guard let wanted = try principals(lines).owner(of: bytes) else { throw refusal("no table") }
         let end = text.contains("\r\n") ? "\r\n" : "\n"
         guard let present = try principals(text).named(wanted.name) else {
+            // A mistyped name would otherwise get a token that reads every app.
+            guard hasRights else {
+                throw refusal(
+                    "there is no table [\(wanted.name)]: check the name, or give a new one its "
+                        + "rights with --write, --read or --operator")
+            }
             let gap = text.isEmpty ? "" : text.last?.isNewline == true ? end : end + end
             let result = text + gap + lines.replacing("\n", with: end)
             _ = try principals(result)

@@ -66,7 +66,10 @@ struct Configuration: Sendable, Equatable {
     /// One sentence for each setting that is allowed but unwise. Logged as warnings at the start.
     var advice: [String] {
         let hasOthers = !nodes.isEmpty || zones.contains { !$0.nodes.isEmpty }
+        let isExposed = adminAccess.needsToken && !adminAccess.usesTLS && admin?.isLoopback == false
+        let exposure = "admin.auth sends tokens over the network in plain text: set admin.tls"
         return registryAdvice + admission.advice(hasOthers: hasOthers)
+            + (isExposed ? [exposure] : [])
     }
 }
 

@@ -62,7 +62,7 @@ struct Policy: Equatable {
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
-            case .status: Policy(.readCatalog, .limited, .read)
+            case .status: Policy(.readCatalog, .limited, .read, backlog: .inspections)
             case .why: Policy(.readEvents, .limited, .read, backlog: .questions)
             case .events: Policy(.readEvents, .limited, .read, backlog: .eventReaders)
             case .consumers: Policy(.readConsumers, .limited, .read, backlog: .inspections)

@@ -73,6 +73,7 @@ struct NodeServices: Sendable {
         }
         for rate in rates { rate.change(to: configuration.clients) }
         level.set(configuration.log.level)
+        shared.follow(configuration)
 
         var warnings: [String] = []
         if let problem = certificates?.value.certificate.validity.problem {

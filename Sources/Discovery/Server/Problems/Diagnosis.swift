@@ -14,8 +14,8 @@ struct ProcessFacts: Sendable {
     /// In seconds since 1970.
     var certificate: (start: Int, end: Int)?
     var nextACLEnd: CalendarDay?
-    /// The settings in which a peer, by its name, differs from this node.
-    var differences: [String: [SharedSettings.Group]] = [:]
+    /// The settings in which each peer differs from this node.
+    var differences: [SharedSettings.Peer: [SharedSettings.Group]] = [:]
 }
 
 /// Finds the problems of a node. A pure function of its facts, which ignores `Problem.Kind.grace`.
@@ -39,7 +39,8 @@ struct Diagnosis {
     /// The critical ones come first, and among them those of nodes.
     var problems: [Problem] {
         let parts = [
-            readiness, members.dropFirst().flatMap(problems(of:)), clocks, store, files, expiries,
+            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), clocks, store, files,
+            expiries,
             protections, apps, rules,
         ]
         let all = parts.joined()
@@ -63,9 +64,19 @@ struct Diagnosis {
         return [Problem(.notReady, own, .warning, blocksRestart: true, "\(own) \(cause)")]
     }
 
+    private func differences(of member: NodeStatus.Member) -> [SharedSettings.Group]? {
+        member.name.flatMap { process.differences[.init(zone: member.entry.zone, name: $0)] }
+    }
+
+    private var namesakes: [Problem] {
+        guard differences(of: members[0]) != nil else { return [] }
+        let text = "another node has the name of \(own): give each node its own env.host"
+        return [Problem(.nameTaken, own, .critical, text)]
+    }
+
     private func problems(of peer: NodeStatus.Member) -> [Problem] {
         let (name, isNear) = (peer.title, peer.entry.zone == members[0].entry.zone)
-        var found = (peer.name.flatMap { process.differences[$0] } ?? []).map { group in
+        var found = (differences(of: peer) ?? []).map { group in
             let pair = [own, name].sorted().joined(separator: " and ")
             return Problem(
                 .settingsDiffer, "\(group.rawValue) of \(pair)",
@@ -86,7 +97,7 @@ struct Diagnosis {
             found.append(Problem(.peerUnreachable, name, .critical, blocksRestart: isNear, text))
         } else if link.lag > Self.lagMax {
             let text = "writes for \(name) wait for over 10 s: check its load and the bandwidth"
-            found.append(Problem(.peerBehind, name, .warning, blocksRestart: true, text))
+            found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
         }
         return found
     }
@@ -183,8 +194,9 @@ struct Diagnosis {
             let isRead = consumers[app] != nil
             switch figures.condition(hasConsumers: isRead) {
             case .down:
-                // An operator or the app itself may have taken all instances out on purpose.
+                // A standby has taken all its instances out on purpose, and a drain may have too.
                 let isFault = figures.states[.failing] + figures.states[.unreachable] > 0
+                guard isRead || isFault || figures.states[.drained] > 0 else { return nil }
                 return Problem(
                     .appDown, name, isRead || isFault ? .critical : .warning, app: app,
                     "\(name) has no serving instance: discovery why shows the cause")
@@ -200,13 +212,13 @@ struct Diagnosis {
 
     private var rules: [Problem] {
         let advice = "change or clear the rule"
-        let evacuations = node.rules.entries.filter { $0.subject.app == nil && $0.exemptCount > 0 }
-        return evacuations.map {
-            Problem(
-                .ruleIneffective, $0.subject.name, .warning,
-                "\($0.subject.name): apps without a healthy instance elsewhere still get requests "
-                    + "there: start such instances before you turn anything off")
-        }
+        // Not every reader may learn which zone or machine is evacuated.
+        let exemption = Problem(
+            .ruleIneffective, "evacuations", .warning,
+            "apps without a healthy instance elsewhere are exempt from an evacuation: discovery "
+                + "rules shows which; start such instances before you turn anything off")
+        let isExempt = node.rules.entries.contains { $0.subject.app == nil && $0.exemptCount > 0 }
+        return (isExempt ? [exemption] : [])
             + node.rules.faults.map { app, rule, cause in
                 let fault = "\(rule): \(cause)"
                 return Problem(.ruleIneffective, fault, .warning, app: app, "\(fault); \(advice)")

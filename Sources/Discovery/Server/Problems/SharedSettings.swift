@@ -8,16 +8,23 @@ internal import Synchronization
 /// has a header with the caller's name and a digest of each group. Callable from any thread.
 final class SharedSettings: Sendable {
     enum Group: String, CaseIterable {
-        case acls, registry, schedules
+        case acls, access, registry, schedules
 
         /// Continues the names of two nodes.
         var difference: String {
             switch self {
             case .acls: "have different ACLs: give all nodes the same auth.mode and auth.file"
+            case .access: "differ in tls.only, admin.tls, admin.auth or auth.trust_loopback"
             case .registry: "have different values in [registry]: give all nodes the same"
             case .schedules: "have different scheduler files: give all nodes the same"
             }
         }
+    }
+
+    /// Nodes of different zones may have the same name.
+    struct Peer: Hashable {
+        let zone: String
+        let name: String
     }
 
     private struct Heard {
@@ -36,21 +43,34 @@ final class SharedSettings: Sendable {
         "metadata_bytes_max", "addrs_max",
     ]
 
-    private let name: String
+    private let node: Peer
+    /// Tells this process from another one with its name.
+    private let id = String(UInt64.random(in: .min ... .max), radix: 16)
     private let registry: String
+    private let access: Mutex<String>
     private let rights: Rights
     private let scheduler: FileWatcher<SchedulerFolder>?
-    /// By the name of the peer.
-    private let heard = Mutex<[String: Heard]>([:])
+    private let heard = Mutex<[Peer: Heard]>([:])
 
     init(_ loaded: Configuration.Loaded, rights: Rights, scheduler: FileWatcher<SchedulerFolder>?) {
         let values = Self.registryKeys.map { key in
             loaded.effective.first { $0.key == "registry.\(key)" }?.value ?? ""
         }
         registry = Self.digest(of: values.joined(separator: " "))
-        (name, self.rights, self.scheduler) = (
-            loaded.configuration.identity.host, rights, scheduler
-        )
+        let identity = loaded.configuration.identity
+        node = Peer(zone: identity.zone, name: identity.host)
+        access = Mutex(Self.access(of: loaded.configuration))
+        (self.rights, self.scheduler) = (rights, scheduler)
+    }
+
+    /// `configuration`: the settings that are in effect after a reload.
+    func follow(_ configuration: Configuration) {
+        access.withLock { $0 = Self.access(of: configuration) }
+    }
+
+    private static func access(of configuration: Configuration) -> String {
+        let (admin, trusts) = (configuration.adminAccess, configuration.admission.trustsLoopback)
+        return digest(of: "\([configuration.tls.isOnly, admin.usesTLS, admin.needsToken, trusts])")
     }
 
     static func digest(of text: String) -> String {
@@ -59,11 +79,13 @@ final class SharedSettings: Sendable {
 
     /// In the order of `Group`.
     var own: [String] {
-        [rights.digest, registry, String(scheduler?.status.digest ?? 0, radix: 16)]
+        let schedules = String(scheduler?.status.digest ?? 0, radix: 16)
+        return [rights.digest, access.withLock { $0 }, registry, schedules]
     }
 
     func headerValue(of digests: [String]) -> String {
-        FormText.join([("name", name)] + zip(Group.allCases, digests).map { ($0.rawValue, $1) })
+        let sender = [("zone", node.zone), ("name", node.name), ("id", id)]
+        return FormText.join(sender + zip(Group.allCases, digests).map { ($0.rawValue, $1) })
     }
 
     /// The request must be from a node.
@@ -73,7 +95,10 @@ final class SharedSettings: Sendable {
             return QueryText.pairs(value)
         }
         let digests = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
-        guard let name = digests["name"] else { return }
+        guard let zone = digests["zone"], let host = digests["name"], digests["id"] != id else {
+            return
+        }
+        let name = Peer(zone: zone, name: host)
         heard.withLock { all in
             if all[name] == nil { all = all.filter { Self.isRecent($0.value, at: now) } }
             guard all.count < Self.peersMax || all[name] != nil else { return }
@@ -85,12 +110,11 @@ final class SharedSettings: Sendable {
         now - heard.time < 3 * interval
     }
 
-    /// By the name of the peer.
-    func differences(at now: Instant) -> [String: [Group]] {
+    /// This node's own name is among the keys if another node uses it too.
+    func differences(at now: Instant) -> [Peer: [Group]] {
         let own = Array(zip(Group.allCases, own))
         return heard.withLock { $0 }.filter { Self.isRecent($0.value, at: now) }.mapValues { peer in
-            own.filter { group, digest in peer.digests[group.rawValue] ?? digest != digest }.map(
-                \.0)
+            own.compactMap { peer.digests[$0.rawValue] ?? $1 == $1 ? nil : $0 }
         }
     }
 }

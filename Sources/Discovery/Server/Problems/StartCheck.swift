@@ -1,4 +1,5 @@
 internal import DiscoveryShared
+import Glibc
 
 /// Reads the files that the next start would read, whenever one of them has changed.
 struct StartCheck: WatchedSource {
@@ -9,6 +10,8 @@ struct StartCheck: WatchedSource {
     private let load: @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
     /// The files that the configuration named when it was last readable.
     private var named: [String] = []
+    /// The files that it named at the start.
+    private var original: [String]?
     private var detector = ChangeDetector()
     /// What would stop the start; nil if nothing would.
     private(set) var status: String?
@@ -44,6 +47,12 @@ struct StartCheck: WatchedSource {
         do {
             let configuration = try load().configuration
             named = configuration.auth.paths + configuration.tls.paths
+            original = original ?? named
+            // The next start may have more rights, such as a further group for a new key.
+            let added = Set(named).subtracting(original ?? [])
+            if added.contains(where: { unsafe access($0, R_OK) != 0 && errno == EACCES }) {
+                return nil
+            }
             reading = Self.acls
             _ = try Rights.read(configuration.auth)
             reading = Self.certificates

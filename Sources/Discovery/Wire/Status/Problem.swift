@@ -5,6 +5,7 @@ package import DiscoveryCore
 package struct Problem: Equatable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case notReady = "not_ready"
+        case nameTaken = "name_taken"
         case peerUnreachable = "peer_unreachable"
         case peerRefusing = "peer_refusing"
         case peerUnsteady = "peer_unsteady"
