@@ -38,12 +38,13 @@ extension SideBySideTests {
             let app = "?env=dev&appid=pay.api&zone=sh001&status=3&latest_timestamp=0"
             switch route {
             case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
-                "nodes", "openapi", "orders":
+                "nodes", "openapi", "orders", "status":
                 return [Attempt(query: app)]
             case "events":
                 return ["", "&env=dev&appid=pay.api"].map { Attempt(query: "?since=1h" + $0) }
             case "consumers":
                 return ["appid", "of"].map { Attempt(query: "?env=dev&\($0)=pay.api") }
+            case "search": return [Attempt(query: "?env=dev&state=serving,waiting")]
             case "imported": return [Attempt(query: "?env=dev&source=s")]
             case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
             case "register":

@@ -25,7 +25,9 @@ extension SideBySideTests {
         @Test func `the nodes are there from the first moment, in protection too`() throws {
             let node = try NodeProcess("enableprotect = true\n")
             let entry = try node.get("/discovery/nodes", Self.headers).json["data"][0]
-            #expect(try entry["addr"].string == "127.0.0.1:\(node.port)")
+            // A forwarder names itself, so that its clients stay behind it.
+            let isNode = try entry["addr"].string == "127.0.0.1:\(node.port)"
+            #expect(isNode != AlsoThroughForwarder.isOn)
             #expect(try entry["status"].int == 0)
         }
 

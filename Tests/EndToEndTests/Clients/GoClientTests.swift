@@ -74,7 +74,8 @@ extension EndToEndTests.OneNode {
                 let app = try #require(
                     try Self.decode(client.exchange(polls(start + "0"))).data?["infra.discovery"])
                 let own = try #require(app.instances["sh001"]?.first)
-                #expect(own.addrs == ["http://127.0.0.1:\(node.port)"])
+                let host = AlsoThroughForwarder.isOn ? "localhost" : "127.0.0.1:\(node.port)"
+                #expect(own.addrs == ["http://\(host)"])
                 #expect(own.env == env)
                 #expect(app.latestTimestamp > 0)
                 // Nothing new: held, and then -304, which it takes without a word.

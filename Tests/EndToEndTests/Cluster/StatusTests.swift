@@ -153,12 +153,13 @@ extension SideBySideTests {
                 #expect(try node.post("/discovery/register", form, all).code == 0)
             }
             for app in ["open", "closed"] {
-                let form = "env=dev&zone=sh001&appid=\(app)&hostname=h&seconds=600&force=true"
-                #expect(try node.post("/discovery/drain", form, all).code == 0)
+                let form = "env=dev&zone=sh001&appid=\(app)&hostname=h&seconds=600"
+                #expect(
+                    try node.post("/discovery/drain", form + "&reason=x&force=true", all).code == 0)
             }
             let split = "env=dev&appid=split&shares=9=5&force=true"
             #expect(try node.post("/discovery/split", split, all).code == 0)
-            #expect(try eventually { try node.problems(all).count == 3 })
+            try #require(try eventually { try node.problems(all).count == 3 })
             #expect(try node.problems(all)[2].hasPrefix("rule_ineffective split of dev/split"))
             #expect(try node.problems() == ["app_down dev/open"])
         }

@@ -106,7 +106,7 @@ extension SideBySideTests {
             let device = try Command.run(words + ["/dev/null"])
             #expect(device.code == 4)
             #expect(
-                device.errors == "/dev/null: not a regular file; choose another --output\n")
+                device.errors == "/dev/null: not a regular file; choose another file\n")
         }
 
         @Test func `a link to a file that is not there yet stays one too`() throws {
@@ -126,7 +126,7 @@ extension SideBySideTests {
                 Self.words + ["--template", folder.path(of: "in"), "--output", loop], node)
             #expect(
                 ended.errors
-                    == "\(loop): too many symbolic links in a row; choose another --output\n")
+                    == "\(loop): too many symbolic links in a row; choose another file\n")
         }
 
         @Test func `a burst of changes is one replacement`() throws {

@@ -188,7 +188,7 @@ extension SideBySideTests {
                 let ended = try run(
                     "backup \(file) --admin 127.0.0.1:\(saved.adminPort)", env: false)
                 #expect(
-                    ended.output.contains("saved from \(isOther ? "other" : "node1") (127.0.0.1:"))
+                    ended.errors.contains("saved from \(isOther ? "other" : "node1") (127.0.0.1:"))
                 #expect(ended.errors.contains("is not one of DISCOVERY_NODES") == isOther)
             }
         }

@@ -70,7 +70,8 @@ extension SideBySideTests {
         }
 
         @Test func `a name with dots needs no right to read its last label`() throws {
-            let guarded = try GuardedNode(rights: "[others]\nread = [\"dev/demo.hello\"]\n")
+            let guarded = try GuardedNode(
+                rights: "[others]\nread = [\"dev/demo.hello\"]\n", more: "consul.enabled = true")
             #expect(try guarded.node.get("/v1/health/service/hello?tag=demo").status == 200)
             #expect(try guarded.node.get("/v1/health/service/hello?tag=other").status == 403)
         }
@@ -113,6 +114,7 @@ extension SideBySideTests {
 
         @Test func `Eureka's list has the URL of an HTTP check, and the chosen port alone`() throws
         {
+            let node = try NodeProcess(NodeProcess.foreignProtocols + NodeProcess.allowsLoopback)
             let metadata = #"{"discovery.port":"80","discovery.check":"/up interval=1h"}"#
             let form =
                 Form.register("a", [("addrs", "http://127.0.0.1:80"), ("metadata", metadata)])

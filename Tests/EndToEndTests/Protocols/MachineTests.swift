@@ -122,6 +122,8 @@ extension SideBySideTests {
         }
 
         @Test func `behind a trusted proxy on loopback a client is no operator`() throws {
+            // `forward` replaces this header, so that no client can pose as another address.
+            if AlsoThroughForwarder.isOn { return }
             let node = try NodeProcess("[httpServer]\ntrusted_proxies = [\"127.0.0.1\"]")
             let form = Form.key("h1", [("seconds", "60"), ("reason", "disk")])
             #expect(

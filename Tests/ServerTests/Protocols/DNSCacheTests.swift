@@ -144,7 +144,7 @@ import Testing
         func address(_ instance: Instance) -> DNSInstance.Address? {
             DNSInstance(instance).address(for: selection)
         }
-        var rows = view.balanced(for: selection.zone ?? bytes("sh001")) {
+        var rows = view.balanced(for: selection.zone ?? bytes("sh001"), isReduced: true) {
             selection.isConsul || address($0) != nil
         }.rows.map { (instance: $0.instance, weight: $0.weight) }
         if selection.isConsul, let zone = selection.zone {

@@ -89,9 +89,10 @@ import Testing
     @Test func `a change that a list does not show keeps its index`() throws {
         let rig = try makeRig(3)
         let reader = rig.consul(.services)
+        try rig.register(sample(0, value: 1))
         let first = try rig.read(reader).head.version
         rig.pass(TimeSpan.second)
-        try rig.register(sample(4))
+        try rig.register(sample(1, value: 1))
         let second = try rig.read(reader).head.version
         #expect(first != nil && second?.index == first?.index && second?.latest != first?.latest)
     }

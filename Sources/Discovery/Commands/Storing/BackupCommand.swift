@@ -63,8 +63,8 @@ struct BackupCommand: ClientCommand {
         if format.json {
             return try format.show(stored.counts.adding(["file": .text(file), "node": node.tree]))
         }
+        StandardStream.error.write(line: Message.shown("saved from \(node.title)"))
         try CommandOutput.write(line: "\(file): \(stored.summary)")
-        try CommandOutput.write(line: Message.shown("saved from \(node.title)"))
     }
 
     private func snapshot(from caller: RegistryConnection) throws(CommandFailure)
