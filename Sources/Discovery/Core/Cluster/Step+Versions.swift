@@ -18,7 +18,8 @@ extension Step {
     ///
     /// Counting up from there would let the side of a partition win that writes most often. Instead
     /// the version runs towards the next whole second, a million times slower than the clock. All
-    /// nodes derive the same second, so the later write gets the higher version.
+    /// nodes derive the same second, so the later write gets the higher version. Only in the few
+    /// seconds in which the clocks pass the wrong version may the earlier write win.
     private func orderedVersion(from least: RecordVersion) -> RecordVersion {
         func approaching(_ goal: WallTime) -> RecordVersion {
             RecordVersion(at: goal - (goal - wall) / 1_000_000)

@@ -7,6 +7,10 @@
 ///
 /// A Go node is never shown an app without an instance that is up: its clients would ask for the
 /// empty list without a pause.
+///
+/// An evacuated instance without heartbeats stays listed at a bilibili node that was unreachable in
+/// the evacuation's first two minutes. Beside a node of release 1.2, a dead instance may flap at a
+/// bilibili node: that release reports it as listed, and later releases as out of traffic.
 struct LegacyPeers {
     /// The gaps of all peers at the last review.
     private var gaps: Gaps = []

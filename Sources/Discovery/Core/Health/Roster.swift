@@ -31,7 +31,8 @@ struct Roster {
         /// The most members at once, as far as they are still known or `forgotten`.
         var peak = 0
         /// Members that are no seeds, and were evicted while they were unreachable. They may be
-        /// behind a partition, which must not make a majority of the rest.
+        /// behind a partition, which must not make a majority of the rest. A node that joins takes
+        /// the place of one of them, and a restart clears the count.
         var forgotten = 0
         /// Whether all nodes are reachable, and none is a witness.
         var lacksWitness = false

@@ -5,6 +5,8 @@ internal import DiscoveryProtocolKit
 /// The apps that queries have asked for lately. Bounds their memory, and the work of one turn.
 final class DNSCache {
     /// Clients choose the names, and making records holds up the loop: some 20 ms for this much.
+    /// An instance counts in full when it is first read, with an eighth for another name of its
+    /// app, and with a 64th when an answer is rebuilt because another instance has changed.
     static let turnBytesMax = 4 << 20
     /// An app is forgotten between one and two such times after its last query.
     static let ageNanoseconds: UInt64 = 60_000_000_000

@@ -2,6 +2,9 @@ import DiscoveryCore
 
 /// "Healing does no harm": a node that rightly lists an instance at the healing never drops it
 /// afterwards. `UnearnedChecker` looks the other way.
+///
+/// A node that has restarted from its store may list a deregistered instance until a peer has sent
+/// the deregistration.
 final class HealingChecker: Checker {
     let name = "healing"
     let seesSteps = true
