@@ -85,8 +85,11 @@ final class Forwarder: LoopDelegate {
         if IPAddress(request.remoteAddress)?.isLoopback == false {
             call.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
         }
-        // The client is on this machine, so it gets the plain list.
-        call.headers.append((name: "Accept-Encoding", value: "gzip"))
+        // Lists travel compressed, and the client gets them plain. But the node tells Eureka's
+        // clients apart by this header, and gives them different deltas.
+        if request.acceptsGzip || !path.contains("/apps/delta") {
+            call.headers.append((name: "Accept-Encoding", value: "gzip"))
+        }
         if !token.isEmpty {
             call.headers.append((name: "Discovery-Token", value: token))
         }
