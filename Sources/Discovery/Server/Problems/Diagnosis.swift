@@ -7,6 +7,7 @@ struct ProcessFacts: Sendable {
     var now: Moment
     var isStoreFailing = false
     var isStoreHung = false
+    var isDiskFull = false
     /// The setting, or the file, with which the node would not start.
     var startObstacle: String?
     /// The settings whose files have changed, but cannot be used.
@@ -129,6 +130,8 @@ struct Diagnosis {
             cause = "cannot write its store: its log says why"
         } else if process.isStoreHung || node.report.savingLag > Self.storeLagMax {
             cause = "cannot write its store in time: check whether its disk hangs"
+        } else if process.isDiskFull {
+            cause = "has no room for its store to grow: free some space on its disk"
         } else {
             return []
         }

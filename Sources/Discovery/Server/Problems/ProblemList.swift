@@ -72,6 +72,7 @@ final class ProblemList: Sendable {
         (facts.isStoreFailing, facts.isStoreHung) = (
             !services.store.isWorking, services.store.isHung
         )
+        facts.isDiskFull = services.store.isDiskFull
         facts.startObstacle = start.flatMap { $0.status }
         if rights.hasProblem { facts.ignoredFiles.append(StartCheck.acls) }
         if tls?.hasProblem == true { facts.ignoredFiles.append(StartCheck.certificates) }

@@ -1,6 +1,7 @@
 internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
+internal import Glibc
 internal import Logging
 internal import Synchronization
 
@@ -10,11 +11,13 @@ final class StoreHealth: Sendable {
     private let logger: Logger
     private let failures = Atomic<UInt64>(0)
     private let hasFailed = Atomic(false)
+    private let lacksSpace = Atomic(false)
     /// When the write under way began, by the monotonic clock; 0 between writes.
     private let writeStart = Atomic<UInt64>(0)
 
     /// Transactions are small, so no working disk takes so long for one.
     private static let hangNanoseconds: UInt64 = 20_000_000_000
+    private static let freeBytesMin = 1_048_576.0
 
     init(folder: String, logger: Logger) { (self.folder, self.logger) = (folder, logger) }
 
@@ -24,6 +27,18 @@ final class StoreHealth: Sendable {
     var isHung: Bool {
         let start = writeStart.load(ordering: .relaxed)
         return start > 0 && Clocks.monotonic > start + Self.hangNanoseconds
+    }
+
+    var isDiskFull: Bool { lacksSpace.load(ordering: .relaxed) }
+
+    /// SQLite reuses the space of its log, so writes can succeed on a full disk for a long time.
+    /// Blocks while the disk hangs.
+    func measureDisk() {
+        var disk = statvfs()
+        // Some file systems report no size at all.
+        let hasSize = unsafe statvfs(folder, &disk) == 0 && disk.f_blocks > 0
+        let freeBytes = Double(disk.f_bavail) * Double(disk.f_frsize)
+        lacksSpace.store(hasSize && freeBytes < Self.freeBytesMin, ordering: .relaxed)
     }
 
     func beganWrite() { writeStart.store(Clocks.monotonic, ordering: .relaxed) }

@@ -48,6 +48,7 @@ final class StoreWriter: Sendable {
     var isWorking: Bool { health.isWorking }
     /// Whether a write has been waiting for the disk for a long time.
     var isHung: Bool { health.isHung }
+    var isDiskFull: Bool { health.isDiskFull }
 
     /// Whether the store holds records that the node has not been given. Waits for a write.
     var isUnread: Bool { state.withLock { $0.store != nil && !$0.isLoaded } }
@@ -57,6 +58,7 @@ final class StoreWriter: Sendable {
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return }
         self.tell.function = tell
+        repeatEvery(milliseconds: 5_000, "disk") { [health] in health.measureDisk() }
         do { try load() } catch { health.cannotStart(error) }
     }
 
