@@ -30,11 +30,12 @@ def ask(node, *words):
 def test_all_nodes_blame_the_one_wrong_clock(programs, tmp_path):
     library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
     # libfaketime changes the environment of its first process, so that is a second `env`.
+    # It also delays each timer by the error of the clock, so the error is small.
     late = [
-        "env", f"LD_PRELOAD={library}", "FAKETIME=-600", "FAKETIME_DONT_FAKE_MONOTONIC=1", "env"]
+        "env", f"LD_PRELOAD={library}", "FAKETIME=-15", "FAKETIME_DONT_FAKE_MONOTONIC=1", "env"]
     nodes, _ = start_cluster(programs, tmp_path, [[], late, []])
     for node in nodes:
-        eventually(lambda: "wrong_clock" in get(f"http://{node}/discovery/status"), 60)
+        eventually(lambda: "wrong_clock" in get(f"http://{node}/discovery/status"), 120)
     assert ask(nodes[0], "status") == (1, [("wrong_clock", "node1")])
     assert ask(nodes[0], "upgrade-check") == (0, [])
 
