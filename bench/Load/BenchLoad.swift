@@ -80,12 +80,12 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, splits, pods, visibility, soak
+        streams, evacuation, splits, pods, visibility, paced, soak
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
         .renew, .fetch, .register, .wake, .cluster, .store, .rights, .tls, .checks, .deploy, .dns,
-        .catalogs, .streams, .evacuation,
+        .catalogs, .streams, .evacuation, .paced,
     ]
 }
 
@@ -97,6 +97,7 @@ extension Bench {
         switch scenario {
         case .precision: return try precision()
         case .renew: return try renew()
+        case .paced: return try paced()
         case .fetch: return try fetch()
         case .register: return try register()
         case .park: return try park()

@@ -12,13 +12,20 @@ struct Cluster {
 
     /// Each node is told of those before it and hears of the others from them, so no port has to be
     /// known before its node listens. `counters`: of allocations, for the first nodes.
-    init(_ launcher: Launcher, counters: [TemporaryFile] = []) throws {
+    init(
+        _ launcher: Launcher, counters: [TemporaryFile] = [], settings: String = "",
+        hasStores: Bool = false
+    ) throws {
         var nodes: [Server] = []
         for index in 0..<Self.nodeCount {
+            let folder = hasStores ? try TemporaryFolder() : nil
+            let store = folder.map { "[store]\nfolder = \"\($0.path)\"\n" } ?? ""
             nodes.append(
                 try launcher.node(
                     counter: index < counters.count ? counters[index] : nil,
-                    host: "bench-\(index + 1)", seeds: nodes.map(\.port), shared: true))
+                    host: "bench-\(index + 1)", seeds: nodes.map(\.port), shared: true,
+                    settings: store + settings))
+            nodes[index].store = folder
         }
         self.nodes = nodes
         admins = try nodes.map { try $0.admin }
@@ -132,11 +139,11 @@ extension Bench {
         let generator = try Generator(
             nodes, connections: options.connections,
             Numbers(count: count, stride: Numbers.scattered))
-        let before = nodes.reduce(0) { $0 + $1.cpuNanoseconds() }
+        let before = nodes.cpuNanoseconds
         let answers = try generator.closedLoop(fleet.renew, until: .seconds(options.roundSeconds))
             .answers
         usleep(Cluster.settleMicroseconds)
-        let cpu = nodes.reduce(0) { $0 + $1.cpuNanoseconds() } - before
+        let cpu = nodes.cpuNanoseconds - before
         return (answers, Double(max(1, cpu)) / Double(answers))
     }
 

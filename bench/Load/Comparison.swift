@@ -103,10 +103,10 @@ struct Comparison {
         var outcomes: [Outcome] = []
         for own in order {
             let (side, other) = (sides[own], sides[1 - own])
-            let before = (own: side.server.cpuNanoseconds(), other: other.server.cpuNanoseconds())
+            let before = (own: side.servers.cpuNanoseconds, other: other.servers.cpuNanoseconds)
             let outcome = try side.load(seconds)
             guard outcome.answers > 0 else { throw BenchError("a slice without answers") }
-            let taken = Double(other.server.cpuNanoseconds() - before.other)
+            let taken = Double(other.servers.cpuNanoseconds - before.other)
             let used = Double(try side.cpuAtRest() - before.own)
             slices[own].answers = Double(outcome.answers)
             slices[own].elapsed =
@@ -152,6 +152,18 @@ struct Comparison {
         var row = row(what, names, reach: ">= \(decimal(goal, places: goal < 10 ? 2 : 0))")
         row.verdict = ratio.verdict(atLeast: goal)
         return row
+    }
+
+    /// The row for a load whose rate is fixed, so that only CPU time and latency differ.
+    func costRow(_ what: String, _ names: (String, String), atMost goal: Double? = nil) -> Row {
+        Row(
+            what: what, reach: goal.map { "<= \(decimal($0))x the CPU" } ?? "-",
+            measured: "\(names.0) \(duration(median(first.costs))) CPU each,"
+                + " \(names.1) \(duration(median(second.costs))), at \(Int(first.rate))/s",
+            ratio: "CPU \(usualCostRatio.text), in all \(decimal(costRatio, places: 3))",
+            latency: "\(percentiles(first.closedLatency))"
+                + " (\(names.1) \(percentiles(second.closedLatency)))",
+            verdict: goal.map(usualCostRatio.verdict(atMost:)) ?? .shown)
     }
 
     func row(_ what: String, _ names: (String, String), reach: String) -> Row {

@@ -63,8 +63,8 @@ struct Generator {
     init(_ servers: [Server], connections count: Int, _ numbers: Numbers) throws {
         self.numbers = numbers
         connections = try Connections()
-        for server in servers {
-            try connections.open(max(1, count / servers.count), port: server.port)
+        for _ in 0..<max(1, count / servers.count) {
+            for server in servers { try connections.open(1, port: server.port) }
         }
     }
 
@@ -98,12 +98,14 @@ struct Generator {
     }
 
     /// `rate` requests per second for `seconds`. Latency counts from when a request was due, so
-    /// a stall of the server shows in every request it delayed, sent or not.
-    func openLoop(_ request: RequestTemplate, rate: Double, seconds: Double) throws -> Outcome {
+    /// a stall of the server shows in every request it delayed, sent or not. `first`: as above.
+    func openLoop(
+        _ request: RequestTemplate, from first: Int = 0, rate: Double, seconds: Double
+    ) throws -> Outcome {
         var request = request
         var run = Run(connections.count, expectedCode)
         // Each connection has its turn. Servers close those that are idle for too long.
-        var free = Array((0..<connections.count).reversed())
+        var free = (0..<connections.count).reversed().map { (first + $0) % connections.count }
         var answered: [Int] = []
         let interval = nanosecondsPerSecond / rate
         let total = max(1, Int(rate * seconds))
@@ -126,7 +128,7 @@ struct Generator {
                 guard due <= time else { break }
                 free.removeLast()
                 run.sentAt[connection] = due
-                try connections.send(&request, numbers.number(sent), on: connection)
+                try connections.send(&request, numbers.number(first + sent), on: connection)
                 sent += 1
             }
             // Spins while the next request is due soon: the generator owns its core.

@@ -4,7 +4,7 @@ import Glibc
 struct Options {
     var command = "help"
     var server = ""
-    /// The other build in `versus`.
+    /// The other build in `versus` and `paced`.
     var other = ""
     var baseline = ""
     var callCount = ""
@@ -56,6 +56,7 @@ struct Options {
         commands
           precision  whether the method sees 2 %: a node against itself, and a known handicap
           renew      renewals of registered instances
+          paced      heartbeats and polls on a connection each, against nginx and --other PATH
           fetch      fetch, fetchs and polls with news of an app of 20
           register   new instances in apps of 10 and in an app of 10,000
           park       memory and idle CPU of hanging polls; hanging up
@@ -97,7 +98,7 @@ struct Options {
           --starts N          of its servers, which share that time (5)
           --rounds N          of wake, cluster, queue and fairness (9)
           --connections N     (64)   --instances N  of renew (1000)
-          --waiters N         of wake, streams, crash, checks and soak (10000)
+          --waiters N         of wake, paced, streams, crash, checks and soak (10000)
           --parked N          of park and tls (15000)
           --scale N           instances of scale and soak (100000)
           --full              a million of them, and three runs of each deploy

@@ -16,6 +16,8 @@ final class Server {
     private let log: TemporaryFile
     /// Files it reads, kept as long as it runs.
     private let files: [TemporaryFile]
+    /// The folder of its store, kept likewise.
+    var store: TemporaryFolder?
     /// Empty folders that it made.
     private let folders: [String]
     private var running = true
@@ -150,6 +152,10 @@ final class Server {
     }
 }
 
+extension [Server] {
+    var cpuNanoseconds: Int64 { reduce(0) { $0 + $1.cpuNanoseconds() } }
+}
+
 /// How the two kinds of server are started.
 struct Launcher {
     var options: Options
@@ -213,12 +219,15 @@ struct Launcher {
             Array(
                 """
                 daemon off; master_process off; pid \(identity.path); error_log stderr;
-                events { worker_connections 1024; }
+                events { worker_connections 16384; }
                 http {
                     \(settings.joined(separator: " "))
                     access_log off; keepalive_requests 1000000000;
                     default_type "application/json; charset=utf-8";
-                    server { listen 127.0.0.1:\(port); location / { return 200 '\(text)'; } }
+                    server {
+                        listen 127.0.0.1:\(port) backlog=4096;
+                        location / { return 200 '\(text)'; }
+                    }
                 }
 
                 """.utf8))

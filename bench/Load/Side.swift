@@ -11,6 +11,8 @@ struct Side {
     private static let idleNanoseconds: Int64 = 100_000
 
     let server: Server
+    /// The other nodes of its cluster, whose CPU time counts too.
+    var companions: [Server] = []
     /// Keeps the server busy for one slice, and takes the responses that are then under way.
     var load: (_ seconds: Double) throws -> Outcome
     /// The cores that the server runs on.
@@ -21,11 +23,13 @@ struct Side {
     var undo: (() throws -> Void)?
     var openLoop: ((_ rate: Double, _ seconds: Double) throws -> Outcome)?
 
+    var servers: [Server] { [server] + companions }
+
     /// The server's CPU time, once it has done what the last requests have caused.
     func cpuAtRest() throws -> Int64 {
         guard let isSettled else {
             usleep(Self.pauseMicroseconds)
-            return server.cpuNanoseconds()
+            return servers.cpuNanoseconds
         }
         var (cpu, asked) = (server.cpuNanoseconds(), Int64(0))
         try Waiters.wait("\(server.name) to finish its work") {
