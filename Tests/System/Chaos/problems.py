@@ -13,7 +13,7 @@ LOST = ("peer_unreachable", "peer_unsteady")
 # For each fault, the seconds within which it must appear, and the kinds that show it.
 EXPECTED = {
     Effect.CUT: (10, LOST), Effect.PAUSE: (10, LOST), Effect.KILL: (10, LOST),
-    Effect.STUTTER: (50, LOST), Effect.PACKET_LOSS: (50, LOST),
+    Effect.STUTTER: (50, LOST), Effect.PACKET_LOSS: (50, ("packet_loss",)),
     Effect.FULL_DISK: (15, ("store_failing",)), Effect.WRONG_CLOCK: (30, ("wrong_clock",))}
 # These may outlast a round, because its instances and rules do.
 ABOUT_APPS = (

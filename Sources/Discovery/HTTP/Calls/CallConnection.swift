@@ -31,6 +31,8 @@ internal import Glibc
     /// The address that was dialed last.
     private var dialed: SocketAddress?
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
+    /// At the end of the last call that counted them.
+    private var packets = PacketCounts()
     /// Bytes of the present reply, charged to `EventLoop.memory`.
     private var replyCount = 0 {
         didSet { loop.memory.charge(replyCount - oldValue) }
@@ -198,7 +200,7 @@ internal import Glibc
             // Bytes after the reply would be taken for the next one. And a server that answers
             // before it has the whole request will not read the rest.
             if reply.isComplete {
-                finish(.success(reply), keepsOpen: surplus == 0 && unsent == nil && reply.keepsOpen)
+                succeed(keepsOpen: surplus == 0 && unsent == nil && reply.keepsOpen)
             }
         } catch {
             let reason = error.sentence(loop.limits)
@@ -219,7 +221,7 @@ internal import Glibc
     }
 
     private func ended(_ call: PendingCall, isOrderly: Bool) {
-        if isOrderly, reply.ended() { return finish(.success(reply), keepsOpen: false) }
+        if isOrderly, reply.ended() { return succeed(keepsOpen: false) }
         if let reason = tls?.refusal { return fail(.unreachable(reason: reason)) }
         guard call.mayRetry, replyCount == 0 else { return fail(.closed) }
         release()
@@ -231,6 +233,14 @@ internal import Glibc
     func fail(_ failure: CallFailure) {
         if call != nil { loop.statistics.callsFailed &+= 1 }
         finish(.failure(failure), keepsOpen: false)
+    }
+
+    private func succeed(keepsOpen: Bool) {
+        if call?.request.countsPackets == true {
+            let earlier = exchange(&packets, with: PacketCounts(of: descriptor))
+            reply.packets = packets.since(earlier)
+        }
+        finish(.success(reply), keepsOpen: keepsOpen)
     }
 
     private func finish(_ outcome: CallOutcome, keepsOpen: Bool) {

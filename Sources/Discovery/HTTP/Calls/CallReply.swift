@@ -8,6 +8,8 @@ package struct CallReply: Sendable {
     private(set) var head: [UInt8] = []
     /// Chunks are joined.
     package private(set) var body: [UInt8] = []
+    /// What the request has taken, if the call `countsPackets`.
+    package internal(set) var packets = PacketCounts()
 
     init(headBytesMax: Int, bodyBytesMax: Int) {
         frames = FrameGuard(.reply, headBytesMax: headBytesMax, bodyBytesMax: bodyBytesMax)

@@ -35,6 +35,8 @@ package struct OutgoingCall: Sendable {
     package var stallMilliseconds: Int?
     /// Added to `HTTPLimits.dialMilliseconds`, for a host that is known to be far away.
     package var distanceMilliseconds = 0
+    /// Whether the reply is to have its `packets`.
+    package var countsPackets = false
     /// From `EventLoop.call` to the last byte of the reply, whatever happens in between.
     let timeoutMilliseconds: Int
     /// Bytes of the reply's body without its framing.

@@ -10,6 +10,7 @@ struct NodeServices: Sendable {
     let audit: AuditLog
     let rights: Rights
     let shared: SharedSettings
+    let loss = PacketLoss()
     /// nil: without TLS.
     let tls: FileWatcher<FileSet<NodeTLS>>?
     let memory: MemoryBudget

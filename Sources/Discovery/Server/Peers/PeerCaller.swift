@@ -11,6 +11,7 @@ final class PeerCaller {
     private unowned let loop: EventLoop
     private var headers: [(name: String, value: String)]
     private let tls: FileWatcher<FileSet<NodeTLS>>?
+    private let loss: PacketLoss
     private let shared: SharedSettings
     /// The digests of `shared` that the peers in `told` were sent, and since when.
     private var telling: (digests: [String], since: Instant) = ([], .longAgo)
@@ -37,7 +38,7 @@ final class PeerCaller {
     private static let replyBytesMax = 4 << 20
 
     init(loop: EventLoop, node: NodeID, services: NodeServices, configuration: Configuration) {
-        (self.loop, tls, shared) = (loop, services.tls, services.shared)
+        (self.loop, tls, shared, loss) = (loop, services.tls, services.shared, services.loss)
         limits = configuration.wire.limits
         translator = Translator(configuration.goNodes, seed: node.rawValue)
         names = PeerNames(loop: loop)
@@ -159,6 +160,7 @@ final class PeerCaller {
             replyBytesMax: question == .fetchAll
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
         (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
+        call.countsPackets = true
         call.stallMilliseconds = Int(clamping: request.timeout / TimeSpan.millisecond)
         if question == .exchange {
             let distance = max(.zero, request.timeout - settings.cluster.callTimeout)
@@ -167,7 +169,9 @@ final class PeerCaller {
         if request.isCompressed { call.compress() }
         loop.call(call) { [self, id = request.id, peer = request.address] outcome in
             switch outcome {
-            case .success(let reply): read(reply, to: id, question)
+            case .success(let reply):
+                loss.note(reply.packets, to: peer, at: now)
+                read(reply, to: id, question)
             case .failure(let failure):
                 told.remove(peer)
                 // The node may have another address by now.

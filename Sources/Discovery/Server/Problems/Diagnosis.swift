@@ -17,6 +17,8 @@ struct ProcessFacts: Sendable {
     var nextACLEnd: CalendarDay?
     /// The settings in which each peer differs from this node.
     var differences: [SharedSettings.Peer: [SharedSettings.Group]] = [:]
+    /// The addresses of the peers to which many packets are lost.
+    var lossyPeers: Set<String> = []
 }
 
 /// Finds the problems of a node. A pure function of its facts, which ignores `Problem.Kind.grace`.
@@ -77,9 +79,9 @@ struct Diagnosis {
 
     private func problems(of peer: NodeStatus.Member) -> [Problem] {
         let (name, isNear) = (peer.title, peer.entry.zone == members[0].entry.zone)
+        let pair = [own, name].sorted().joined(separator: " and ")
         var found = (differences(of: peer) ?? []).map { group in
-            let pair = [own, name].sorted().joined(separator: " and ")
-            return Problem(
+            Problem(
                 .settingsDiffer, "\(group.rawValue) of \(pair)",
                 group == .acls ? .critical : .warning, "\(pair) \(group.difference)")
         }
@@ -92,6 +94,10 @@ struct Diagnosis {
         if link.kind == .own, !link.isSteady {
             let text = "calls to or from \(name) keep failing: check its load and its network"
             found.append(Problem(.peerUnsteady, name, .warning, text))
+        }
+        if process.lossyPeers.contains(link.address) {
+            let text = "over 15 % of the packets between \(pair) are lost: check their network"
+            found.append(Problem(.packetLoss, pair, .warning, text))
         }
         if !peer.isReachable {
             let text = "\(name) is unreachable: start it, repair the network, or remove the seed"

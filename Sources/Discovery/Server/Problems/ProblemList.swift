@@ -80,6 +80,7 @@ final class ProblemList: Sendable {
         facts.certificate = (tls?.value.certificate.validity).map { ($0.start, $0.end) }
         facts.nextACLEnd = rights.nextEnd
         facts.differences = services.shared.differences(at: facts.now.monotonic)
+        facts.lossyPeers = services.loss.lossyPeers(at: facts.now.monotonic)
         return facts
     }
 

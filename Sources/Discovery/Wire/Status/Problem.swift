@@ -10,6 +10,7 @@ package struct Problem: Equatable, Sendable {
         case peerRefusing = "peer_refusing"
         case peerUnsteady = "peer_unsteady"
         case peerBehind = "peer_behind"
+        case packetLoss = "packet_loss"
         case wrongClock = "wrong_clock"
         case storeFailing = "store_failing"
         case cannotStart = "cannot_start"
@@ -23,11 +24,11 @@ package struct Problem: Equatable, Sendable {
         case ruleIneffective = "rule_ineffective"
 
         /// How long the cause has to last before it is listed. A link is unsteady for 20 s after
-        /// every restart, and one late response makes a clock look slow.
+        /// every restart, one late response makes a clock look slow, and a burst loses packets.
         package var grace: TimeSpan {
             switch self {
             case .peerUnsteady: 30 * TimeSpan.second
-            case .wrongClock: 10 * TimeSpan.second
+            case .wrongClock, .packetLoss: 10 * TimeSpan.second
             default: .zero
             }
         }
