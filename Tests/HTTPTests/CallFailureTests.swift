@@ -196,6 +196,26 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         #expect(host.acceptedCount == 2)
     }
 
+    @Test func `the packets of a replaced connection are counted anew`() throws {
+        let host = ScriptedHost { socket, index in
+            for _ in 0..<2 where socket.receiveRequest() != nil { socket.send(ok) }
+            if index == 0 { _ = socket.receiveSome() }
+        }
+        let server = try TestServer()
+        var call = host.call(0).request
+        call.countsPackets = true
+        for _ in 0..<3 {
+            server.group.handles[0].perform { [call, events = server.events] loop in
+                loop.call(call) { outcome in
+                    guard case .success(let reply) = outcome else { return }
+                    events.add(.message("\(reply.packets.sent - reply.packets.repeated) packet"))
+                }
+            }
+            #expect(server.events.next() == .message("1 packet"))
+        }
+        #expect(host.acceptedCount == 2)
+    }
+
     @Test func `a call is tried twice at most`() throws {
         let host = ScriptedHost { socket, index in
             if index == 0, socket.receiveRequest() != nil { socket.send(ok) }

@@ -87,7 +87,7 @@ final class Forwarder: LoopDelegate {
         }
         // Lists travel compressed, and the client gets them plain. But the node tells Eureka's
         // clients apart by this header, and gives them different deltas.
-        if request.acceptsGzip || !path.contains("/apps/delta") {
+        if request.acceptsGzip || path.split(separator: "/").suffix(2) != ["apps", "delta"] {
             call.headers.append((name: "Accept-Encoding", value: "gzip"))
         }
         if !token.isEmpty {

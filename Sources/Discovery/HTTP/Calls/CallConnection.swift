@@ -31,7 +31,7 @@ internal import Glibc
     /// The address that was dialed last.
     private var dialed: SocketAddress?
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
-    /// At the end of the last call that counted them.
+    /// Of the present socket, at the end of the last call that counted them.
     private var packets = PacketCounts()
     /// Bytes of the present reply, charged to `EventLoop.memory`.
     private var replyCount = 0 {
@@ -140,6 +140,7 @@ internal import Glibc
                     || errno == EINPROGRESS
             {
                 setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
+                packets = PacketCounts()
                 wake(when: .writable)
                 let wait = UInt64(max(0, dialMilliseconds(of: call))) * 1_000_000
                 timeLimit = .until(min(loop.monotonicNanoseconds + wait, call.deadline))

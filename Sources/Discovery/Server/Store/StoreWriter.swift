@@ -58,6 +58,7 @@ final class StoreWriter: Sendable {
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return }
         self.tell.function = tell
+        health.measureDisk()
         repeatEvery(milliseconds: 5_000, "disk") { [health] in health.measureDisk() }
         do { try load() } catch { health.cannotStart(error) }
     }
