@@ -8,11 +8,11 @@ struct Pollers {
     /// Connection N belongs to side `N % sides.count`.
     private let connections: Connections
     private let hold: Int64
-    /// Of each connection.
+    /// The poll of each connection.
     private var requests: [RequestTemplate] = []
     private var sentAt: [Int64]
     private var answers: [Int]
-    /// Of each side: how long after the end of its hold a poll was answered.
+    /// How long after the end of their hold the polls of each side were answered.
     private(set) var lateness: [Histogram<UInt64>]
 
     init(_ sides: [[Server]], count: Int, holdSeconds: Int) throws {

@@ -31,7 +31,7 @@ internal import Glibc
     /// The address that was dialed last.
     private var dialed: SocketAddress?
     private var reply = CallReply(headBytesMax: 0, bodyBytesMax: 0)
-    /// Of the present socket, at the end of the last call that counted them.
+    /// The counts of the present socket, at the end of the last call that counted them.
     private var packets = PacketCounts()
     /// Bytes of the present reply, charged to `EventLoop.memory`.
     private var replyCount = 0 {

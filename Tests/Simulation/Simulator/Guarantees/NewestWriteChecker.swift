@@ -3,8 +3,8 @@ import DiscoveryCore
 /// "The newest write wins": in the end every node holds the last register of each living client.
 ///
 /// A write that only one node has is lost if that node evicts the instance and drops its tombstone.
-/// It is also lost if the node is down for over 10 minutes and then restarts twice, because it
-/// holds the records of an outdated store only in memory.
+/// Such a write is also lost if the node is down for over 10 minutes and then restarts twice: a
+/// node holds the records of an outdated store only in memory.
 final class NewestWriteChecker: Checker {
     let name = "newest-write"
 
