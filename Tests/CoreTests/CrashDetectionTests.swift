@@ -1,3 +1,4 @@
+import Synchronization
 import Testing
 
 @testable import DiscoveryCore
@@ -225,13 +226,40 @@ import Testing
     }
 
     @Test func `a client that comes from another address is judged anew`() {
-        test.send { _, _ in .probesAllowed { _, source in source.low == 2 } }
+        test.send { _, _ in .probesAllowed { _ in .ifClientIs((0, 2)) } }
         test.register("a", on: 1)
         run(milliseconds: 1_000)
         #expect(called.isEmpty)
         test.renew("a", on: 2, from: 2)
         run(milliseconds: 1_000)
         #expect(called == ["a"])
+    }
+
+    @Test func `no foreign address keeps the client's own address from being noticed`() {
+        test.send { _, _ in .probesAllowed { _ in .ifClientIs((0, 2)) } }
+        let sources: Range<UInt64> = 3..<1_003
+        for source in sources {
+            test.register("h\(source)", on: 1)
+            test.renew("h\(source)", on: 2, from: source)
+            test.renew("h\(source)", on: 3, from: 2)
+        }
+        run(milliseconds: 3_000)
+        #expect(Set(called).count == sources.count)
+    }
+
+    @Test func `heartbeats from changing addresses seldom ask the rule again`() {
+        let questions = Mutex(0)
+        let rule: ProbeRule = { _ in
+            questions.withLock { $0 += 1 }
+            return .ifClientIs((0, 2))
+        }
+        test.send { _, _ in .probesAllowed(rule) }
+        test.register("a", on: 1)
+        for source: UInt64 in 3..<1_003 { test.renew("a", on: 2, from: source) }
+        run(milliseconds: 1_000)
+        let count = questions.withLock { $0 }
+        #expect(count < 50)
+        #expect(called.isEmpty)
     }
 
     @Test func `a node without a rule never probes`() {

@@ -128,7 +128,7 @@ private func leases(slots: UInt32) -> Leases {
     @Test func `a crash takes a port that was open, and two refusals in a row`() {
         let (registry, leases) = (registry("a"), leases(slots: 1))
         var detector = CrashDetector(now: instant(0))
-        detector.allow { _, _ in true }
+        detector.allow { _ in .always }
         func probe(_ result: Probe.Result, at seconds: Int64) -> Reason? {
             var now = step(at: seconds)
             detector.advance(registry, leases, in: &now)

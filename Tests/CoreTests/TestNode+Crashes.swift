@@ -3,7 +3,7 @@
 extension TestNode {
     /// Allows every address that does not begin with "forbidden".
     func allowProbes() {
-        send { _, _ in .probesAllowed { address, _ in !address.starts(with: "forbidden".utf8) } }
+        send { _, _ in .probesAllowed { $0.starts(with: "forbidden".utf8) ? .never : .always } }
     }
 
     func register(_ host: String, on channel: UInt32, addrs: [String]? = nil) {

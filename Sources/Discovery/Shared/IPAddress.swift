@@ -42,6 +42,12 @@ package struct IPAddress: Sendable, Hashable, CustomStringConvertible {
         (bits, width) = all >> 32 == 0xFFFF ? (all & 0xFFFF_FFFF, 32) : (all, 128)
     }
 
+    /// The address as an IPv6 address, to which an IPv4 address is mapped.
+    package var halves: (high: UInt64, low: UInt64) {
+        let low = UInt64(truncatingIfNeeded: bits)
+        return width == 32 ? (0, 0xFFFF << 32 | low) : (UInt64(bits >> 64), low)
+    }
+
     /// Whether the address belongs to this machine alone.
     package var isLoopback: Bool { width == 32 ? bits >> 24 == 127 : bits == 1 }
 

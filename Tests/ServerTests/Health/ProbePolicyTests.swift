@@ -12,7 +12,8 @@ import Testing
         let policy = ProbePolicy(
             allow: try allow.map { try #require(AddressRange($0)) },
             ownAddresses: [try #require(IPAddress("192.0.2.1"))], ownPorts: [7171, 7172])
-        return policy.permits(Array(address.utf8), from: try #require(IPAddress(source)))
+        let client = try #require(IPAddress(source))
+        return policy.permission(toProbe: Array(address.utf8)).covers(client.halves)
     }
 
     @Test(arguments: [
@@ -42,6 +43,7 @@ import Testing
         #expect(try permits("http://192.0.2.7:80", from: "::ffff:192.0.2.7"))
         #expect(try !permits("http://192.0.2.8:80", from: "192.0.2.7"))
         #expect(try !permits("http://127.0.0.1:80", from: "192.0.2.7"))
+        #expect(try permits("http://[2001:db8::7]:80", from: "2001:db8::7"))
         #expect(try !permits("http://[2001:db8::8]:80", from: "2001:db8::7"))
         #expect(try permits("http://192.0.2.8:80", from: "198.51.100.1", allow: ["192.0.2.0/24"]))
         #expect(try !permits("http://192.0.3.8:80", from: "198.51.100.1", allow: ["192.0.2.0/24"]))

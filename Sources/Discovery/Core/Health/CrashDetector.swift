@@ -69,13 +69,12 @@ struct CrashDetector {
         guard let rule, !leases.isPermanent(slot) else { return }
         switch ports[slot].phase {
         case .unseen, .uncallable:
-            let addresses = instance.content.addresses
-            let callable = addresses.indices.filter { rule(addresses[$0], channel.source) }
-            guard let last = callable.last, last < ProbeLimits.addressesMax else {
-                ports[slot].count = channel.sourceMark
-                return ports[slot].phase = .uncallable
+            let permissions = instance.content.addresses.map(rule)
+            let callable = permissions.callable(for: channel.source)
+            guard callable != 0 else {
+                return ports[slot].markUncallable(exceptFor: permissions.qualifyingSources)
             }
-            ports[slot].callable = callable.reduce(0) { $0 | 1 << $1 }
+            ports[slot].callable = callable
             ports[slot].count = 0
             ports[slot].phase = .unproven
             sources[slot] = channel.source
@@ -203,6 +202,26 @@ struct CrashDetector {
             ports.schedule(slot, at: now + Self.longPause, now: now)
         }
         return false
+    }
+}
+
+extension [ProbePermission] {
+    /// One bit for each address that may be called; 0 if one of them is beyond the limit.
+    fileprivate func callable(for source: Channel.Address) -> UInt8 {
+        var bits: UInt8 = 0
+        for index in indices where self[index].covers(source) {
+            guard index < ProbeLimits.addressesMax else { return 0 }
+            bits |= 1 << index
+        }
+        return bits
+    }
+
+    /// The addresses from which a client would make its instance callable.
+    fileprivate var qualifyingSources: [Channel.Address] {
+        compactMap {
+            guard case .ifClientIs(let source) = $0, callable(for: source) != 0 else { return nil }
+            return source
+        }
     }
 }
 

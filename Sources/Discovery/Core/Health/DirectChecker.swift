@@ -82,7 +82,8 @@ struct DirectChecker {
 
     func mayProbe(_ entry: CheckedInstance, from origin: [UInt8]) -> Bool {
         let target = Array("tcp://\(entry.checks[0].authority)".utf8)
-        return probeRule?(target, Source.halves(of: entry.source.address(at: origin))) == true
+        let source = Source.halves(of: entry.source.address(at: origin))
+        return probeRule?(target).covers(source) == true
     }
 
     /// Why this node does not even try the check; nil if it does.

@@ -25,10 +25,10 @@ struct PortWatches {
         fileprivate var previous = PortWatches.none
         fileprivate var next = PortWatches.none
         /// One bit for each of the first addresses: whether it may be called, and was open.
+        /// `markUncallable` gives `callable` and `count` another use.
         var callable: UInt8 = 0
         var wasOpen: UInt8 = 0
-        /// While unproven, the attempts and renewals so far. In a suspicion, the probes left. While
-        /// uncallable, the `Channel.sourceMark` for which that was decided.
+        /// While unproven, the attempts and renewals so far. In a suspicion, the probes left.
         var count: UInt8 = 0
         /// Three bits of `phase`, three of `lanes`, and the two flags.
         private var bits: UInt8 = 0
@@ -52,6 +52,26 @@ struct PortWatches {
         fileprivate var wantsProbe: Bool {
             get { bits & 0x80 != 0 }
             set { bits = newValue ? bits | 0x80 : bits & ~0x80 }
+        }
+
+        /// While the watch is uncallable, `callable` and `count` are a Bloom filter of `sources`.
+        /// For an instance with one IP address, the heartbeats of only one other source in 64 make
+        /// the node parse that address again.
+        mutating func markUncallable(exceptFor sources: [Channel.Address]) {
+            (phase, callable, count) = (.uncallable, 0, 0)
+            for (first, second) in sources.map(Self.filterBits) {
+                (callable, count) = (callable | first, count | second)
+            }
+        }
+
+        fileprivate func mayBecomeCallable(for source: Channel.Address) -> Bool {
+            let (first, second) = Self.filterBits(of: source)
+            return callable & first != 0 && count & second != 0
+        }
+
+        private static func filterBits(of source: Channel.Address) -> (UInt8, UInt8) {
+            let hash = ByteHash.join(source.high, source.low)
+            return (1 << (hash & 7), 1 << (hash >> 3 & 7))
         }
     }
 
@@ -80,7 +100,7 @@ struct PortWatches {
     func isSettled(_ slot: Slot, on channel: Channel) -> Bool {
         guard Int(slot) < watches.count else { return false }
         let watch = watches[Int(slot)]
-        return (watch.phase == .uncallable && watch.count == channel.sourceMark)
+        return (watch.phase == .uncallable && !watch.mayBecomeCallable(for: channel.source))
             || (watch.phase == .proven && watch.channel == channel.id && watch.isChannelKept)
     }
 

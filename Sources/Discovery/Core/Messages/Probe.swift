@@ -1,6 +1,19 @@
-/// Whether the node may connect to an address of an instance whose client calls from `source`.
-/// A pure function.
-package typealias ProbeRule = @Sendable (_ address: [UInt8], _ source: Channel.Address) -> Bool
+/// When the node may connect to an address of an instance. A pure function.
+package typealias ProbeRule = @Sendable (_ address: [UInt8]) -> ProbePermission
+
+package enum ProbePermission: Sendable {
+    case never, always
+    /// Only if the instance's client calls from this address.
+    case ifClientIs(Channel.Address)
+
+    package func covers(_ source: Channel.Address) -> Bool {
+        switch self {
+        case .never: false
+        case .always: true
+        case .ifClientIs(let address): address == source
+        }
+    }
+}
 
 /// A connection to each of these addresses, on which nothing is sent. The owner of the `Node`
 /// reports the results exactly once: by `Input.probed` with the same `id`.

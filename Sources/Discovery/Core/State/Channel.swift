@@ -11,7 +11,4 @@ package struct Channel: Sendable {
         self.id = id
         self.source = source
     }
-
-    /// Tells nearly all sources apart.
-    var sourceMark: UInt8 { UInt8(truncatingIfNeeded: ByteHash.join(source.high, source.low)) }
 }

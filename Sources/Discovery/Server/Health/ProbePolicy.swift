@@ -24,10 +24,14 @@ struct ProbePolicy: Sendable {
     let ownPorts: [UInt16]
     var allowsUnsafeMethods = false
 
-    /// Whether crash detection may connect. `source`: the address that the client calls from.
-    func permits(_ address: [UInt8], from source: IPAddress) -> Bool {
-        guard let target = ProbeTarget(address) else { return false }
-        return objection(to: target.host, port: target.port, from: source, sendsBytes: false) == nil
+    /// The `ProbeRule` of crash detection.
+    func permission(toProbe address: [UInt8]) -> ProbePermission {
+        guard let target = ProbeTarget(address) else { return .never }
+        return switch objection(to: target.host, port: target.port, from: nil, sendsBytes: false) {
+        case nil: .always
+        case .foreign: .ifClientIs(target.host.halves)
+        case .unspecified, .ownPort, .local: .never
+        }
     }
 
     /// A `CheckRule`. The addresses of a name are judged when the check runs.

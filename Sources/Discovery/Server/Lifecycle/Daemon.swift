@@ -173,11 +173,7 @@ struct Daemon {
         context.loops[LoopDriver.callingLoop].tell { $0.allowChecks(policy) }
         tellNode(.checksAllowed { policy.objection(to: $0, source: $1) }, context)
         guard configuration.checks.detectsCrashes else { return }
-        let rule: ProbeRule = { address, source in
-            let bits = UInt128(source.high) << 64 | UInt128(source.low)
-            return policy.permits(address, from: IPAddress(ipv6: bits))
-        }
-        tellNode(.probesAllowed(rule), context)
+        tellNode(.probesAllowed { policy.permission(toProbe: $0) }, context)
     }
 
     /// Runs the node once, outside of the loops' turns.

@@ -49,7 +49,7 @@ extension World {
             batch.inputs.append(.restored(host.disk.stored))
         }
         if hasPorts, host.release != .earlier {
-            batch.inputs.append(.probesAllowed { _, _ in true })
+            batch.inputs.append(.probesAllowed { _ in .always })
         }
         if hasChecks || hasPorts { batch.inputs.insert(.checksAllowed { _, _ in nil }, at: 0) }
         batch.inputs.append(.started)
