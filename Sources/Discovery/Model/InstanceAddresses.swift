@@ -13,7 +13,7 @@ package enum AddressUse: Hashable, Sendable {
 /// library choose among them.
 package struct InstanceAddresses {
     package struct Address {
-        package let url: String
+        fileprivate let bytes: [UInt8]
         /// In lower case; empty if the address has none.
         package let scheme: String
         /// Without brackets.
@@ -21,6 +21,8 @@ package struct InstanceAddresses {
         package let port: UInt16
         /// What the metadata calls the port, in lower case.
         let portNames: [String]
+
+        package var url: String { String(decoding: bytes, as: UTF8.self) }
     }
 
     private static let portNamesMax = 2
@@ -45,12 +47,25 @@ package struct InstanceAddresses {
         }
         all = urls.compactMap { url in
             guard let parts = URLParts(url), !parts.host.isEmpty else { return nil }
+            // `lowercased` looks each letter up in Unicode's tables.
+            let hasCapital = parts.scheme.contains { (0x41...0x5A).contains($0) || $0 >= 0x80 }
+            let scheme = text(parts.scheme)
             return Address(
-                url: text(url), scheme: text(parts.scheme).lowercased(), host: text(parts.host),
-                port: parts.port, portNames: portNames[parts.port] ?? [])
+                bytes: url, scheme: hasCapital ? scheme.lowercased() : scheme,
+                host: text(parts.host), port: parts.port, portNames: portNames[parts.port] ?? [])
         }
         mainPort = metadata.first { $0.key == PortRole.mainKey && !$0.value.isEmpty }?.value
             .lowercased()
+    }
+
+    /// Unpacks only the metadata that is about ports.
+    package init(of content: InstanceContent) {
+        let (prefix, mainKey) = (PortRole.namePrefix, PortRole.mainKey)
+        let metadata = content.metadata { key in
+            key.extracting(first: prefix.utf8.count).holdsSame(as: prefix.utf8.span)
+                || key.holdsSame(as: mainKey.utf8.span)
+        }
+        self.init(content.addresses, metadata: metadata)
     }
 
     /// The best address for the use, and of equally good ones the first. `isUsable`: what else the
@@ -58,12 +73,18 @@ package struct InstanceAddresses {
     package func best(for use: AddressUse, where isUsable: (Address) -> Bool = { _ in true })
         -> Address?
     {
-        let usable = all.filter { address in
-            guard case .named(let name) = use else { return isUsable(address) }
-            return (address.scheme == name || address.portNames.contains(name)) && isUsable(address)
+        var best: (index: Int, rank: Rank)?
+        for (index, address) in all.enumerated() {
+            if case .named(let name) = use, address.scheme != name,
+                !address.portNames.contains(name)
+            {
+                continue
+            }
+            if all.count == 1 { return isUsable(address) ? address : nil }
+            let rank = rank(of: address, for: use)
+            if best.map({ rank < $0.rank }) ?? true, isUsable(address) { best = (index, rank) }
         }
-        if usable.count < 2 { return usable.first }
-        return usable.map { ($0, rank(of: $0, for: use)) }.min { $0.1 < $1.1 }?.0
+        return best.map { all[$0.index] }
     }
 
     /// The names for which `AddressUse.named` finds an address.
@@ -83,16 +104,19 @@ package struct InstanceAddresses {
     }
 
     /// The lowest rank is the best.
-    private func rank(of address: Address, for use: AddressUse) -> (Int, Int, PortRole, Int) {
+    private typealias Rank = (Int, Int, PortRole, Int)
+
+    private func rank(of address: Address, for use: AddressUse) -> Rank {
         let (scheme, names) = (address.scheme, address.portNames)
         let isMain = isNamedMain(address)
-        let role = isMain ? .service : (names + [scheme]).map(PortRole.init).max() ?? .service
-        let isGRPC = ["grpc", "grpcs"].contains(scheme)
+        let role =
+            isMain ? .service : names.reduce(PortRole(name: scheme)) { max($0, PortRole(name: $1)) }
+        let isGRPC = scheme == "grpc" || scheme == "grpcs"
         let fits =
             switch use {
             case .grpc: isGRPC || scheme == "h2c" && role < .metrics
             case .plainHTTP:
-                role == .service && ["http", "web"].contains(scheme)
+                role == .service && (scheme == "http" || scheme == "web")
                     || isMain && !hasOtherProtocol(at: address.port)
             case .any, .named: true
             }

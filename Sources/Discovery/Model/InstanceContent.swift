@@ -87,6 +87,11 @@ package struct InstanceContent: Equatable, Sendable {
         return (0..<reader.count(in: span)).map { _ in packed.copy(reader.field(of: span)) }
     }
 
+    package var region: ArraySlice<UInt8> {
+        var reader = self.reader
+        return packed[reader.field(of: packed.span).range]
+    }
+
     /// The version of the instance's program.
     package var programVersion: ArraySlice<UInt8> {
         var reader = self.reader
@@ -128,6 +133,24 @@ package struct InstanceContent: Equatable, Sendable {
             }
         }
         return nil
+    }
+
+    /// The entries whose keys are wanted, sorted by key.
+    package func metadata(where isWanted: (_ key: Span<UInt8>) -> Bool)
+        -> [(key: String, value: String)]
+    {
+        func text(_ field: ByteRange) -> String {
+            String(decoding: packed[field.range], as: UTF8.self)
+        }
+        let span = packed.span
+        var (reader, entries) = (self.reader, [(key: String, value: String)]())
+        for _ in 0..<2 { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span) {
+            let (key, value) = (reader.field(of: span), reader.field(of: span))
+            if isWanted(span.extracting(key.range)) { entries.append((text(key), text(value))) }
+        }
+        return entries
     }
 
     /// How many entries the metadata has, and the bytes of their keys and values.

@@ -24,6 +24,11 @@ package enum PortRole: Comparable, Sendable {
 
     /// `name`: a port's name or a scheme, in lower case, such as `http-metrics`.
     package init(name: String) {
+        // Splitting the usual schemes into words would take longer than encoding their instance.
+        if name == "http" || name == "grpc" || name == "https" {
+            self = .service
+            return
+        }
         let words = name.split { !$0.isLetter && !$0.isNumber }
         self =
             if words.contains("udp") {

@@ -9,7 +9,7 @@ package struct InstanceFacts {
     package let region: String
     package let version: String
     package let addresses: InstanceAddresses
-    /// Sorted by key, without the keys that only nodes and commands use.
+    /// See `InstanceContent.userMetadata`.
     package let metadata: [(key: String, value: String)]
 
     /// The first address, if it is a host alone: that of a service without a port.
@@ -43,26 +43,32 @@ package struct InstanceFacts {
         func text(_ bytes: some Collection<UInt8>) -> String {
             String(decoding: bytes, as: UTF8.self)
         }
-        let (key, content) = (instance.key, instance.content.unpacked)
+        let (key, content) = (instance.key, instance.content)
         appid = text(key.packed[key.appid.range])
         zone = text(key.packed[key.zone.range])
         hostname = text(key.packed[key.hostname.range])
-        (region, version) = (text(content.region), text(content.version))
-        let entries = content.metadata.map { (key: text($0.key), value: text($0.value)) }
-        metadata = entries.filter { !$0.key.hasPrefix("discovery.") }
-        addresses = InstanceAddresses(content.addrs, metadata: entries)
-        let first = text(content.addrs.first ?? [])
-        bareHost = addresses.all.isEmpty && Self.isHost(first) ? first : nil
+        (region, version) = (text(content.region), text(content.programVersion))
+        (metadata, addresses) = (content.userMetadata, InstanceAddresses(of: content))
+        let first = addresses.all.isEmpty ? text(content.addresses.first ?? []) : ""
+        bareHost = Self.isHost(first) ? first : nil
         self.content = instance.shown
     }
 }
 
 extension InstanceAddresses.Address {
     /// False too for an address that names a link, which means nothing on another machine.
-    package var isIP: Bool { !host.contains("%") && IPAddress(host) != nil }
+    package var isIP: Bool { !host.utf8.contains(UInt8(ascii: "%")) && IPAddress(host) != nil }
 }
 
 extension InstanceContent {
+    /// Sorted by key, without the keys that only nodes and commands use.
+    package var userMetadata: [(key: String, value: String)] {
+        let reserved = "discovery."
+        return metadata {
+            !$0.extracting(first: reserved.utf8.count).holdsSame(as: reserved.utf8.span)
+        }
+    }
+
     /// The value of a metadata key; nil if it is missing or empty.
     package func text(for key: String) -> String? {
         value(for: key).map { String(decoding: $0, as: UTF8.self) }
