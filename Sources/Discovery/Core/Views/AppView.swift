@@ -70,6 +70,9 @@ package final class AppView: Sendable {
         /// Together they have all instances of the zone, sorted by hostname.
         package var blocks: [Block] { group.blocks.map { Block(members: $0) } }
 
+        /// All instances of the zone, whatever their status, sorted by hostname.
+        package var instances: [Instance] { group.blocks.flatMap { $0.map(\.instance) } }
+
         /// Sorted by hostname. Each use goes through the whole zone, so the node leaves that to
         /// whoever writes the answer.
         package var rows: [RegistryView.Row] {

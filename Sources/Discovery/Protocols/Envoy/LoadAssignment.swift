@@ -76,11 +76,12 @@ private struct Group: Encodable {
         locality = ["region": group.region, "zone": group.zone]
         (priority, loadBalancingWeight) = (group.priority, group.totalWeight)
         lbEndpoints = group.endpoints.map { each in
-            let socket = SocketAddress(address: each.host.description, portValue: each.port)
-            let metadata = Dictionary(each.facts.metadata) { $1 }
+            let socket = SocketAddress(address: each.host, portValue: each.port)
+            let metadata = Dictionary(each.instance.content.userMetadata) { $1 }
             return Member(
                 endpoint: Endpoint(
-                    hostname: each.facts.hostname, address: ["socketAddress": socket]),
+                    hostname: String(decoding: each.hostname, as: UTF8.self),
+                    address: ["socketAddress": socket]),
                 loadBalancingWeight: each.weight,
                 metadata: ["filterMetadata": [LoadAssignment.metadataNamespace: metadata]])
         }

@@ -11,19 +11,16 @@ internal import DiscoveryShared
 struct Locality {
     struct Endpoint {
         let instance: Instance
-        let facts: InstanceFacts
-        let host: IPAddress
+        /// An IP address, as its shortest literal.
+        let host: String
         let port: UInt16
         /// The weight that the instance has registered.
         fileprivate var ownWeight: Int64
         /// The final weight.
         fileprivate(set) var weight: Int64
 
-        fileprivate var subZoneForGRPC: String {
-            instance.shapedWeight?.isOfBase == false ? "\(host) \(port)" : "\(ownWeight)"
-        }
-
-        fileprivate var zone: [UInt8] { Array(instance.key.packed[instance.key.zone.range]) }
+        var hostname: ArraySlice<UInt8> { instance.key.packed[instance.key.hostname.range] }
+        fileprivate var zone: ArraySlice<UInt8> { instance.key.packed[instance.key.zone.range] }
     }
 
     let region: String
@@ -39,15 +36,25 @@ struct Locality {
 /// Chooses the endpoints of a caller.
 struct EndpointChoice: Hashable {
     private typealias Endpoint = Locality.Endpoint
+    private typealias ByZone = [[Endpoint]]
 
     private struct Socket: Hashable {
-        let host: IPAddress
+        let host: String
         let port: UInt16
     }
 
-    private struct Place: Hashable {
-        let zone: [UInt8]
-        let subZone: String
+    private enum SubZone: Hashable {
+        case wholeZone
+        case weight(Int64)
+        case socket(Socket)
+
+        var name: String {
+            switch self {
+            case .wholeZone: ""
+            case .weight(let weight): "\(weight)"
+            case .socket(let socket): "\(socket.host) \(socket.port)"
+            }
+        }
     }
 
     let zone: [UInt8]
@@ -57,90 +64,115 @@ struct EndpointChoice: Hashable {
     /// No address comes twice, no weight is 0, and the sum of a priority fits into 32 bits. gRPC
     /// would refuse the whole list for any of these.
     func localities(of view: AppView) -> [Locality] {
-        var usable: [Endpoint] = []
-        var positions: [ObjectIdentifier: Int] = [:]
-        let balanced = view.balanced(for: zone) { instance in
-            guard let endpoint = endpoint(of: instance) else { return false }
-            positions[ObjectIdentifier(instance)] = usable.count
-            usable.append(endpoint)
-            return true
+        let usable = view.zones.map { zone in
+            zone.instances.compactMap { $0.status == .up ? endpoint(of: $0) : nil }
         }
-        let first = balanced.rows.compactMap { row in
-            positions[ObjectIdentifier(row.instance)].map { position in
-                var endpoint = usable[position]
-                endpoint.weight = row.weight
-                return endpoint
+        let priorities =
+            usable.allSatisfy(\.isEmpty) ? [excluded(in: view)] : prioritize(usable, of: view)
+        return Self.merge(priorities).enumerated().flatMap { priority, zones in
+            let divisor = zones.joined().reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
+            return zones.flatMap { group($0, priority: priority, dividingWeightsBy: divisor) }
+        }
+    }
+
+    /// Priority 0 has the zones that `balance` uses. Priority 1 has the other zones, unless the
+    /// schedule gives them a share of 0.
+    private func prioritize(_ usable: ByZone, of view: AppView) -> [ByZone] {
+        let finals = view.balance(usable.map { $0.map(\.instance.weight) }, for: zone).finals
+        let shares = view.schedule?.rules.first { $0.caller == zone }?.shares ?? []
+        var (first, second): (ByZone, ByZone) = ([], [])
+        for (index, weights) in finals.enumerated() {
+            if weights.contains(where: { $0 > 0 }) {
+                var endpoints = usable[index]
+                for position in weights.indices { endpoints[position].weight = weights[position] }
+                endpoints.removeAll { $0.weight <= 0 }
+                first.append(endpoints)
+            } else if !shares.contains(where: {
+                $0.weight == 0 && $0.zone == view.zones[index].name
+            }) {
+                second.append(usable[index])
             }
         }
-        let rule = view.schedule?.rules.first { $0.caller == zone }
-        let drained = (rule?.shares ?? []).filter { $0.weight == 0 }
-        let taken = Set(first.map(\.zone) + drained.map(\.zone))
-        let priorities =
-            usable.isEmpty
-            ? [excluded(in: view)] : [first, usable.filter { !taken.contains($0.zone) }]
-        var seen: Set<Socket> = []
-        return priorities.enumerated().flatMap { priority, all in
-            group(Self.merge(all, besides: &seen), priority: priority)
-        }
+        return [first, second]
     }
 
     /// A caller that can use none of the remaining instances is exempt from the traffic rules, as
     /// an app is that has no other instance. Evacuated instances go before a version with 0 %.
-    private func excluded(in view: AppView) -> [Endpoint] {
-        let all = view.zones.flatMap(\.blocks).flatMap { block in
-            (0..<block.count).map { block[$0] }
+    private func excluded(in view: AppView) -> ByZone {
+        let all = view.zones.map { zone in
+            zone.instances.compactMap { $0.standing == .healthy ? endpoint(of: $0) : nil }
         }
-        .filter { $0.standing == .healthy }.compactMap(endpoint)
-        let evacuated = all.filter { $0.instance.exclusion?.isOfSplit != true }
-        return evacuated.isEmpty ? all : evacuated
+        let evacuated = all.map { $0.filter { $0.instance.exclusion?.isOfSplit != true } }
+        return evacuated.allSatisfy(\.isEmpty) ? all : evacuated
     }
 
     /// One host name would make a client refuse the whole list.
     private func endpoint(of instance: Instance) -> Endpoint? {
-        let facts = InstanceFacts(instance)
-        guard let address = facts.addresses.best(for: use, where: \.isIP),
-            let host = IPAddress(address.host)
-        else { return nil }
+        let addresses = InstanceAddresses(of: instance.content)
+        guard let address = addresses.best(for: use, where: \.isIP) else { return nil }
+        // An IPv4 address has only one spelling.
+        let isIPv6 = address.host.utf8.contains(UInt8(ascii: ":"))
+        guard let host = isIPv6 ? IPAddress(address.host)?.description : address.host else {
+            return nil
+        }
         return Endpoint(
-            instance: instance, facts: facts, host: host, port: address.port,
+            instance: instance, host: host, port: address.port,
             ownWeight: min(instance.ownWeight, Balancing.weightMax),
             weight: min(instance.weight, Balancing.weightMax))
     }
 
-    /// An address gets the weights of all its instances, as it does from a client of `balance`.
-    private static func merge(_ all: [Endpoint], besides seen: inout Set<Socket>) -> [Endpoint] {
-        var (merged, positions): ([Endpoint], [Socket: Int]) = ([], [:])
-        for each in all {
-            let socket = Socket(host: each.host, port: each.port)
-            if let position = positions[socket] {
-                merged[position].weight += each.weight
-                merged[position].ownWeight += each.ownWeight
-            } else if seen.insert(socket).inserted {
-                positions[socket] = merged.count
-                merged.append(each)
+    /// An address stays in its first priority, and gets the weights of all its instances there, as
+    /// it does from a client of `balance`.
+    private static func merge(_ priorities: [ByZone]) -> [ByZone] {
+        var places = [Socket: (priority: Int, zone: Int, position: Int)](
+            minimumCapacity: priorities.joined().reduce(0) { $0 + $1.count })
+        return priorities.enumerated().map { priority, zones in
+            var merged = ByZone(repeating: [], count: zones.count)
+            for (zone, endpoints) in zones.enumerated() {
+                for each in endpoints {
+                    let socket = Socket(host: each.host, port: each.port)
+                    guard let place = places[socket] else {
+                        places[socket] = (priority, zone, merged[zone].count)
+                        merged[zone].append(each)
+                        continue
+                    }
+                    guard place.priority == priority else { continue }
+                    merged[place.zone][place.position].weight += each.weight
+                    merged[place.zone][place.position].ownWeight += each.ownWeight
+                }
             }
+            return merged
         }
-        return merged
     }
 
-    private func group(_ all: [Endpoint], priority: Int) -> [Locality] {
-        let divisor = all.reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
-        var (localities, positions): ([Locality], [Place: Int]) = ([], [:])
-        for var endpoint in all {
+    /// The localities of one zone.
+    private func group(_ endpoints: [Endpoint], priority: Int, dividingWeightsBy divisor: Int64)
+        -> [Locality]
+    {
+        var (localities, positions): ([Locality], [SubZone: Int]) = ([], [:])
+        for var endpoint in endpoints {
             endpoint.weight = max(1, endpoint.weight / divisor)
-            let place = Place(
-                zone: endpoint.zone, subZone: isForGRPC ? endpoint.subZoneForGRPC : "")
-            let position = positions[place] ?? localities.count
+            let subZone = subZone(of: endpoint)
+            let position = positions[subZone] ?? localities.count
             if position == localities.count {
-                positions[place] = position
+                positions[subZone] = position
                 // The instances of a zone may name different regions, and any of them may be first.
+                let region = isForGRPC ? [] : endpoint.instance.content.region
                 localities.append(
                     Locality(
-                        region: isForGRPC ? "" : endpoint.facts.region, zone: endpoint.facts.zone,
-                        subZone: place.subZone, priority: priority))
+                        region: String(decoding: region, as: UTF8.self),
+                        zone: String(decoding: endpoint.zone, as: UTF8.self),
+                        subZone: subZone.name, priority: priority))
             }
             localities[position].endpoints.append(endpoint)
         }
         return localities
+    }
+
+    private func subZone(of endpoint: Endpoint) -> SubZone {
+        guard isForGRPC else { return .wholeZone }
+        return endpoint.instance.shapedWeight?.isOfBase == false
+            ? .socket(Socket(host: endpoint.host, port: endpoint.port))
+            : .weight(endpoint.ownWeight)
     }
 }

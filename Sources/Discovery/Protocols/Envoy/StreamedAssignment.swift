@@ -43,13 +43,16 @@ struct StreamedAssignment: ResponseEncoder {
         out.append(XDS.Member.endpoint) {
             $0.append(XDS.Endpoint.address) {
                 $0.append(XDS.Address.socket) {
-                    $0.append(XDS.SocketAddress.host, bytes: endpoint.host.description.utf8)
+                    $0.append(XDS.SocketAddress.host, bytes: endpoint.host.utf8)
                     $0.append(XDS.SocketAddress.port, varint: UInt64(endpoint.port))
                 }
             }
-            let name =
-                choice.isForGRPC ? Self.incarnation(of: endpoint.instance) : endpoint.facts.hostname
-            $0.append(XDS.Endpoint.hostname, bytes: name.utf8)
+            if choice.isForGRPC {
+                let name = Self.incarnation(of: endpoint.instance)
+                $0.append(XDS.Endpoint.hostname, bytes: name.utf8)
+            } else {
+                $0.append(XDS.Endpoint.hostname, bytes: endpoint.hostname)
+            }
         }
         let healthy: UInt64 = 1
         out.append(XDS.Member.health, varint: healthy)
@@ -57,10 +60,11 @@ struct StreamedAssignment: ResponseEncoder {
             $0.append(XDS.Wrapper.value, varint: UInt64(endpoint.weight))
         }
         // gRPC has no use for metadata, and takes at most 4 MiB in a message.
-        guard !choice.isForGRPC, !endpoint.facts.metadata.isEmpty else { return }
+        let metadata = choice.isForGRPC ? [] : endpoint.instance.content.userMetadata
+        if metadata.isEmpty { return }
         out.append(XDS.Member.metadata) {
             Self.write(LoadAssignment.metadataNamespace, to: &$0) { entries in
-                for (key, value) in endpoint.facts.metadata {
+                for (key, value) in metadata {
                     Self.write(key, to: &entries) { $0.append(XDS.Value.text) { $0 += value.utf8 } }
                 }
             }

@@ -1,7 +1,9 @@
 /// The fields of one message, by their numbers on the wire.
+@usableFromInline
 package protocol ProtobufField: RawRepresentable<UInt8> {}
 
 /// Tells a reader how long a field is, so that it can skip one that it does not know.
+@usableFromInline
 enum WireType: UInt64 {
     case varint = 0
     case fixed64 = 1
@@ -9,8 +11,9 @@ enum WireType: UInt64 {
     case fixed32 = 5
 }
 
-/// Writes the wire format of Protocol Buffers.
+/// Writes the wire format of Protocol Buffers. Other modules specialize only what is inlinable.
 extension [UInt8] {
+    @inlinable
     package mutating func append(_ field: some ProtobufField, varint value: UInt64) {
         appendTag(field, .varint)
         append(varint: value)
@@ -26,6 +29,7 @@ extension [UInt8] {
     }
 
     /// Empty bytes are left out: a reader takes a missing field for empty.
+    @inlinable
     package mutating func append(_ field: some ProtobufField, bytes: some Collection<UInt8>) {
         if bytes.isEmpty { return }
         appendTag(field, .bytes)
@@ -34,7 +38,7 @@ extension [UInt8] {
     }
 
     /// Appends a message or a packed list, whose content `write` appends.
-    @inline(__always)
+    @inlinable @inline(__always)
     package mutating func append(_ field: some ProtobufField, _ write: (inout [UInt8]) -> Void) {
         appendTag(field, .bytes)
         // Most lengths take one byte. For a longer one the content is moved.
@@ -51,6 +55,7 @@ extension [UInt8] {
         }
     }
 
+    @usableFromInline
     mutating func append(varint value: UInt64) {
         var rest = value
         while rest >= 0x80 {
@@ -66,7 +71,8 @@ extension [UInt8] {
         }
     }
 
-    private mutating func appendTag(_ field: some ProtobufField, _ type: WireType) {
+    @inlinable
+    mutating func appendTag(_ field: some ProtobufField, _ type: WireType) {
         append(varint: UInt64(field.rawValue) << 3 | type.rawValue)
     }
 }
