@@ -43,6 +43,8 @@ struct CheckTable {
     private(set) var declaredCount = 0
     private(set) var ownedCount = 0
     private(set) var overduePortCount = 0
+    /// Instances with a TTL check. Without any, no heartbeat is looked up here.
+    private(set) var ttlCount = 0
     private var headerBytes = 0
 
     init(hashSeed: UInt64) { hash = ByteHash(seed: hashSeed) }
@@ -164,6 +166,7 @@ struct CheckTable {
         declaredCount += declared
         if entry.isOwned { ownedCount += declared }
         if entry.port != nil { overduePortCount += sign }
+        if entry.hasTTL { ttlCount += sign }
         headerBytes += sign * entry.headers.byteCount
         if entry.state == .warning { warningCount += sign }
         if entry.state == .critical { criticalCount += sign }

@@ -26,7 +26,8 @@ extension HealthMonitor {
 
     /// Called when the client of an instance was heard, here or at a peer, if `hasSuspicions`.
     mutating func noteHeartbeat(of slot: Slot, at now: Instant) {
-        guard let index = table.index(of: slot) else { return }
+        // A heartbeat bears on no other kind of check.
+        guard hasTTL(slot), let index = table.index(of: slot) else { return }
         let entry = table[index]
         direct.noteHeartbeat(of: index, entry, at: now)
         let isInQuestion = entry.checks.indices.contains {

@@ -80,7 +80,7 @@ struct HealthMonitor {
 
     @inline(__always)
     func hasTTL(_ slot: Slot) -> Bool {
-        table.index(of: slot).flatMap { table.entries[$0]?.hasTTL } == true
+        table.ttlCount > 0 && table.index(of: slot).flatMap { table.entries[$0]?.hasTTL } == true
     }
 
     func isFailingOpen(_ app: AppKey) -> Bool { timeouts.failingOpen.contains(app) }

@@ -70,7 +70,8 @@ struct TimeoutReview {
         var fresh = exchange(&proposed, with: []).filter {
             table.entries[$0]?.awaitsTimeout == true && indirect[$0]?.agreement != nil
         }
-        if mass.isOn || fresh.contains(where: { !table[$0].isImplicit }) {
+        // Only a time-out that the count includes can begin a mass time-out.
+        if mass.isOn || fresh.contains(where: { table[$0].isCounted }) {
             countMachines(for: fresh, table, &direct, &indirect, leases.heartbeats, in: &step)
         }
         fresh = fresh.filter { indirect[$0]?.agreement?.isConfirmed == true }

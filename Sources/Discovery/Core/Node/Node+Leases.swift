@@ -49,8 +49,7 @@ extension Node {
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
         noteSignOfLife(of: slot, in: &step)
         // The checking node of a TTL may be in another zone, and waits only half a second.
-        let mayWait = checks.isEmpty || !checks.hasTTL(slot)
-        let slack = mayWait ? leases.overdueAfter(of: slot) - known : .zero
+        let slack = checks.hasTTL(slot) ? .zero : leases.overdueAfter(of: slot) - known
         cluster.replicateRenewal(of: slot, from: sender, slack: slack, at: step.now)
     }
 
