@@ -3,8 +3,20 @@ internal import Glibc
 
 /// An IPv4 or IPv6 address with a port.
 struct SocketAddress: Sendable {
-    /// A sockaddr_in or a sockaddr_in6. Both begin with the family and the port.
-    private var bytes = [UInt8](repeating: 0, count: MemoryLayout<sockaddr_in6>.size)
+    /// Has room for a sockaddr_in too. Both begin with the family and the port.
+    private var storage: sockaddr_in6
+
+    private static var size: socklen_t { socklen_t(MemoryLayout<sockaddr_in6>.size) }
+
+    /// `address` may hold a sockaddr_in too.
+    init(_ address: sockaddr_in6) { storage = address }
+
+    private init(bytes: UnsafeRawBufferPointer) {
+        storage = sockaddr_in6()
+        unsafe withUnsafeMutableBytes(of: &storage) {
+            unsafe $0.copyBytes(from: bytes.prefix($0.count))
+        }
+    }
 
     /// The addresses of a host. Blocks, unless `flags` has AI_NUMERICHOST.
     static func lookUp(_ host: String, port: UInt16, flags: Int32 = 0) -> Result<
@@ -22,7 +34,7 @@ struct SocketAddress: Sendable {
         while let info = unsafe next?.pointee {
             let bytes = unsafe UnsafeRawBufferPointer(
                 start: info.ai_addr, count: Int(info.ai_addrlen))
-            addresses.append(Self(bytes: unsafe Array(bytes)))
+            addresses.append(unsafe Self(bytes: bytes))
             unsafe next = info.ai_next
         }
         return .success(addresses)
@@ -33,7 +45,7 @@ struct SocketAddress: Sendable {
         var four = sockaddr_in()
         if unsafe inet_pton(AF_INET, host, &four.sin_addr) == 1 {
             (four.sin_family, four.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
-            return Self(bytes: unsafe withUnsafeBytes(of: four) { unsafe Array($0) })
+            return unsafe withUnsafeBytes(of: four) { unsafe Self(bytes: $0) }
         }
         // getaddrinfo knows the names of links. It also accepts `0` and `127.1`, which the rest of
         // the program treats as names.
@@ -47,9 +59,8 @@ struct SocketAddress: Sendable {
     static func written(
         by call: (UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<socklen_t>) -> Int32
     ) -> Self? {
-        var address = Self()
-        var length = socklen_t(address.bytes.count)
-        let status = unsafe address.bytes.withUnsafeMutableBytes {
+        var (address, length) = (Self(sockaddr_in6()), size)
+        let status = unsafe withUnsafeMutableBytes(of: &address.storage) {
             unsafe call($0.baseAddress?.assumingMemoryBound(to: sockaddr.self), &length)
         }
         return status < 0 ? nil : address
@@ -57,13 +68,15 @@ struct SocketAddress: Sendable {
 
     /// Lends the address to a system call. Returns whether the call has succeeded.
     func read(by call: (UnsafePointer<sockaddr>?, socklen_t) -> Int32) -> Bool {
-        unsafe bytes.withUnsafeBytes {
-            unsafe call($0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
+        unsafe withUnsafeBytes(of: storage) {
+            unsafe call($0.baseAddress?.assumingMemoryBound(to: sockaddr.self), Self.size)
         } == 0
     }
 
-    var family: Int32 { Int32(unsafe bytes.span.bytes.unsafeLoadUnaligned(as: sa_family_t.self)) }
-    var port: UInt16 { UInt16(bytes[2]) << 8 | UInt16(bytes[3]) }
+    private var bytes: [UInt8] { unsafe withUnsafeBytes(of: storage) { unsafe Array($0) } }
+
+    var family: Int32 { Int32(storage.sin6_family) }
+    var port: UInt16 { UInt16(bigEndian: storage.sin6_port) }
     var source: SourceAddress { SourceAddress(family == AF_INET ? bytes[4..<8] : bytes[8..<24]) }
 
     /// The two halves of the IPv6 address. An IPv4 address is mapped: `::ffff:10.0.0.1`.
@@ -82,12 +95,5 @@ struct SocketAddress: Sendable {
             unsafe getnameinfo($0, $1, &text, socklen_t(NI_MAXHOST), nil, 0, NI_NUMERICHOST)
         }
         return String(terminated: text)
-    }
-}
-
-extension SocketAddress {
-    /// `address` may hold a sockaddr_in too.
-    init(_ address: sockaddr_in6) {
-        self.init(bytes: unsafe withUnsafeBytes(of: address) { unsafe Array($0) })
     }
 }
