@@ -83,7 +83,7 @@ package struct Node {
         swap(&step.journal, &journal)
         begin(&step)
         if WarmUp.isAhead(expected, of: step.wall) { forgetStartsAhead(in: &step) }
-        registry.prefetchRenewed(in: batch)
+        if batch.inputs.count > 1 { registry.prefetchRenewed(in: batch) }
         let mayHaveWaited = pauses.isJustOver(at: step.now)
         var firstQuery = batch.inputs.count
         for index in batch.inputs.indices {

@@ -72,7 +72,7 @@ internal import Glibc
 
     override func ready() {
         switch state {
-        case .reading where joinsReadBatch: read(mayBatch: true)
+        case .reading where joinsReadBatch: read(mayBatch: loop.hasRequests)
         case .writing: writeUnsent()
         case .multiplexed: streams?.ready()
         case .reading where tls?.isShakingHands == true: awaitHandshakeStep()
@@ -257,11 +257,11 @@ internal import Glibc
     }
 
     /// Takes a request that evhttp has parsed, which is valid only during this call.
-    func received(_ request: OpaquePointer, _ headers: Request.Headers) {
+    func received(_ request: OpaquePointer, _ message: Request.Message) {
         let wasPostponed = state == .postponed
         (state, number, delegateCount) = (.answering, loop.nextNumber(), 0)
         loop.received(
-            unsafe Request(request, headers, on: self, wasPostponed: wasPostponed), from: self)
+            unsafe Request(request, message, on: self, wasPostponed: wasPostponed), from: self)
     }
 
     /// See `Request.watchConnection`.

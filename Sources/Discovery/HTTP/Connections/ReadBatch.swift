@@ -3,7 +3,8 @@
 /// A system call evicts the parser from the processor's caches and predictors, and the parser
 /// evicts the kernel. So each runs many times in a row, which with `ReplyBatch` saves 3 % of a
 /// renewal. The batch is parsed before any other kind of event on the loop, and so nothing sees a
-/// connection with bytes in it.
+/// connection with bytes in it. The first request of a turn is mostly the only one, and is parsed
+/// at once.
 struct ReadBatch {
     fileprivate var bytes: [UInt8] = []
     fileprivate var reads: [(connection: Connection, end: Int)] = []

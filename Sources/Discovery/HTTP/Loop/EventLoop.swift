@@ -129,11 +129,12 @@ internal import Glibc
         }
         let hasLinesLeft = hasLines && serveLines()
         for action in handle.takeActions() { action(self) }
-        runDeferred()
+        if !deferred.isEmpty { runDeferred() }
         delegate?.turnEnded(self)
         if !dueFlushes.isEmpty { for server in exchange(&dueFlushes, with: []) { server.flush() } }
-        for connection in turnRequests where connection.state == .answering { connection.park() }
-        turnRequests.removeAll(keepingCapacity: true)
+        while let connection = turnRequests.popLast() {
+            if connection.state == .answering { connection.park() }
+        }
         turnWork = 0
         if !spareSockets.isEmpty { closeSpareSockets() }
         replyWriter.turnEnded()
@@ -156,6 +157,8 @@ internal import Glibc
         beginTurn()
         parseReads()
     }
+
+    var hasRequests: Bool { !turnRequests.isEmpty }
 
     /// How many more requests this turn takes.
     var turnRoom: Int { limits.turnRequestsMax - turnRequests.count }

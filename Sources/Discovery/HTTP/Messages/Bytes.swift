@@ -32,7 +32,17 @@ extension Span<UInt8> {
     {
         let count = word.utf8CodeUnitCount
         if range.count < count { return false }
-        for index in 0..<count {
+        let ignored = UInt64(bits) &* 0x0101_0101_0101_0101
+        var done = 0
+        while done &+ 8 <= count {
+            let own = unsafe bytes.unsafeLoadUnaligned(
+                fromByteOffset: range.lowerBound &+ done, as: UInt64.self)
+            let letters = unsafe UnsafeRawPointer(word.utf8Start)
+                .loadUnaligned(fromByteOffset: done, as: UInt64.self)
+            if own | ignored != letters | ignored { return false }
+            done &+= 8
+        }
+        for index in done..<count {
             let letter = unsafe word.utf8Start[index]
             if self[range.lowerBound + index] | bits != letter | bits { return false }
         }

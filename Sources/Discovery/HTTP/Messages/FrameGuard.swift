@@ -4,8 +4,7 @@
 /// evhttp 2.1.12 accepts many such requests. It takes the first of two different Content-Lengths,
 /// folds lines, ends lines at a bare LF, cuts values at NUL, and reads `0x5` as a chunk size. A
 /// proxy in front of a node may find another end, and let a request through that it has not seen
-/// (request smuggling). What the frame guard lets pass, evhttp frames in exactly the same way.
-/// Replies to calls have to keep the same rules.
+/// (request smuggling). Replies to calls have to keep the same rules.
 struct FrameGuard: Sendable {
     enum Kind: Sendable { case request, reply }
 

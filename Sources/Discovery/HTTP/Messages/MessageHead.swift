@@ -8,8 +8,6 @@ struct MessageHead: Sendable {
     private(set) var path = 0..<0
     /// How many `&` and commas the target has, also as `%2C`. Each may ask for one more thing.
     private(set) var itemCount = 0
-    /// Where the header is that says how the body is framed. Empty if there is none.
-    private(set) var framing = 0..<0
     private(set) var fields = FieldIndex()
     private(set) var isHEAD = false
     /// The status code of a reply; 0 in a request.
@@ -138,13 +136,11 @@ struct MessageHead: Sendable {
                 throw .malformedContentLength
             }
             length = number
-            framing = field.name.lowerBound..<field.value.upperBound
         } else if bytes.hasAnyCase("transfer-encoding", at: field.name) {
             guard !isChunked, bytes.hasAnyCase("chunked", at: field.value) else {
                 throw .unsupportedTransferEncoding
             }
             isChunked = true
-            framing = field.name.lowerBound..<field.value.upperBound
         } else if bytes.hasAnyCase("expect", at: field.name) {
             guard !expectsContinue, bytes.hasAnyCase("100-continue", at: field.value) else {
                 throw .unsupportedExpectation
@@ -173,7 +169,7 @@ struct MessageHead: Sendable {
 
     func checkRequest() throws(Violation) {
         if isHTTP11, !hasHost { throw .missingHost }
-        // evhttp takes what follows the head for the next request, whatever the head announces
+        // evhttp would take the chunks for the next request, and so may a proxy with any body
         // (libevent 2.1.12, http.c, evhttp_method_may_have_body).
         if isHEAD, isChunked || length ?? 0 > 0 { throw .bodyNotAllowed }
     }

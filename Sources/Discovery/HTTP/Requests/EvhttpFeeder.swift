@@ -1,7 +1,7 @@
 internal import CLibevent
 internal import Glibc
 
-/// Parses the requests of all connections of a loop with evhttp, one whole message at a time.
+/// Parses the requests of all connections of a loop with evhttp, one at a time.
 ///
 /// Why evhttp does not read the sockets: as the owner of a connection it makes seven system calls
 /// per request where two are enough, keeps 2.7 KB for a request that waits, and does not notice if
@@ -21,9 +21,9 @@ internal import Glibc
 ///    chunked request it writes a last chunk first, which is thrown away.
 /// 3. evhttp closes its connection after a request that asks for it, in a trailer too, and after
 ///    HTTP/1.0. So the first line always says HTTP/1.1, and all headers are removed at the end.
-/// 4. evhttp allocates four times for each header. Therefore it is only given the one that says how
-///    the body is framed, which saves a quarter of a renewal's instructions. `Request.withHeader`
-///    finds the others in the message.
+/// 4. evhttp allocates four times for each header, and copies the body. Therefore it is given only
+///    what has to be decoded: the request line, and chunks. `Request` finds the headers and a plain
+///    body in the message.
 /// 5. evhttp refuses chunk extensions, and overlooks `chunked` behind a tab. So it is given chunks
 ///    in their plainest form.
 @safe final class EvhttpFeeder {
@@ -31,10 +31,10 @@ internal import Glibc
     private let http: OpaquePointer
     /// The buffers of evhttp's connection; nil once evhttp has closed it.
     private var buffers: OpaquePointer?
-    /// The connection whose message is being parsed, and the head of that message. nil as soon as
-    /// evhttp has delivered the request.
+    /// The connection whose message is being parsed, and that message. nil as soon as evhttp has
+    /// delivered the request.
     private var client: Connection?
-    private var headers = Request.Headers()
+    private var message = Request.Message()
 
     /// nil if descriptors or memory have run out.
     init?() {
@@ -118,8 +118,10 @@ internal import Glibc
         guard let buffers = unsafe buffers else { return false }
         client = connection
         unsafe Self.add(message, head, to: bufferevent_get_input(buffers))
-        unsafe message.extracting(..<head.count).withUnsafeBytes {
-            headers = unsafe Request.Headers(bytes: $0, index: head.fields)
+        unsafe message.withUnsafeBytes {
+            self.message = unsafe Request.Message(
+                head: .init(rebasing: $0[..<head.count]), index: head.fields,
+                body: head.isChunked ? nil : UnsafeRawBufferPointer(rebasing: $0[head.count...]))
             unsafe bufferevent_trigger(buffers, Int16(EV_READ), 0)
         }
         if client.take() == nil { return true }
@@ -128,7 +130,7 @@ internal import Glibc
         return false
     }
 
-    /// Adds the request line, the header that frames the body, and the body.
+    /// Adds the request line, and the body if it has chunks.
     private static func add(_ message: Span<UInt8>, _ head: MessageHead, to input: OpaquePointer?) {
         func add(_ bytes: Span<UInt8>) {
             _ = unsafe bytes.withUnsafeBytes {
@@ -147,22 +149,16 @@ internal import Glibc
             add(message.extracting(head.path))
             add(" HTTP/1.1\r\n")
         }
-        if head.framing.isEmpty { return add("\r\n") }
-        if head.isChunked {
-            add("Transfer-Encoding: chunked\r\n\r\n")
-            for piece in Chunks.plainPieces(of: message, from: head.count) {
-                add(message.extracting(piece))
-            }
-            return
+        guard head.isChunked else { return add("\r\n") }
+        add("Transfer-Encoding: chunked\r\n\r\n")
+        for piece in Chunks.plainPieces(of: message, from: head.count) {
+            add(message.extracting(piece))
         }
-        add(message.extracting(head.framing))
-        // The last four bytes of the head are two line ends.
-        add(message.extracting((head.count - 4)...))
     }
 
     private func parsed(_ request: OpaquePointer?) {
         guard let request = unsafe request, let connection = client.take() else { return }
-        unsafe connection.received(request, headers)
+        unsafe connection.received(request, message)
         unsafe evhttp_clear_headers(evhttp_request_get_input_headers(request))
         unsafe evhttp_send_reply_end(request)
         guard let buffers = unsafe buffers else { return }

@@ -1,6 +1,7 @@
 internal import CLibevent
 internal import Glibc
 
+@usableFromInline
 package enum Method: String, Sendable {
     case get
     case post
@@ -14,10 +15,12 @@ package enum Method: String, Sendable {
 ///
 /// Loop thread only. The spans are valid only in their closures.
 @safe package struct Request: ~Copyable {
-    /// The head as it came over the wire.
-    @safe struct Headers {
-        var bytes = unsafe UnsafeRawBufferPointer(start: nil, count: 0)
+    /// The request as it came over the wire.
+    @safe struct Message {
+        var head = unsafe UnsafeRawBufferPointer(start: nil, count: 0)
         var index = FieldIndex()
+        /// Nil for chunks, which evhttp has joined.
+        var body: UnsafeRawBufferPointer?
     }
 
     package let ticket: Ticket
@@ -28,20 +31,20 @@ package enum Method: String, Sendable {
     package let wasPostponed: Bool
     private let connection: Connection
     private let request: OpaquePointer
-    private let headers: Headers
+    private let message: Message
     private let target: UnsafeRawBufferPointer
     private let pathCount: Int
     /// The client behind a trusted proxy.
     private var forwarded: TrustedProxies.Client?
 
-    /// Borrows `request`, which evhttp owns, and the bytes of `headers`.
+    /// Borrows `request`, which evhttp owns, and the bytes of `message`.
     init(
-        _ request: OpaquePointer, _ headers: Headers, on connection: Connection,
+        _ request: OpaquePointer, _ message: Message, on connection: Connection,
         wasPostponed: Bool
     ) {
         self.wasPostponed = wasPostponed
         self.connection = connection
-        self.headers = headers
+        self.message = message
         ticket = connection.ticket
         listener = connection.listener.position
         unsafe self.request = request
@@ -61,7 +64,7 @@ package enum Method: String, Sendable {
             default: .other
             }
         if let proxies = connection.proxies {
-            forwarded = proxies.client(in: unsafe headers.bytes.bindMemory(to: UInt8.self).span)
+            forwarded = proxies.client(in: unsafe message.head.bindMemory(to: UInt8.self).span)
         }
     }
 
@@ -79,10 +82,14 @@ package enum Method: String, Sendable {
     package func withBody<Value, Failure: Error>(
         _ read: (Span<UInt8>) throws(Failure) -> Value
     ) throws(Failure) -> Value {
+        let bytes = unsafe (message.body ?? joinedChunks).bindMemory(to: UInt8.self)
+        return try unsafe read(bytes.span)
+    }
+
+    private var joinedChunks: UnsafeRawBufferPointer {
         let buffer = unsafe evhttp_request_get_input_buffer(request)
         let count = unsafe evbuffer_get_length(buffer)
-        let bytes = unsafe UnsafeBufferPointer(start: evbuffer_pullup(buffer, -1), count: count)
-        return try unsafe read(bytes.span)
+        return unsafe UnsafeRawBufferPointer(start: evbuffer_pullup(buffer, -1), count: count)
     }
 
     /// Lends the value of the first header of that name, without the white space around it; nil if
@@ -90,8 +97,8 @@ package enum Method: String, Sendable {
     package func withHeader<Value, Failure: Error>(
         _ name: StaticString, _ read: (Span<UInt8>?) throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let bytes = unsafe headers.bytes.bindMemory(to: UInt8.self).span
-        guard let start = headers.index.start(of: name),
+        let bytes = unsafe message.head.bindMemory(to: UInt8.self).span
+        guard let start = message.index.start(of: name),
             let range = FieldLine.value(of: name, in: bytes, from: start)
         else { return try read(nil) }
         return try read(bytes.extracting(range))
@@ -99,7 +106,7 @@ package enum Method: String, Sendable {
 
     /// A copy of all headers, in their order.
     package var allHeaders: [(name: String, value: String)] {
-        let bytes = unsafe headers.bytes.bindMemory(to: UInt8.self).span
+        let bytes = unsafe message.head.bindMemory(to: UInt8.self).span
         return FieldLine.all(in: bytes)
     }
 

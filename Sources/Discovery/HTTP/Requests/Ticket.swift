@@ -3,6 +3,7 @@
 /// Made of the loop, the connection's descriptor and a number the loop counts up with every
 /// request. A stale ticket is ignored, unless 2^32 further requests have brought its number back
 /// on the same descriptor.
+@usableFromInline
 package struct Ticket: Hashable, Sendable {
     package let rawValue: UInt64
 

@@ -9,7 +9,8 @@ internal import DiscoveryWire
 /// A request enters in `receive`: it is routed, limited, decoded and authorized. Its outcome comes
 /// to `deliver`, which audits and encodes it. Every response is counted in `count`.
 final class Gateway {
-    private unowned let loop: EventLoop
+    /// Strong, as in `LoopDriver`.
+    private let loop: EventLoop
     private let context: GatewayContext
     private let counts: RequestCounts
     private let screening: Screening

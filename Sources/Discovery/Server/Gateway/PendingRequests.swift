@@ -42,7 +42,10 @@ struct PendingRequests {
 
     /// Nil if the request is over.
     mutating func remove(_ ticket: Ticket) -> PendingRequest? {
-        guard ticket.slot < slots.count, slots[ticket.slot]?.ticket == ticket else { return nil }
-        return slots[ticket.slot].take()
+        // A look at the ticket in its slot would copy the request.
+        guard ticket.slot < slots.count, let request = slots[ticket.slot].take() else { return nil }
+        if request.ticket == ticket { return request }
+        slots[ticket.slot] = request
+        return nil
     }
 }

@@ -4,7 +4,8 @@ internal import DiscoveryWire
 
 /// What a request must pass before it is decoded: the rate limit, and the guard against web pages.
 final class Screening {
-    private unowned let loop: EventLoop
+    /// Strong, as in `LoopDriver`.
+    private let loop: EventLoop
     private let rates: ClientRates
     private let audit: AuditLog
     private let adminListener: Int?

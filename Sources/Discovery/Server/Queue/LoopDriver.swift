@@ -25,7 +25,8 @@ final class LoopDriver: LoopDelegate {
     let caller: PeerCaller?
     private let prober: Prober?
     private(set) var checker: CheckRunner?
-    private unowned let loop: EventLoop
+    /// A reference cycle until the loop closes. `unowned` would cost atomic operations at each use.
+    private let loop: EventLoop
     private let context: Context
     private var turn: Turn
     /// When the node has to be run again, monotonic. At first at once, because the node has not
@@ -104,31 +105,32 @@ final class LoopDriver: LoopDelegate {
         context.stalls.ran(at: now.monotonic, next: deadline)
         loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline.nanoseconds))
         turn.post(to: context.loops)
-        deliver(turn.own)
+        if !turn.own.isEmpty { deliver(turn.own) }
         if !turn.errands.isEmpty { start(turn.errands) }
     }
 
     // MARK: For other threads, through `LoopHandle.tell`
 
     func deliver(_ deliveries: [Turn.Delivery]) {
+        if deliveries.count == 1 { return deliver(deliveries[0].outcome, to: deliveries[0].ticket) }
         loop.batchingReplies {
-            for delivery in deliveries {
-                if let number = delivery.ticket.message {
-                    messages?.deliver(delivery.outcome, toMessage: number)
-                } else if let number = delivery.ticket.wait {
-                    streams.deliver(delivery.outcome, toWait: number)
-                } else {
-                    gateway.deliver(delivery.outcome, to: delivery.ticket)
-                }
-            }
+            for delivery in deliveries { deliver(delivery.outcome, to: delivery.ticket) }
+        }
+    }
+
+    private func deliver(_ outcome: Outcome, to ticket: Ticket) {
+        if let number = ticket.message {
+            messages?.deliver(outcome, toMessage: number)
+        } else if let number = ticket.wait {
+            streams.deliver(outcome, toWait: number)
+        } else {
+            gateway.deliver(outcome, to: ticket)
         }
     }
 
     /// Takes a response of `LargeResponses`; nil if the memory has run out.
     func deliver(large response: Response?, to ticket: Ticket) {
-        guard let response else {
-            return deliver([Turn.Delivery(ticket: ticket, outcome: Responder.outOfMemory)])
-        }
+        guard let response else { return deliver(Responder.outOfMemory, to: ticket) }
         guard let number = ticket.wait else { return gateway.deliver(response, to: ticket) }
         streams.deliver(response, toWait: number)
     }

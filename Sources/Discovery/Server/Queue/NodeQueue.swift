@@ -47,8 +47,17 @@ actor NodeQueue {
     /// Applies a loop's turn, leaves the outcomes in it and returns the node's next deadline.
     /// Callable from any thread, but not on the node's queue.
     nonisolated func run(_ turn: inout Turn, at now: Moment) -> Instant? {
-        executor.queue.sync { assumeIsolated { $0.apply(&turn, at: now) } }
+        var due: Instant?
+        // The variant of `sync` that returns a value allocates more.
+        executor.queue.sync { () -> Void in due = Self.applyOnQueue(self, &turn, now) }
+        return due
     }
+
+    /// `apply` without its isolation, so only for a caller that is on the queue. `assumeIsolated`
+    /// makes the same cast, after two allocations and a thousand instructions of checks.
+    private static let applyOnQueue = unsafe unsafeBitCast(
+        { $0.apply(&$1, at: $2) } as @Sendable (isolated NodeQueue, inout Turn, Moment) -> Instant?,
+        to: (@Sendable (NodeQueue, inout Turn, Moment) -> Instant?).self)
 
     /// The node's state for `/metrics`, for `/readyz` and for the end of `Daemon`.
     nonisolated func report(at now: Moment) -> NodeReport {

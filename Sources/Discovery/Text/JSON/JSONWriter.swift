@@ -33,7 +33,8 @@ extension OutputSpan<UInt8> {
     }
 
     /// Wall times in nanoseconds have 19 digits. The last 16 are written in two groups of eight.
-    @inlinable @inline(__always)
+    /// An instance has five timestamps, and five copies of this code would crowd the cache.
+    @usableFromInline @inline(never)
     mutating func writeTimestamp(_ value: UInt64) {
         let upper = value / 100_000_000
         let top = upper / 100_000_000
