@@ -154,7 +154,7 @@ struct ScheduleCommand: ParsableCommand {
     struct List: ClientCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "Show all traffic rules in force, also splits, warm-ups and evacuations.",
+            abstract: "Show the schedules, splits, warm-ups and evacuations that were set.",
             discussion: """
                 discovery rules also lists drains and scheduler files.
 
