@@ -28,13 +28,14 @@ package struct Response: Sendable {
 }
 
 /// The label `code` in metrics.
+@usableFromInline
 package enum ResponseCode: Hashable, Sendable, CustomStringConvertible {
     /// 0 for a success. Otherwise the HTTP status negated, or the code of the bilibili API.
     case outcome(Int)
     /// The HTTP status for a request that has no route.
     case routing(Int)
 
-    package var description: String {
+    @usableFromInline package var description: String {
         switch self {
         case .outcome(let code): "\(code)"
         case .routing(let status): "http-\(status)"

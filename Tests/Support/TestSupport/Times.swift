@@ -14,7 +14,7 @@ extension WallTime: ExpressibleByIntegerLiteral {
 }
 
 extension Instant: ExpressibleByIntegerLiteral {
-    package init(integerLiteral value: Int64) { self.init(value) }
+    @usableFromInline package init(integerLiteral value: Int64) { self.init(value) }
     package init(after length: TimeSpan) { self.init(length.nanoseconds) }
 
     package static func += (time: inout Self, length: TimeSpan) { time = time + length }

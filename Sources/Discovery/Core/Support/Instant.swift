@@ -1,4 +1,5 @@
 /// A reading of the monotonic clock.
+@usableFromInline
 package struct Instant: Comparable, Sendable {
     /// Since an arbitrary start.
     package let nanoseconds: Int64
@@ -11,6 +12,7 @@ package struct Instant: Comparable, Sendable {
     /// Before any reading, yet far enough from `min` that no difference overflows.
     package static var longAgo: Instant { Instant(.min / 2) }
 
+    @usableFromInline
     package static func < (one: Instant, other: Instant) -> Bool {
         one.nanoseconds < other.nanoseconds
     }

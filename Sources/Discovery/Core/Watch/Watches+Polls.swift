@@ -177,6 +177,13 @@ extension Watches {
             && (countsEmpty || held.count(in: zone, waiter.statuses) > 0)
     }
 
+    private func addApp(for polled: PolledApp, _ batch: borrowing Batch, _ registry: inout Registry)
+        -> AppIndex
+    {
+        let key = polled.isNodesApp ? nodesAppKey.packed : batch.bytes.copy(polled.key)
+        return registry.ensureApp(key.span)
+    }
+
     private mutating func park(
         _ waiter: Waiter, _ polledApps: [PolledApp], _ batch: borrowing Batch,
         _ registry: inout Registry, at now: Instant
@@ -189,8 +196,7 @@ extension Watches {
                 waiter.hidden.append((subscriptions.count, batch.appKey(polled.key)))
                 continue
             }
-            let key = polled.isNodesApp ? nodesAppKey.packed : batch.bytes.copy(polled.key)
-            let app = registry.ensureApp(key.span)
+            let app = polled.app ?? addApp(for: polled, batch, &registry)
             if subscriptions.contains(where: { $0.topic == app }) { continue }
             let zone = polled.zone(of: waiter)
             let latest = registry.apps[Int(app)].latest(in: zone)

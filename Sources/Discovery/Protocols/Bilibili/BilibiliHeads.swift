@@ -8,12 +8,17 @@ enum BilibiliHeads {
     static func status(_ code: Int) -> HTTPHeader { ("Kratos-Status-Code", "\(code)") }
 
     static func head(code: Int) -> ResponseHead {
-        code == 0 ? success : failures[code] ?? make(code)
+        switch code {
+        case 0: success
+        case -304: unchanged
+        default: failures[code] ?? make(code)
+        }
     }
 
     private static let success = make(0)
+    private static let unchanged = make(-304)
     private static let failures = Dictionary(
-        uniqueKeysWithValues: [-304, -400, -403, -404, -409, -500, -503].map { ($0, make($0)) })
+        uniqueKeysWithValues: [-400, -403, -404, -409, -500, -503].map { ($0, make($0)) })
 
     private static func make(_ code: Int) -> ResponseHead {
         // Go nodes send no `Kratos-Status-Code` if they cannot read the parameters.

@@ -11,7 +11,8 @@ package enum CapabilitiesHeader {
 
     /// Releases before 1.2 send no such header. Names of later ones are skipped.
     package static func read(_ value: String?) -> Capabilities {
-        let listed = (value ?? "").split { $0 == "," || $0.isWhitespace }
+        let listed = (value ?? "").utf8.split { $0 == UInt8(ascii: ",") || $0 <= 0x20 }
+            .map(Substring.init)
         return Capabilities(names.filter { listed.contains($0.name[...]) }.map(\.capability))
     }
 }

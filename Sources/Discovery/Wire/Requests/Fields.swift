@@ -4,8 +4,9 @@ import DiscoveryCore
 /// the first value of a name counts.
 ///
 /// `FormReader` and `JSONReader` fill the fields. They are used again for the next request, so that
-/// a request of the usual size allocates nothing.
-struct Fields {
+/// a request of the usual size allocates nothing. Noncopyable, because the compiler would copy the
+/// fields for many a call.
+struct Fields: ~Copyable {
     struct Pair {
         var name: FieldName
         var value: ByteRange
@@ -147,11 +148,14 @@ extension Fields {
         items.removeAll(keepingCapacity: true)
         var valueCount = 0
         var found = 0
+        let text = bytes.span
         for pair in pairs where pair.name == name && !pair.value.isEmpty {
             valueCount += 1
             var start = pair.value.range.lowerBound
             let end = pair.value.range.upperBound
-            for index in start...end where index == end || bytes[index] == UInt8(ascii: ",") {
+            while start < end {
+                var index = start
+                while index < end, text[index] != UInt8(ascii: ",") { index &+= 1 }
                 if index > start {
                     found += 1
                     if found <= countMax {

@@ -26,19 +26,17 @@ enum JSONReader {
         }
         let table = FieldTable()
         let start = fields.pairs.count
-        var pairs = fields
         try parser.object(body) { parser, name throws(Rejection) in
             let field = table.find(anyCase: String(decoding: name, as: UTF8.self))
             guard try parser.kind(body) == .list else {
-                return try append(field, &parser, body, to: &pairs, limits)
+                return try append(field, &parser, body, to: &fields, limits)
             }
             try parser.list(body) { parser throws(Rejection) in
-                try append(field, &parser, body, to: &pairs, limits)
+                try append(field, &parser, body, to: &fields, limits)
             }
         }
         try parser.end(body)
-        pairs.repairAndIndex(from: start)
-        fields = pairs
+        fields.repairAndIndex(from: start)
     }
 
     /// `name`: nil if no route has this parameter.

@@ -1,4 +1,5 @@
 /// The routes of the bilibili API.
+@usableFromInline
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
         exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers, split,
