@@ -117,8 +117,10 @@ extension Bench {
         let settings = "[polls]\nhold_seconds = \(periodSeconds)\n"
         var windows: [[Double]] = builds.map { _ in [] }
         var lateness = builds.map { _ in Outcome().latency }
-        for _ in 0..<(options.starts + 1) / 2 {
-            let sides = try builds.map {
+        for start in 0..<(options.starts + 1) / 2 {
+            // The builds take turns in getting each pair of polls first.
+            let order = start.isMultiple(of: 2) ? Array(builds.indices) : builds.indices.reversed()
+            let sides = try order.map { builds[$0] }.map {
                 nodeCount == 1
                     ? [try $0.node(settings: settings)] : try storingNodes($0, settings: settings)
             }
@@ -126,11 +128,11 @@ extension Bench {
             var pollers = try Pollers(sides, count: clientCount, holdSeconds: periodSeconds)
             try pollers.begin()
             for _ in 0..<Int(options.seconds.rounded(.up)) {
-                for (index, cost) in try pollers.run(seconds: 1).enumerated() {
+                for (index, cost) in zip(order, try pollers.run(seconds: 1)) {
                     windows[index].append(cost)
                 }
             }
-            for index in builds.indices { lateness[index].add(pollers.lateness[index]) }
+            for (index, late) in zip(order, pollers.lateness) { lateness[index].add(late) }
             for node in sides.joined() { node.crash() }
         }
         var row = Row(

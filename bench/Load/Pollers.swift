@@ -34,7 +34,8 @@ struct Pollers {
         lateness = sides.map { _ in Outcome().latency }
     }
 
-    /// Spreads the first polls evenly over one hold.
+    /// Spreads the first polls evenly over one hold, and lets them return. The first response on a
+    /// connection costs more than the later ones.
     mutating func begin() throws {
         let start = now()
         for connection in 0..<connections.count {
@@ -42,6 +43,8 @@ struct Pollers {
             while now() < due { try receive() }
             try poll(on: connection)
         }
+        while now() < start + 2 * hold { try receive() }
+        lateness = sides.map { _ in Outcome().latency }
     }
 
     /// The nanoseconds of CPU time that each side has taken for a poll.
