@@ -42,6 +42,8 @@ EXAMPLE_BUILD ?= .build-example
 RELEASED := b72df83 c9872b8 28647dd8 a280235e
 released_program = .build-released/$(1)/.build/release/discovery
 CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
+# The targets that `make release-check` runs.
+PARTS := test-upgrade package-check asan tsan fuzz fuzz-files simulate mutations soak
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 # SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
@@ -90,7 +92,7 @@ all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
     trial profiled package-tools image-tools try try-build trial-folder test-all test-build \
-    bench-zones
+    bench-zones release-check
 
 # List the targets.
 help:
@@ -253,6 +255,7 @@ bench: profiled
 bench-release: profiled $(call released_program,$(lastword $(RELEASED)))
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load versus --other $(lastword $^)
+	bench/.build/release/bench-load paced --other $(lastword $^)
 
 # Compare two zones behind slow links with those of the last release. Needs root and git history.
 bench-zones: build $(call released_program,$(lastword $(RELEASED)))
@@ -350,11 +353,22 @@ image-tools:
 
 # Install the package in a bare Debian, and start it and the image. Needs root.
 package-check: package-tools image-tools profiled
+	@command -v debootstrap >/dev/null && command -v lintian >/dev/null && \
+	    command -v ip >/dev/null || $(APT_INSTALL) debootstrap lintian iproute2
 	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh
 
 # Install into an empty folder, and look whether all of it is there and works.
 install-check:
 	Tests/System/install.sh
+
+# Run all that a release must pass besides .ci/run. Takes hours. Needs root and git history.
+release-check:
+	$(if $(strip $(PARTS)),,$(error PARTS names no target))
+	@# The parts run one by one even with -j, because several judge deadlines.
+	@failed=; for part in $(PARTS); do $(MAKE) -j1 $$part || failed="$$failed $$part"; done; \
+	[ -z "$$failed" ] || { \
+	    echo "Some parts failed. Repeat them with: make $@ PARTS='$${failed# }'" >&2; exit 1; }
+	@echo "Passed: $(PARTS)"
 
 # Remove everything that was built.
 clean:

@@ -17,6 +17,23 @@ def run(*words, **variables):
         capture_output=True)
 
 
+class ReleaseCheck(unittest.TestCase):
+    def test_a_failed_part_is_named_and_stops_no_other(self):
+        made = run("make", "release-check", "PARTS=nonsense help")
+        self.assertNotEqual(made.returncode, 0)
+        self.assertIn("List the targets", made.stdout)
+        self.assertIn("PARTS='nonsense'", made.stderr)
+        self.assertNotIn("Passed", made.stdout)
+
+    def test_a_pass_names_its_parts(self):
+        made = run("make", "release-check", "PARTS=help")
+        self.assertEqual(made.returncode, 0, made.stderr)
+        self.assertIn("Passed: help", made.stdout)
+
+    def test_no_parts_are_no_pass(self):
+        self.assertIn("PARTS names no target", run("make", "release-check", "PARTS=").stderr)
+
+
 class Manifest(unittest.TestCase):
     def dump(self, choice):
         with tempfile.TemporaryDirectory() as scratch:
