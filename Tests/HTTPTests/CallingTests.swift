@@ -213,6 +213,21 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
         #expect(server.statistics { $0.callConnections == 1 }.callConnections == 1)
     }
 
+    @Test func `a turn that outlasts the time for dialing fails no call`() throws {
+        let host = ScriptedHost.answering(ok)
+        var limits = HTTPLimits()
+        limits.dialMilliseconds = 20
+        let server = try TestServer(limits)
+        let (request, events) = (host.call(1).request, server.events)
+        server.group.handles[0].perform { loop in
+            loop.call(request) { events.add(Event(1, $0)) }
+            // Stands for the other work of the turn.
+            usleep(200_000)
+        }
+        #expect(events.next() == answered(1))
+        host.stop()
+    }
+
     @Test func `a connection without calls is closed after a while`() throws {
         let host = ScriptedHost.answering(ok)
         var limits = HTTPLimits()

@@ -21,7 +21,12 @@ internal import Glibc
     }
 
     let address: CallAddress
-    private(set) var state = State.resolving
+    private var state = State.resolving {
+        didSet {
+            if oldValue == .idle { loop.callPool.removeIdle(self) }
+            if state == .idle { loop.callPool.addIdle(self) }
+        }
+    }
     /// nil while idle or closed.
     private var call: PendingCall?
     /// Addresses of the host that are still to be tried.
@@ -88,7 +93,13 @@ internal import Glibc
             if state == .busy { setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0) }
             return fail(.timedOut)
         }
+        // After a long turn, libevent reports only the timer of a socket that has connected too.
+        if !isEncrypted, isConnected { return connected(for: call) }
         dialNext(for: call, after: "no answer within \(dialMilliseconds(of: call)) ms")
+    }
+
+    private var isConnected: Bool {
+        unsafe SocketAddress.written { unsafe getpeername(descriptor, $0, $1) } != nil
     }
 
     private func watch(_ call: PendingCall, undelivered count: Int) {

@@ -32,8 +32,27 @@ package final class PendingCall {
 
 package typealias CallOutcome = Result<CallReply, CallFailure>
 
-/// The pool of connections to other hosts. Their number is not limited here: whoever makes the
-/// calls limits how many there are at once.
+/// The connections to other hosts. Their number is not limited here: whoever makes the calls limits
+/// how many there are at once. `forward` holds thousands, so no call walks the busy connections.
+struct CallPool {
+    fileprivate(set) var all: [ObjectIdentifier: CallConnection] = [:]
+    /// The most recently used last. No list is empty.
+    fileprivate var idle: [CallAddress: [CallConnection]] = [:]
+
+    mutating func addIdle(_ connection: CallConnection) {
+        idle[connection.address, default: []].append(connection)
+    }
+
+    mutating func removeIdle(_ connection: CallConnection) {
+        guard var list = idle.removeValue(forKey: connection.address) else { return }
+        // A call takes the last connection, and the first one expires.
+        let index =
+            list.last === connection ? list.count - 1 : list.firstIndex { $0 === connection }
+        if let index { list.remove(at: index) }
+        if !list.isEmpty { idle[connection.address] = list }
+    }
+}
+
 extension EventLoop {
     /// Sends a request to another host, on an idle connection or on a new one. The request may
     /// arrive twice. Loop thread only.
@@ -47,20 +66,20 @@ extension EventLoop {
     ) -> PendingCall {
         preconditionOnLoop()
         let call = PendingCall(request, at: monotonicNanoseconds, completion)
-        for connection in callPool[request.address] ?? []
-        where connection.state == .idle && connection.isOutdated(by: request.resolved) {
-            connection.close()
+        while let idle = callPool.idle[request.address]?.last, idle.isOutdated(by: request.resolved)
+        {
+            idle.close()
         }
         if hasStopped {
             call.cancel()
-        } else if let idle = callPool[request.address]?.last(where: { $0.state == .idle }) {
+        } else if let idle = callPool.idle[request.address]?.last {
             // The host may close an idle connection at any time, also while a request is on its
             // way. Perhaps the host has read the request all the same.
             call.mayRetry = true
             idle.start(call)
         } else {
             let connection = CallConnection(self, to: request.address)
-            callPool[request.address, default: []].append(connection)
+            callPool.all[ObjectIdentifier(connection)] = connection
             statistics.callConnections += 1
             connection.start(call)
         }
@@ -68,8 +87,7 @@ extension EventLoop {
     }
 
     func closed(_ connection: CallConnection) {
-        let others = callPool[connection.address]?.filter { $0 !== connection } ?? []
-        callPool[connection.address] = others.isEmpty ? nil : others
+        callPool.all[ObjectIdentifier(connection)] = nil
         statistics.callConnections -= 1
     }
 }

@@ -15,7 +15,9 @@ package enum NameLookup {
     static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
         start(address.host, port: address.dialedPort) { outcome in
             handle.perform { loop in
-                for connection in loop.callPool[address] ?? [] { connection.resolved(outcome) }
+                for connection in loop.callPool.all.values where connection.address == address {
+                    connection.resolved(outcome)
+                }
             }
         }
     }

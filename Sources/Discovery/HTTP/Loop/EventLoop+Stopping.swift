@@ -7,7 +7,7 @@ extension EventLoop {
         for listener in listeners { listener.release() }
         for port in messagePorts { port.close() }
         (listeners, messagePorts) = ([], [])
-        for connection in callPool.values.joined() { connection.fail(.stopped) }
+        for connection in callPool.all.values { connection.fail(.stopped) }
         for probe in probes.values { probe.finish(.notTried(reason: "the node stops")) }
         for delay in delays.values { delay.cancel() }
         runDeferred()

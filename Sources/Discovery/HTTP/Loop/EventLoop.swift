@@ -46,7 +46,7 @@ internal import Glibc
     /// See `StreamServer.flushSoon`.
     var dueFlushes: [StreamServer] = []
     /// Connections to other hosts. Each serves one call at a time.
-    var callPool: [CallAddress: [CallConnection]] = [:]
+    var callPool = CallPool()
     var probes: [ObjectIdentifier: PortProbe] = [:]
     /// The sockets of this turn's refused probes; see `takeProbeSocket`.
     var spareSockets: [Int32] = []
