@@ -13,6 +13,8 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
     @Test func `nobody listens`() throws {
         let host = ScriptedHost.answering(ok)
         host.stop()
+        // A process that another test is starting holds the listener until its exec.
+        try #require(eventually { TestSocket.connectError(port: host.port) == ECONNREFUSED })
         let server = try TestServer()
         server.call(host.call(1), host.call(2))
         #expect(server.events.next() == .message("called"))
@@ -72,14 +74,16 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
             server.events.next()
                 == .failed(
                     3, .cannotResolve(reason: "the host name contains blanks or control bytes")))
-        server.call(host.call(1, host: name), host.call(2, host: name))
+        // More calls than there may be threads for look-ups.
+        let ids: ClosedRange<UInt64> = 1...200
+        server.call(ids.map { host.call($0, host: name) })
         #expect(server.events.next() == .message("called"))
-        for id: UInt64 in 1...2 {
+        for id in ids {
             guard case .failed(id, .cannotResolve(let reason)) = server.events.next() else {
                 Issue.record("no failure of \(id)")
                 return
             }
-            #expect(!reason.isEmpty)
+            #expect(!reason.isEmpty && !reason.contains("too many"))
         }
     }
 

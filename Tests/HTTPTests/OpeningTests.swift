@@ -65,6 +65,8 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         // Closed by the server first, so that its side waits for the rest of the connection.
         #expect(first.exchange("GET /closing HTTP/1.1\r\nHost: h\r\n\r\n").contains("200 OK"))
         first.stop()
+        // A process that another test is starting holds the listener until its exec.
+        try #require(eventually { TestSocket.connectError(port: port) == ECONNREFUSED })
         let second = try TestServer(loops: loops, listeners: [deferred(port: port)])
         #expect(throws: taken(port)) {
             try TestServer(loops: loops, listeners: [deferred(port: port)])

@@ -1,3 +1,4 @@
+import Glibc
 import TestSupport
 import Testing
 
@@ -38,6 +39,17 @@ import Testing
         }
         #expect(isShared)
         withExtendedLifetime(holder) {}
+    }
+
+    @Test func `a turn that outlasts the time of a probe causes no time-out`() {
+        server.group.handles[0].perform { [port = server.port, events = server.events] loop in
+            loop.probe("127.0.0.1", port: port, timeoutMilliseconds: 500) {
+                events.add(.message("\($0)"))
+            }
+            // Stands for the other work of the turn.
+            usleep(600_000)
+        }
+        #expect(server.events.next() == .message("open"))
     }
 
     @Test func `no spare socket outlives its turn`() throws {

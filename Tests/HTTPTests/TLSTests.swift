@@ -211,6 +211,25 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(reason(server.events.next()).contains("does not speak TLS"))
     }
 
+    @Test func `a turn that outlasts the time for dialing leaves time for the handshake`() throws {
+        let folder = try TemporaryFolder()
+        let (chain, key) = (folder.path(of: "node.crt"), folder.path(of: "node.key"))
+        try SelfSigned.make(chain: chain, key: key, name: "node")
+        var limits = HTTPLimits()
+        limits.dialMilliseconds = 1_000
+        let server = try TestServer(limits, certificate: try Certificate(chain: chain, key: key))
+        var call = TestCall(
+            id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/x",
+            timeoutMilliseconds: 10_000, replyBytesMax: 1000)
+        call.useTLS(try TrustedAuthorities(file: chain), port: server.port)
+        server.group.handles[0].perform { [request = call.request, events = server.events] loop in
+            loop.call(request) { events.add(Event(1, $0)) }
+            // Stands for the other work of the turn.
+            usleep(1_100_000)
+        }
+        #expect(server.events.next() == .answered(1, 200, "yes", "get /x| - "))
+    }
+
     @Test func `a client is known by its certificate`() throws {
         let folder = try TemporaryFolder()
         func path(_ name: String) -> String { folder.path(of: name) }

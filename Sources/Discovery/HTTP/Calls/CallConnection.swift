@@ -23,6 +23,7 @@ internal import Glibc
     let address: CallAddress
     private var state = State.resolving {
         didSet {
+            if oldValue == .resolving { loop.callPool.removeResolving(self) }
             if oldValue == .idle { loop.callPool.removeIdle(self) }
             if state == .idle { loop.callPool.addIdle(self) }
         }
@@ -93,13 +94,13 @@ internal import Glibc
             if state == .busy { setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0) }
             return fail(.timedOut)
         }
-        // After a long turn, libevent reports only the timer of a socket that has connected too.
-        if !isEncrypted, isConnected { return connected(for: call) }
+        if isReady { return startDialTime(of: call) }
         dialNext(for: call, after: "no answer within \(dialMilliseconds(of: call)) ms")
     }
 
-    private var isConnected: Bool {
-        unsafe SocketAddress.written { unsafe getpeername(descriptor, $0, $1) } != nil
+    private func startDialTime(of call: PendingCall) {
+        let wait = UInt64(max(1, dialMilliseconds(of: call))) * 1_000_000
+        timeLimit = .until(min(loop.monotonicNanoseconds + wait, call.deadline))
     }
 
     private func watch(_ call: PendingCall, undelivered count: Int) {
@@ -125,7 +126,7 @@ internal import Glibc
             SocketAddress.literal($0, port: address.dialedPort)
         }
         if !literals.isEmpty { return resolved(.success(literals)) }
-        guard NameLookup.start(address, for: loop.handle) else {
+        guard loop.resolve(self) else {
             return fail(.cannotResolve(reason: "too many host names are being resolved at once"))
         }
         open(-1, wakingWhen: [])
@@ -153,9 +154,7 @@ internal import Glibc
                 setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
                 packets = PacketCounts()
                 wake(when: .writable)
-                let wait = UInt64(max(0, dialMilliseconds(of: call))) * 1_000_000
-                timeLimit = .until(min(loop.monotonicNanoseconds + wait, call.deadline))
-                return
+                return startDialTime(of: call)
             }
             reason = String(errno: errno)
         }

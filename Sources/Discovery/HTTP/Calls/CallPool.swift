@@ -38,6 +38,14 @@ struct CallPool {
     fileprivate(set) var all: [ObjectIdentifier: CallConnection] = [:]
     /// The most recently used last. No list is empty.
     fileprivate var idle: [CallAddress: [CallConnection]] = [:]
+    /// The hosts whose names are being looked up, each with the connections that wait, in order.
+    fileprivate var resolving: [CallAddress: [CallConnection]] = [:]
+
+    mutating func removeResolving(_ connection: CallConnection) {
+        guard let index = resolving[connection.address]?.firstIndex(where: { $0 === connection })
+        else { return }
+        resolving[connection.address]?.remove(at: index)
+    }
 
     mutating func addIdle(_ connection: CallConnection) {
         idle[connection.address, default: []].append(connection)
@@ -84,6 +92,24 @@ extension EventLoop {
             connection.start(call)
         }
         return call
+    }
+
+    /// Tells the connection the addresses of its host. Connections to one host share a look-up,
+    /// so that a burst needs one thread. False if there is no thread for it.
+    func resolve(_ connection: CallConnection) -> Bool {
+        let address = connection.address
+        if callPool.resolving[address] == nil {
+            let hasStarted = NameLookup.start(address.host, port: address.dialedPort) {
+                [handle] outcome in
+                handle.perform { loop in
+                    let waiting = loop.callPool.resolving.removeValue(forKey: address) ?? []
+                    for connection in waiting { connection.resolved(outcome) }
+                }
+            }
+            if !hasStarted { return false }
+        }
+        callPool.resolving[address, default: []].append(connection)
+        return true
     }
 
     func closed(_ connection: CallConnection) {

@@ -11,17 +11,6 @@ package enum NameLookup {
     /// EAI_NODATA, which the module map of glibc leaves out.
     private static let noData: Int32 = -5
 
-    /// Tells the loop's connections to that host the outcome. False if there is no thread for it.
-    static func start(_ address: CallAddress, for handle: LoopHandle) -> Bool {
-        start(address.host, port: address.dialedPort) { outcome in
-            handle.perform { loop in
-                for connection in loop.callPool.all.values where connection.address == address {
-                    connection.resolved(outcome)
-                }
-            }
-        }
-    }
-
     /// Calls `completion` on another thread with the IP addresses of the host: none if the name
     /// server says that there is no such name, or that it has no address. False if there is no
     /// thread for it.
@@ -39,7 +28,8 @@ package enum NameLookup {
         }
     }
 
-    private static func start(
+    /// Calls `completion` on another thread. False if there is no thread for it.
+    static func start(
         _ host: String, port: UInt16,
         completion: @escaping @Sendable (Result<[SocketAddress], CallFailure>) -> Void
     ) -> Bool {

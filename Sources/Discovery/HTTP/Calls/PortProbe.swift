@@ -73,6 +73,8 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     private let completion: (ProbeOutcome) -> Void
     private var stage = Stage.dialing
     private var isIPv4 = false
+    /// The time that the probe gets once more if a long turn has used it up.
+    private var spareNanoseconds: UInt64?
     /// Read to its end if it is short: a close before that would reset the connection.
     private var reply: ProbeReply
     /// In place of `reply`, for gRPC.
@@ -99,7 +101,8 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         if code == EINPROGRESS { code = connectError }
         if code != 0 { return dialed(code) }
         wake(when: .writable)
-        timeLimit = .until(loop.monotonicNanoseconds + UInt64(timeoutMilliseconds) * 1_000_000)
+        let time = UInt64(timeoutMilliseconds) * 1_000_000
+        (timeLimit, spareNanoseconds) = (.until(loop.monotonicNanoseconds + time), time)
     }
 
     override func ready() {
@@ -110,7 +113,12 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         }
     }
 
-    override func timedOut() { finish(reply.outcome ?? .timedOut) }
+    override func timedOut() {
+        guard reply.outcome == nil, isReady, let time = spareNanoseconds.take() else {
+            return finish(reply.outcome ?? .timedOut)
+        }
+        timeLimit = .until(loop.monotonicNanoseconds + time)
+    }
 
     private func dialed(_ code: Int32) {
         switch code {

@@ -87,6 +87,15 @@ internal import Glibc
         return unsafe poll(&state, 1, 0) > 0 && state.revents & hangUps != 0
     }
 
+    /// Whether the socket has the awaited readiness. After a long turn, libevent reports only the
+    /// timer of such a socket, although the delay is this process's own. Makes a system call.
+    var isReady: Bool {
+        let events =
+            (awaited.contains(.readable) ? POLLIN : 0) | (awaited.contains(.writable) ? POLLOUT : 0)
+        var state = pollfd(fd: descriptor, events: Int16(events), revents: 0)
+        return unsafe poll(&state, 1, 0) > 0
+    }
+
     /// Why the attempt to connect has failed; 0 if it has not. Can be read only once.
     var connectError: Int32 {
         var (code, size): (Int32, socklen_t) = (0, 4)
