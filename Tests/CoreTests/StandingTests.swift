@@ -55,8 +55,10 @@ struct StandingTests {
     @Test func `a split that empties zones counts their requests as load`() {
         for zone in ["x", "y", "z"] { node.deploy("1", count: 2, zone: zone) }
         node.deploy("2", count: 1, zone: "x")
-        #expect(node.steer(split, .split(["2": 100]))?.refusalText.contains("7.0 times") == true)
-        node.steer(split, .split(["2": 100]), isForced: true)
+        #expect(node.update(.split(["2": 100]))?.refusalText.contains("7.0 times") == true)
+        // Release 1.3 takes this request.
+        let warnings = node.steer(split, .split(["2": 100]))?.trafficReport?.effect.split?.warnings
+        #expect(warnings?.last?.contains("7.0 times") == true)
         #expect(node.node.report(at: node.now).traffic.overloaded == 1)
     }
 

@@ -48,7 +48,10 @@ package struct SplitEffect: Sendable {
     package internal(set) var warnings: [String] = []
 
     /// `typed`: the percentages of the request. Nil if there is no split before and none after.
-    init?(from before: State, to after: State, typed: [Split.Share], in groups: [ZoneGroup]) {
+    init?(
+        from before: State, to after: State, typed: [Split.Share], isUpdate: Bool,
+        in groups: [ZoneGroup]
+    ) {
         guard let split = after.split ?? before.split else { return nil }
         key = split.key
         let sums = groups.indices.map {
@@ -72,9 +75,9 @@ package struct SplitEffect: Sendable {
         let text =
             "an instance would get \(after.load / 100).\(after.load / 10 % 10) times the requests "
             + "that it gets without a split"
-        // Scripts roll back, and since release 1.3 only the load within a zone stops them.
-        let isRollback = typed.allSatisfy { $0.percent == 0 }
-        if isRollback, shape.localLoad <= max(AppShape.loadMax, before.shape?.localLoad ?? 0) {
+        // Only the load within a zone stops a rollback, or a request that release 1.3 takes.
+        let isLenient = !isUpdate || typed.allSatisfy { $0.percent == 0 }
+        if isLenient, shape.localLoad <= max(AppShape.loadMax, before.shape?.localLoad ?? 0) {
             warnings.append(text)
         } else {
             objections.append(text)

@@ -71,6 +71,7 @@ struct TrafficPreview {
     private var nextApp = 0
     /// The percentages that the operator has typed.
     private let typed: [Split.Share]
+    private let isUpdate: Bool
 
     /// The work for one instance, in the unit of `TrafficReviews`. It reads addresses and weights.
     private static let instanceWork = 8
@@ -78,6 +79,7 @@ struct TrafficPreview {
     init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?) {
         (self.request, self.id, self.permit) = (request, id, permit)
         typed = request.rule.split?.shares ?? []
+        isUpdate = request.change != .replacement
         if request.subject.kind == .machine, !request.rule.isEnd { machineZones = [] }
     }
 
@@ -145,7 +147,8 @@ struct TrafficPreview {
         let after = Outlook(app, under: planned, at: wall)
         if request.subject.kind == .split {
             effect.split = SplitEffect(
-                from: before.state, to: after.state, typed: typed, in: app.zones)
+                from: before.state, to: after.state, typed: typed, isUpdate: isUpdate, in: app.zones
+            )
         }
         effect.excludedDifference += after.excludedCount - before.excludedCount
         if after.exemptions.contains(request.subject.key) {
