@@ -31,7 +31,7 @@ struct EventText {
         case "drained": return "drained\(origin)\(detail)"
         case "undrained": return "put back into traffic\(origin)"
         case "drain_ended": return "back in traffic, because the drain expired"
-        case "refused": return "refused\(origin)\(detail)"
+        case "refused": return "refused a registration\(origin)\(detail)"
         case "critical":
             return "out of traffic\(detail)" + (node.isEmpty ? "" : ", seen by \(node)")
         case "recovered": return "no longer critical, because its client renewed or registered"

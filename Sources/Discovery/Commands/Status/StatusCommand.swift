@@ -46,7 +46,7 @@ struct StatusCommand: ClientCommand {
         for node in status.nodes {
             table.add(
                 node.name, "\(node.address)", node.zone, node.version.isEmpty ? "-" : node.version,
-                node.responds ? "yes" : "no", "\(node.lagMilliseconds) ms")
+                node.responds ? "yes" : "no", node.responds ? "\(node.lagMilliseconds) ms" : "-")
         }
         var lines = status.problems.map { "\($0.severity): \($0.line(among: status.nodes.count))" }
         if status.unlistedCount > 0 { lines.append("and at least \(status.unlistedCount) more") }

@@ -97,7 +97,7 @@ export function story(event) {
     case "drained": return `drained${by}: ${event.text}`;
     case "undrained": return `back in traffic${by}`;
     case "drain_ended": return "back in traffic: the drain expired";
-    case "refused": return `refused${by}: ${event.text}`;
+    case "refused": return `refused a registration${by}: ${event.text}`;
     case "critical": return `out of traffic: ${event.text}`;
     case "recovered": return "no longer critical: its client renewed or registered";
     case "warning": return `warning: ${event.text}`;
