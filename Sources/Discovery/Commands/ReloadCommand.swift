@@ -40,7 +40,6 @@ struct ReloadCommand: ClientCommand {
         let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
         for address in caller.nodes {
             let text = String(try caller.page("/reload", at: address, method: .post).dropLast())
-            AdminNode(admin: address, caller).warnIfForeign(to: "reload")
             let lines = text.split(separator: "\n").map(String.init)
             let tree = JSONTree.record(["admin": .text("\(address)"), "outcome": .texts(lines)])
             try CommandOutput.write(line: format.json ? tree.json : text)

@@ -193,14 +193,6 @@ extension SideBySideTests {
             }
         }
 
-        @Test func `a reload warns of a node from another cluster`() throws {
-            let other = try NodeProcess(identity: ["--zone", "z", "--env", "dev", "--host", "b"])
-            for (reloaded, isOther) in [(node, false), (other, true)] {
-                let ended = try run("reload --admin 127.0.0.1:\(reloaded.adminPort)", env: false)
-                #expect(ended.errors.contains("chooses the node to reload") == isOther)
-            }
-        }
-
         @Test func `the commands of the admin port print JSON`() throws {
             let (admin, files) = ("--admin 127.0.0.1:\(node.adminPort)", try TemporaryFolder())
             try register("a")

@@ -49,8 +49,8 @@ struct BackupCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
         let (stored, address) = try snapshot(from: caller)
-        let node = AdminNode(admin: address, caller)
-        node.warnIfForeign(to: "save")
+        let node = SavedNode(admin: address, caller)
+        if let warning = node.warning { StandardStream.error.write(line: Message.shown(warning)) }
         let kept: String?
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
         if let kept {

@@ -1,9 +1,9 @@
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The node behind an admin port. Most commands take their nodes from `DISCOVERY_NODES`, so an
-/// operator may well believe that `backup` and `reload` do too.
-struct AdminNode {
+/// The node behind the admin port that a backup is from. The other commands take their nodes from
+/// `DISCOVERY_NODES`, so an operator may well believe that `backup` does too.
+struct SavedNode {
     private let admin: Endpoint
     /// Null for a node before release 1.4.
     private var own = JSONTree.null
@@ -15,7 +15,7 @@ struct AdminNode {
             let status = try JSONTree.read(page.utf8.span, "the answer")
             own = status["data"]["nodes"].items.first ?? .null
         } catch {
-            // The command works without the name.
+            // The backup is good without the name.
         }
     }
 
@@ -32,15 +32,13 @@ struct AdminNode {
         ])
     }
 
-    /// Silent without `DISCOVERY_NODES`, and for a node of their cluster.
-    func warnIfForeign(to verb: String) {
+    /// Nil without `DISCOVERY_NODES`, and for a node of their cluster.
+    var warning: String? {
         guard let variable = DeprecatedUsage.nodesVariable(), !isAmong(variable.value) else {
-            return
+            return nil
         }
-        let warning =
-            "warning: \(title) is not one of \(variable.name); --admin or DISCOVERY_ADMIN "
-            + "chooses the node to \(verb)"
-        StandardStream.error.write(line: Message.shown(warning))
+        return "warning: \(title) is not one of \(variable.name); --admin or DISCOVERY_ADMIN "
+            + "chooses the node to save"
     }
 
     private func isAmong(_ text: String) -> Bool {
