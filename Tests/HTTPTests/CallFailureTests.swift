@@ -87,6 +87,20 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         }
     }
 
+    @Test func `a retry does not join a look-up that its callers have given up`() throws {
+        let server = try TestServer()
+        let host = ScriptedHost.answering(ok)
+        let request = host.call(1, host: String(repeating: "x", count: 80)).request
+        server.group.handles[0].perform { [events = server.events] loop in
+            for call in (0..<2).map({ _ in loop.call(request) { _ in } }) {
+                call.cancel()
+                events.add(.message("\(loop.callPool.resolving.count) look-ups"))
+            }
+        }
+        #expect(server.events.next() == .message("1 look-ups"))
+        #expect(server.events.next() == .message("0 look-ups"))
+    }
+
     @Test(arguments: [
         "", "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n", "HTTP/1.0 200\r\n\r\n",
     ])

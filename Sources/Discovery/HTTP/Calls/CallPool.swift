@@ -39,12 +39,14 @@ struct CallPool {
     /// The most recently used last. No list is empty.
     fileprivate var idle: [CallAddress: [CallConnection]] = [:]
     /// The hosts whose names are being looked up, each with the connections that wait, in order.
-    fileprivate var resolving: [CallAddress: [CallConnection]] = [:]
+    /// No list is empty: a look-up may hang, so the retry after a time-out starts another.
+    fileprivate(set) var resolving: [CallAddress: [CallConnection]] = [:]
 
     mutating func removeResolving(_ connection: CallConnection) {
         guard let index = resolving[connection.address]?.firstIndex(where: { $0 === connection })
         else { return }
         resolving[connection.address]?.remove(at: index)
+        if resolving[connection.address]?.isEmpty == true { resolving[connection.address] = nil }
     }
 
     mutating func addIdle(_ connection: CallConnection) {
