@@ -253,6 +253,8 @@ bench: profiled
 
 # Compare the speed of this build with that of the last release. Needs git history.
 bench-release: profiled $(call released_program,$(lastword $(RELEASED)))
+	@# Without the package's optimisations, the release would lose by a tenth for that alone.
+	$(MAKE) -C .build-released/$(lastword $(RELEASED)) profiled DISCOVERY_STRICT=
 	$(SWIFT) build -c release --package-path bench
 	bench/.build/release/bench-load versus --other $(lastword $^)
 	bench/.build/release/bench-load paced --other $(lastword $^)
