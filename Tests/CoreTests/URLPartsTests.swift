@@ -20,10 +20,26 @@ import Testing
 
     @Test(arguments: [
         "", "a", "a:", "a:0", "a:65536", "a:+1", "a:-1", "a:1 ", "a:1:2", "grpc://a", "[::1]x1",
-        "a:/",
+        "a:/", "htt://a", "httpx://a", "httpss://a",
         "a:99999999999999999999999",
     ])
     func `an address without a port has none`(address: String) {
         #expect(URLParts(Array(address.utf8)) == nil)
+    }
+
+    @Test func `addresses are read alike from a list and from an instance's content`() throws {
+        let urls =
+            ["HTTP://a", "no-port", "http://:1", "Metrics+http://[::1]:9/m", "h2c://é:7"].map {
+                Array($0.utf8)
+            } + [[0xFF] + ":8".utf8]
+        let content = try #require(
+            InstanceContent(region: [1], version: [2], addrs: urls, metadata: []))
+        for addresses in [InstanceAddresses(urls, metadata: []), InstanceAddresses(of: content)] {
+            #expect(
+                addresses.all.map { "\($0.scheme)|\($0.host)|\($0.port)|\($0.url)" } == [
+                    "http|a|80|HTTP://a", "metrics+http|::1|9|Metrics+http://[::1]:9/m",
+                    "h2c|é|7|h2c://é:7", "|\u{FFFD}|8|\u{FFFD}:8",
+                ])
+        }
     }
 }

@@ -42,6 +42,19 @@ extension Span<UInt8> {
         return copy
     }
 
+    /// The bytes as UTF-8, with U+FFFD for invalid ones.
+    var decoded: String {
+        do {
+            return String(copying: try UTF8Span(validating: self))
+        } catch {
+            return String(decoding: copied, as: UTF8.self)
+        }
+    }
+
+    package func has(_ character: Unicode.Scalar) -> Bool {
+        indices.contains { self[$0] == UInt8(ascii: character) }
+    }
+
     /// Whether these bytes sort before the others. Of `ab` and `abc`, `ab` is first.
     package func precedes(_ other: Span<UInt8>) -> Bool {
         let shared = sharedCount(with: other)

@@ -13,7 +13,7 @@ package enum AddressUse: Hashable, Sendable {
 /// library choose among them.
 package struct InstanceAddresses {
     package struct Address {
-        fileprivate let bytes: [UInt8]
+        private let bytes: ArraySlice<UInt8>
         /// In lower case; empty if the address has none.
         package let scheme: String
         /// Without brackets.
@@ -23,21 +23,34 @@ package struct InstanceAddresses {
         let portNames: [String]
 
         package var url: String { String(decoding: bytes, as: UTF8.self) }
+
+        /// Nil without a host and a port. Allocates nothing for a usual address, because an app's
+        /// addresses are all read again when one of its instances changes.
+        fileprivate init?(_ url: ArraySlice<UInt8>, portNames: [UInt16: [String]]) {
+            let text = url.span
+            let layout = URLParts.Layout(text)
+            guard !layout.host.isEmpty, let port = layout.port(in: text) else { return nil }
+            // `lowercased` looks each letter up in Unicode's tables.
+            let hasCapital = (0..<layout.schemeEnd).contains {
+                (0x41...0x5A).contains(text[$0]) || text[$0] >= 0x80
+            }
+            let scheme = text.extracting(..<layout.schemeEnd).decoded
+            self.scheme = hasCapital ? scheme.lowercased() : scheme
+            (bytes, host) = (url, text.extracting(layout.host).decoded)
+            (self.port, self.portNames) = (port, portNames[port] ?? [])
+        }
     }
 
     private static let portNamesMax = 2
 
     /// The addresses that have a host and a port, in their order.
-    package let all: [Address]
+    package private(set) var all: [Address] = []
     /// The name or the number of the port that the instance calls its main one.
     private let mainPort: String?
+    private var portNames: [UInt16: [String]] = [:]
 
     /// `metadata`: sorted by key.
     package init(_ urls: [[UInt8]], metadata: [(key: String, value: String)]) {
-        func text(_ bytes: some Collection<UInt8>) -> String {
-            String(decoding: bytes, as: UTF8.self)
-        }
-        var portNames: [UInt16: [String]] = [:]
         for (key, value) in metadata where key.hasPrefix(PortRole.namePrefix) {
             guard let port = UInt16(value), portNames[port]?.count ?? 0 < Self.portNamesMax else {
                 continue
@@ -45,17 +58,9 @@ package struct InstanceAddresses {
             portNames[port, default: []].append(
                 key.dropFirst(PortRole.namePrefix.count).lowercased())
         }
-        all = urls.compactMap { url in
-            guard let parts = URLParts(url), !parts.host.isEmpty else { return nil }
-            // `lowercased` looks each letter up in Unicode's tables.
-            let hasCapital = parts.scheme.contains { (0x41...0x5A).contains($0) || $0 >= 0x80 }
-            let scheme = text(parts.scheme)
-            return Address(
-                bytes: url, scheme: hasCapital ? scheme.lowercased() : scheme,
-                host: text(parts.host), port: parts.port, portNames: portNames[parts.port] ?? [])
-        }
         mainPort = metadata.first { $0.key == PortRole.mainKey && !$0.value.isEmpty }?.value
             .lowercased()
+        for url in urls { add(url[...]) }
     }
 
     /// Unpacks only the metadata that is about ports.
@@ -65,7 +70,17 @@ package struct InstanceAddresses {
             key.extracting(first: prefix.utf8.count).holdsSame(as: prefix.utf8.span)
                 || key.holdsSame(as: mainKey.utf8.span)
         }
-        self.init(content.addresses, metadata: metadata)
+        self.init([], metadata: metadata)
+        let packed = content.packed.span
+        var reader = content.reader
+        for _ in 0..<2 { _ = reader.field(of: packed) }
+        let count = reader.count(in: packed)
+        all.reserveCapacity(count)
+        for _ in 0..<count { add(content.packed[reader.field(of: packed).range]) }
+    }
+
+    private mutating func add(_ url: ArraySlice<UInt8>) {
+        if let address = Address(url, portNames: portNames) { all.append(address) }
     }
 
     /// The best address for the use, and of equally good ones the first. `isUsable`: what else the

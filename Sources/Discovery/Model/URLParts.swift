@@ -11,11 +11,11 @@ package struct URLParts {
 
     /// Where the parts lie.
     package struct Layout {
-        fileprivate private(set) var schemeEnd = 0
+        private(set) var schemeEnd = 0
         fileprivate private(set) var hasUser = false
         package let host: Range<Int>
         /// With its colon.
-        fileprivate let port: Range<Int>
+        private let port: Range<Int>
         fileprivate let path: Range<Int>
 
         @inline(__always)
@@ -40,23 +40,28 @@ package struct URLParts {
             port = (bracket < pathStart ? bracket + 1 : host.upperBound)..<pathStart
             path = pathStart..<end
         }
+
+        /// Nil unless the text has a port, or a scheme that implies one.
+        func port(in text: Span<UInt8>) -> UInt16? {
+            port.isEmpty
+                ? URLParts.defaultPort(of: text.extracting(..<schemeEnd))
+                : URLParts.port(text.extracting(port))
+        }
     }
 
     /// Nil unless there is a port, or a scheme that implies one.
     package init?(_ address: [UInt8]) {
         let layout = Layout(address.span)
-        let (name, rest) = (address[..<layout.schemeEnd], layout.port)
-        guard
-            let port = rest.isEmpty
-                ? Self.defaultPort(of: name) : Self.port(address.span.extracting(rest))
-        else { return nil }
-        (scheme, hasUser, host) = (name, layout.hasUser, address[layout.host])
-        (self.port, path) = (port, address[layout.path])
+        guard let port = layout.port(in: address.span) else { return nil }
+        (scheme, hasUser) = (address[..<layout.schemeEnd], layout.hasUser)
+        (host, self.port, path) = (address[layout.host], port, address[layout.path])
     }
 
-    private static func defaultPort(of scheme: ArraySlice<UInt8>) -> UInt16? {
-        let name = scheme.lazy.map { $0 | 0x20 }
-        return name.elementsEqual("http".utf8) ? 80 : name.elementsEqual("https".utf8) ? 443 : nil
+    private static func defaultPort(of scheme: Span<UInt8>) -> UInt16? {
+        guard (4...5).contains(scheme.count),
+            zip(scheme.indices, "https".utf8).allSatisfy({ scheme[$0] | 0x20 == $1 })
+        else { return nil }
+        return scheme.count == 4 ? 80 : 443
     }
 
     /// `text`: a colon and digits.

@@ -57,7 +57,7 @@ package struct InstanceFacts {
 
 extension InstanceAddresses.Address {
     /// False too for an address that names a link, which means nothing on another machine.
-    package var isIP: Bool { !host.utf8.contains(UInt8(ascii: "%")) && IPAddress(host) != nil }
+    package var isIP: Bool { !host.utf8.span.has("%") && IPAddress(host) != nil }
 }
 
 extension InstanceContent {

@@ -78,7 +78,11 @@ struct EndpointChoice: Hashable {
     /// Priority 0 has the zones that `balance` uses. Priority 1 has the other zones, unless the
     /// schedule gives them a share of 0.
     private func prioritize(_ usable: ByZone, of view: AppView) -> [ByZone] {
-        let finals = view.balance(usable.map { $0.map(\.instance.weight) }, for: zone).finals
+        // Only a weight that was cut has to be read again.
+        let weights = usable.map {
+            $0.map { $0.weight < Balancing.weightMax ? $0.weight : $0.instance.weight }
+        }
+        let finals = view.balance(weights, for: zone).finals
         let shares = view.schedule?.rules.first { $0.caller == zone }?.shares ?? []
         var (first, second): (ByZone, ByZone) = ([], [])
         for (index, weights) in finals.enumerated() {
@@ -111,14 +115,15 @@ struct EndpointChoice: Hashable {
         let addresses = InstanceAddresses(of: instance.content)
         guard let address = addresses.best(for: use, where: \.isIP) else { return nil }
         // An IPv4 address has only one spelling.
-        let isIPv6 = address.host.utf8.contains(UInt8(ascii: ":"))
+        let isIPv6 = address.host.utf8.span.has(":")
         guard let host = isIPv6 ? IPAddress(address.host)?.description : address.host else {
             return nil
         }
+        let own = instance.ownWeight
         return Endpoint(
             instance: instance, host: host, port: address.port,
-            ownWeight: min(instance.ownWeight, Balancing.weightMax),
-            weight: min(instance.weight, Balancing.weightMax))
+            ownWeight: min(own, Balancing.weightMax),
+            weight: min(instance.shapedWeight?.value ?? own, Balancing.weightMax))
     }
 
     /// An address stays in its first priority, and gets the weights of all its instances there, as
