@@ -183,7 +183,8 @@ struct DirectChecker {
                     index: index, check: check, serial: serials[index],
                     target: ByteHash.join(machine, UInt64(declared.port)))
                 progress[index][check].isRunning = true
-                queue.append(run, to: lane(of: entry, progress[index][check], at: step.now))
+                let lane = Self.lane(of: entry, progress[index][check], at: step.now)
+                queue.append(run, to: lane)
             }
         }
         return nil
@@ -191,7 +192,8 @@ struct DirectChecker {
 
     /// Runs that may well time out wait behind the others. A node that is not the checking node is
     /// mostly asked because the check has timed out elsewhere.
-    private func lane(of entry: CheckedInstance, _ progress: Progress, at now: Instant) -> ProbeLane
+    private static func lane(of entry: CheckedInstance, _ progress: Progress, at now: Instant)
+        -> ProbeLane
     {
         if entry.role == .lease { return .low }
         if entry.isOwned, !progress.isSlow { return .high }
