@@ -24,6 +24,13 @@ struct InstanceStoryTests {
         #expect(sentence.hasPrefix("h1 is gone because 10.0.0.9 deregistered it at 1970-01-01"))
     }
 
+    @Test func `the principal that has cancelled an instance is named`() throws {
+        let story = try story(
+            #"{"time":2000000000,"kind":"cancelled","author":"10.0.0.9","principal":"shop"}"#)
+        let sentence = try #require(story.sentence)
+        #expect(sentence.hasPrefix("h1 is gone because shop (10.0.0.9) deregistered it at "))
+    }
+
     @Test func `an evicted instance is gone because it stopped renewing`() throws {
         let event = """
             {"time":1800000090000000000,"kind":"evicted","node":"10.0.0.2:7171",\

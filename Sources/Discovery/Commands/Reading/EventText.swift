@@ -17,7 +17,7 @@ struct EventText {
     /// What has happened, without the name of the instance.
     var sentence: String {
         let (node, text, rule) = (event["node"].text, event["text"].text, event["rule"].text)
-        let origin = author + (node.isEmpty ? "" : ", at \(node)")
+        let origin = byline + (node.isEmpty ? "" : ", at \(node)")
         let detail = text.isEmpty ? "" : ": \(text)"
         switch event["kind"].text {
         case "registered": return "registered\(origin)"
@@ -48,13 +48,18 @@ struct EventText {
         }
     }
 
-    /// The native protocol goes without saying.
-    private var author: String {
+    /// The address of whoever caused the event, behind the principal if there is one.
+    var author: String? {
         let (address, principal) = (event["author"].text, event["principal"].text)
-        if address.isEmpty { return "" }
+        return address.isEmpty ? nil : principal.isEmpty ? address : "\(principal) (\(address))"
+    }
+
+    /// The native protocol goes without saying.
+    private var byline: String {
+        guard let author else { return "" }
         let way =
             ["", "bilibili"].contains(event["protocol"].text)
             ? "" : " via \(event["protocol"].text)"
-        return (principal.isEmpty ? " by \(address)" : " by \(principal) (\(address))") + way
+        return " by \(author)\(way)"
     }
 }

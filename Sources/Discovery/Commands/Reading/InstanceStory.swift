@@ -149,14 +149,12 @@ struct InstanceStory {
         guard let last = events.last(where: { ends.contains($0["kind"].text) }) else {
             return events.isEmpty ? nil : "\(hostname) is not registered."
         }
-        let author = last["author"].text
         switch last["kind"].text {
         case "cancelled" where !last["text"].text.isEmpty:
             return "\(hostname) is gone since \(time(last)), because \(last["text"].text)."
         case "cancelled":
-            return
-                "\(hostname) is gone because \(author.isEmpty ? "its client" : author) "
-                + "deregistered it at \(time(last))."
+            let author = EventText(last).author ?? "its client"
+            return "\(hostname) is gone because \(author) deregistered it at \(time(last))."
         case "evicted":
             let heard = time(last, earlier: last["silent_milliseconds"].integer)
             return "\(hostname) is gone because it stopped renewing at \(heard)."
