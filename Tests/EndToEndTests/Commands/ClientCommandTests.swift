@@ -219,7 +219,7 @@ extension SideBySideTests {
             try folder.write("x", exported.output + "\n \r\n")
             let other = try NodeProcess()
             let imported = try Command.run(["import", "-"], other, input: folder.path(of: "x"))
-            #expect(imported.output == "registered 1 instances\n")
+            #expect(imported.output == "registered 1 instance\n")
             let shown = try Command.run(["fetch", "demo.app", "--env", "dev", "--json"], other)
             let instance = try JSON(Array(shown.output.utf8))["demo.app"]["instances"]["sh001"][0]
             #expect(try instance["metadata"]["a"].string == "b\u{85}c\u{2028}d")

@@ -104,7 +104,7 @@ extension SideBySideTests {
             #expect(try json(command + " --update", env: false)["registered"].int == 2)
             _ = try node.drain("b")
             try files.write("db", line("a", port: 2) + line("b", port: 1))
-            #expect(try run(command, env: false).errors.contains("1 skipped instances differ"))
+            #expect(try run(command, env: false).errors.contains("1 skipped instance differs"))
             let preview = try run(command + " --update --dry-run", env: false).lines
             #expect(preview.count == 2 && preview[0].hasSuffix(#"-> ["tcp://10.0.0.5:2"]"#))
             let updated = try (0..<2).map { _ in
@@ -189,8 +189,18 @@ extension SideBySideTests {
                     "backup \(file) --admin 127.0.0.1:\(saved.adminPort)", env: false)
                 #expect(
                     ended.errors.contains("saved from \(isOther ? "other" : "node1") (127.0.0.1:"))
-                #expect(ended.errors.contains("is not one of DISCOVERY_NODES") == isOther)
+                #expect(ended.errors.contains("is one of DISCOVERY_NODES") == isOther)
             }
+        }
+
+        @Test func `nodes that do not respond are no sign of another cluster`() throws {
+            let (files, paused) = (try TemporaryFolder(), try NodeProcess())
+            try paused.pause()
+            let ended = try Command.run(
+                ["backup", files.path(of: "saved"), "--admin", "127.0.0.1:\(node.adminPort)"],
+                paused)
+            #expect(ended.code == 0)
+            #expect(ended.errors.contains("warning: cannot confirm that node1 ("))
         }
 
         @Test func `the commands of the admin port print JSON`() throws {

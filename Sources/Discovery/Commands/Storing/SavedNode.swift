@@ -37,8 +37,9 @@ struct SavedNode {
         guard let variable = DeprecatedUsage.nodesVariable(), !isAmong(variable.value) else {
             return nil
         }
-        return "warning: \(title) is not one of \(variable.name); --admin or DISCOVERY_ADMIN "
-            + "chooses the node to save"
+        // The node may be one of them, and a call for its name or for theirs may have failed.
+        return "warning: cannot confirm that \(title) is one of \(variable.name); --admin or "
+            + "DISCOVERY_ADMIN chooses the node to save"
     }
 
     private func isAmong(_ text: String) -> Bool {

@@ -86,7 +86,8 @@ struct ImportCommand: ClientCommand {
         }
         guard refused > 0 else { return }
         let message =
-            "\(refused) instances have checks that are not allowed; the others are registered"
+            "\(refused) \(refused == 1 ? "instance has" : "instances have") checks that are not "
+            + "allowed; the others are registered"
         throw .refused(code: -400, message: message)
     }
 
@@ -94,9 +95,11 @@ struct ImportCommand: ClientCommand {
         let (added, skipped) = (due.count(where: \.isNew), lines.count - due.count)
         let differing = lines.count { !$0.differences.isEmpty }
         if !update, differing > 0 {
+            let (subject, object) =
+                differing == 1 ? ("instance differs", "it") : ("instances differ", "them")
             StandardStream.error.write(
-                line: "warning: \(differing) skipped instances differ from the file; --update "
-                    + "registers them")
+                line: "warning: \(differing) skipped \(subject) from the file; --update "
+                    + "registers \(object)")
         }
         if format.json {
             var members: [(String, JSONTree)] = [
@@ -109,9 +112,12 @@ struct ImportCommand: ClientCommand {
         for line in due where dryRun || !line.isNew {
             try CommandOutput.write(line: Message.shown(line.text))
         }
-        var parts = ["registered \(added) instances"]
+        var parts = ["registered \(OrderText.many(Int64(added), "instance"))"]
         if update { parts.append("updated \(differing)") }
-        if skipped > 0 { parts.append("skipped \(skipped) that were already registered") }
+        if skipped > 0 {
+            parts.append(
+                "skipped \(skipped) that \(skipped == 1 ? "was" : "were") already registered")
+        }
         let prefix = dryRun ? "dry run, nothing is changed: would have " : ""
         try CommandOutput.write(line: prefix + parts.joined(separator: "; "))
     }
