@@ -227,9 +227,9 @@ extension String {
         return parts + [String(current)]
     }
 
-    /// Without spaces in front and without white space behind, as evhttp cuts a value.
+    /// Without the spaces and tabs around it (RFC 9110, 5.5).
     fileprivate var trimmed: String {
-        var scalars = unicodeScalars.drop { $0 == " " }
+        var scalars = unicodeScalars.drop { $0 == " " || $0 == "\t" }
         while let last = scalars.last, last == " " || last == "\t" { scalars.removeLast() }
         return String(String.UnicodeScalarView(scalars))
     }
