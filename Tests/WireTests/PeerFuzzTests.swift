@@ -58,10 +58,24 @@ import Testing
         return .changes(changes)
     }
 
-    private static func written(_ reply: ExchangeReply) -> ExchangeReply {
-        guard case .entries(var differences) = reply else { return reply }
-        differences.skipped = 0
-        return .entries(differences)
+    /// Nor is an empty name, or in version 1 a kind of event that release 1.0 would refuse.
+    private static func written(_ reply: ExchangeReply, in version: ExchangeVersion)
+        -> ExchangeReply
+    {
+        switch reply {
+        case .entries(var differences):
+            differences.skipped = 0
+            return .entries(differences)
+        case .changes(var changes):
+            changes.missed.removeAll(where: \.isEmpty)
+            changes.missedZones.removeAll(where: \.isEmpty)
+            changes.unsteady.removeAll(where: \.isEmpty)
+            changes.backlogZones.removeAll(where: \.isEmpty)
+            return .changes(changes)
+        case .events(let events) where version == .v1:
+            return .events(events.filter(\.kind.isInVersion1))
+        default: return reply
+        }
     }
 
     @Test(arguments: ExchangeVersion.allCases)
@@ -75,7 +89,7 @@ import Testing
                 #expect(exchange(ExchangeTests.written(read, in: version)) == read)
             }
             let answer = mutated(ExchangeTests.written(values.reply(), in: version), &values)
-            if let read = reply(answer).map(Self.written) {
+            if let read = reply(answer).map({ Self.written($0, in: version) }) {
                 accepted += 1
                 FuzzTests().check(read)
                 #expect(reply(ExchangeTests.written(read, in: version)) == read)
