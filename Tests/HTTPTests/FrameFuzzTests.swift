@@ -167,7 +167,9 @@ private struct PlainMessage: CustomStringConvertible {
             var joined = ""
             while true {
                 let chunk = Self.split(body, "\r\n")
-                let count = Int(chunk.head, radix: 16) ?? 0
+                // An extension may follow the size.
+                let size = chunk.head.unicodeScalars.prefix(while: \.properties.isASCIIHexDigit)
+                let count = Int(String(size), radix: 16) ?? 0
                 if count == 0 { break }
                 joined += String(String.UnicodeScalarView(chunk.rest.unicodeScalars.prefix(count)))
                 body = String(
