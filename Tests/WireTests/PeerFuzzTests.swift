@@ -58,7 +58,7 @@ import Testing
         return .changes(changes)
     }
 
-    /// Nor is an empty name, or in version 1 a kind of event that release 1.0 would refuse.
+    /// Writers also leave out empty names, and in version 1 the kinds of event that 1.0 refuses.
     private static func written(_ reply: ExchangeReply, in version: ExchangeVersion)
         -> ExchangeReply
     {
