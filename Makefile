@@ -28,8 +28,9 @@ FUZZ_SECONDS ?= 60
 # How many clusters to simulate, and from which seed on.
 SEEDS ?= 10000
 FROM ?= 1
-# How long the chaos test runs, in seconds, and its first seed; without one it draws them.
+# How long the chaos test runs, in seconds.
 CHAOS_SECONDS ?= 1800
+# The seed of the fuzz tests, and the first seed of the chaos test. Without one, each run is new.
 SEED ?=
 # With MIXED=1, some nodes of the chaos test run release 1.2. Needs git history.
 MIXED ?=
@@ -298,12 +299,13 @@ tsan: deps
 	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
-# Run the fuzz tests for FUZZ_SECONDS each, from a new seed.
+# Run the fuzz tests for FUZZ_SECONDS each, from SEED or from a new seed.
 fuzz: deps
-	seed=$$(date +%s); FUZZ_SECONDS=$(FUZZ_SECONDS) \
+	seed=$(or $(SEED),$$(date +%s)); FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
 	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
-	    $(call all,test) --filter '[Ff]uzz'
+	    $(call all,test) --filter '[Ff]uzz' || \
+	    { echo "Another seed may miss this failure. Repeat it with SEED=$$seed" >&2; exit 1; }
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
 fuzz-files: trial-folder
@@ -366,6 +368,7 @@ install-check:
 # Run all that a release must pass besides .ci/run. Takes hours. Needs root and git history.
 release-check:
 	$(if $(strip $(PARTS)),,$(error PARTS names no target))
+	$(if $(wildcard $(PARTS)),$(error PARTS has the name of a file or folder: $(wildcard $(PARTS))))
 	@# The parts run one by one even with -j, because several judge deadlines.
 	@failed=; for part in $(PARTS); do $(MAKE) -j1 $$part || failed="$$failed $$part"; done; \
 	[ -z "$$failed" ] || { \

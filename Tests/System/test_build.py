@@ -33,6 +33,18 @@ class ReleaseCheck(unittest.TestCase):
     def test_no_parts_are_no_pass(self):
         self.assertIn("PARTS names no target", run("make", "release-check", "PARTS=").stderr)
 
+    def test_a_folder_is_no_pass(self):
+        made = run("make", "release-check", "PARTS=help Tests")
+        self.assertNotEqual(made.returncode, 0)
+        self.assertIn("file or folder: Tests", made.stderr)
+
+    def test_a_failed_fuzz_run_can_be_repeated_with_its_seed(self):
+        failing = "SWIFT=sh -c 'printenv HTTP_FUZZ_SEED; exit 1'"
+        made = run("make", "--silent", "--old-file=deps", "fuzz", "SEED=42", failing)
+        self.assertNotEqual(made.returncode, 0)
+        self.assertEqual(made.stdout, "42\n")
+        self.assertIn("SEED=42", made.stderr)
+
 
 class Manifest(unittest.TestCase):
     def dump(self, choice):
