@@ -32,6 +32,7 @@ FROM ?= 1
 CHAOS_SECONDS ?= 1800
 # The seed of the fuzz tests, and the first seed of the chaos test. Without one, each run is new.
 SEED ?=
+FUZZ_SEED := $(or $(SEED),$(shell date +%s))
 # With MIXED=1, some nodes of the chaos test run release 1.2. Needs git history.
 MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
@@ -89,11 +90,12 @@ all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
     "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
 
 .DEFAULT_GOAL := help
-.PHONY: help deps build run cluster test test-fast test-bench test-example lint format bench \
+PHONY := help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
     trial profiled package-tools image-tools try try-build trial-folder test-all test-build \
     bench-zones release-check
+.PHONY: $(PHONY)
 
 # List the targets.
 help:
@@ -301,11 +303,12 @@ tsan: deps
 
 # Run the fuzz tests for FUZZ_SECONDS each, from SEED or from a new seed.
 fuzz: deps
-	seed=$(or $(SEED),$$(date +%s)); FUZZ_SECONDS=$(FUZZ_SECONDS) \
+	@# The tests would take their default seed instead of a mistyped one.
+	@case '$(FUZZ_SEED)' in *[!0-9]*) echo 'SEED must be a number.' >&2; exit 1; esac
+	seed=$(FUZZ_SEED); FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
 	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
-	    $(call all,test) --filter '[Ff]uzz' || \
-	    { echo "Another seed may miss this failure. Repeat it with SEED=$$seed" >&2; exit 1; }
+	    $(call all,test) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
 fuzz-files: trial-folder
@@ -368,11 +371,12 @@ install-check:
 # Run all that a release must pass besides .ci/run. Takes hours. Needs root and git history.
 release-check:
 	$(if $(strip $(PARTS)),,$(error PARTS names no target))
-	$(if $(wildcard $(PARTS)),$(error PARTS has the name of a file or folder: $(wildcard $(PARTS))))
+	$(foreach part,$(filter-out $(PHONY),$(PARTS)),$(error PARTS has $(part), which is no target))
 	@# The parts run one by one even with -j, because several judge deadlines.
-	@failed=; for part in $(PARTS); do $(MAKE) -j1 $$part || failed="$$failed $$part"; done; \
-	[ -z "$$failed" ] || { \
-	    echo "Some parts failed. Repeat them with: make $@ PARTS='$${failed# }'" >&2; exit 1; }
+	@failed=; for part in $(PARTS); do \
+	    $(MAKE) -j1 $$part SEED='$(FUZZ_SEED)' || failed="$$failed $$part"; done; \
+	[ -z "$$failed" ] || { echo "Some parts failed. Repeat them with:" \
+	    "make $@ PARTS='$${failed# }' SEED=$(FUZZ_SEED)" >&2; exit 1; }
 	@echo "Passed: $(PARTS)"
 
 # Remove everything that was built.

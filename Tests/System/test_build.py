@@ -19,10 +19,10 @@ def run(*words, **variables):
 
 class ReleaseCheck(unittest.TestCase):
     def test_a_failed_part_is_named_and_stops_no_other(self):
-        made = run("make", "release-check", "PARTS=nonsense help")
+        made = run("make", "release-check", "PARTS=simulate help", "SWIFT=false")
         self.assertNotEqual(made.returncode, 0)
         self.assertIn("List the targets", made.stdout)
-        self.assertIn("PARTS='nonsense'", made.stderr)
+        self.assertIn("PARTS='simulate'", made.stderr)
         self.assertNotIn("Passed", made.stdout)
 
     def test_a_pass_names_its_parts(self):
@@ -33,17 +33,24 @@ class ReleaseCheck(unittest.TestCase):
     def test_no_parts_are_no_pass(self):
         self.assertIn("PARTS names no target", run("make", "release-check", "PARTS=").stderr)
 
-    def test_a_folder_is_no_pass(self):
-        made = run("make", "release-check", "PARTS=help Tests")
-        self.assertNotEqual(made.returncode, 0)
-        self.assertIn("file or folder: Tests", made.stderr)
+    def test_a_word_that_is_no_target_is_refused_before_any_part_runs(self):
+        for word in ("nonsense", "Tests", "SEED=42"):
+            made = run("make", "release-check", f"PARTS=help {word}")
+            self.assertNotEqual(made.returncode, 0)
+            self.assertIn(f"{word}, which is no target", made.stderr)
+            self.assertNotIn("List the targets", made.stdout)
 
-    def test_a_failed_fuzz_run_can_be_repeated_with_its_seed(self):
+    def test_the_advised_repeat_of_a_failed_fuzz_run_has_its_seed(self):
         failing = "SWIFT=sh -c 'printenv HTTP_FUZZ_SEED; exit 1'"
-        made = run("make", "--silent", "--old-file=deps", "fuzz", "SEED=42", failing)
+        made = run("make", "--silent", "release-check", "PARTS=fuzz", "MAKE=make -o deps", failing)
+        self.assertIn(f"PARTS='fuzz' SEED={int(made.stdout)}\n", made.stderr)
+        again = run("make", "--silent", "-o", "deps", "fuzz", "SEED=42", failing)
+        self.assertEqual(again.stdout, "42\n")
+
+    def test_a_mistyped_seed_is_refused(self):
+        made = run("make", "-o", "deps", "fuzz", "SEED=42x", "SWIFT=true")
         self.assertNotEqual(made.returncode, 0)
-        self.assertEqual(made.stdout, "42\n")
-        self.assertIn("SEED=42", made.stderr)
+        self.assertIn("SEED must be a number", made.stderr)
 
 
 class Manifest(unittest.TestCase):
