@@ -8,6 +8,8 @@ final class BoundChecker: Checker {
 
     /// A full window, and three batches of urgent records.
     private static let batchesMax = 11
+    /// Failed batches return to the outbox, which the node shortens only when it next sends.
+    private static let failedBatchesMax = 2
 
     func see(_ observation: Observation, _ world: World) -> String? {
         guard case .stepped(let host) = observation, let own = host.own else { return nil }
@@ -32,9 +34,12 @@ final class BoundChecker: Checker {
         let instances = world.providers.count + world.hosts.count
         guard cluster.outboxMax < instances else { return nil }
         let now = host.clock.moment(at: world.now)
-        // `writesQueued` includes the writes that are under way.
-        let writesMax = cluster.outboxMax + Self.batchesMax * cluster.batchCountMax
         for peer in own.node.peerReports(at: now) {
+            // `writesQueued` includes the batches that are under way, and each batch has a call.
+            // An allowance for a full window would exceed the instances of nearly every world.
+            let calls = host.calls.values.count { $0.address == peer.address }
+            let batches = min(calls + Self.failedBatchesMax, Self.batchesMax)
+            let writesMax = cluster.outboxMax + batches * cluster.batchCountMax
             if peer.writesQueued > writesMax {
                 return "\(host.name) has \(peer.writesQueued) writes for \(peer.address), "
                     + "\(writesMax) are allowed"
