@@ -42,6 +42,7 @@ class ReleaseCheck(unittest.TestCase):
 
     def test_the_advised_repeat_of_a_failed_fuzz_run_has_its_seed(self):
         failing = "SWIFT=sh -c 'printenv HTTP_FUZZ_SEED; exit 1'"
+        # `-o deps` skips the installation, and make does not pass that flag on by itself.
         made = run("make", "--silent", "release-check", "PARTS=fuzz", "MAKE=make -o deps", failing)
         self.assertIn(f"PARTS='fuzz' SEED={int(made.stdout)}\n", made.stderr)
         again = run("make", "--silent", "-o", "deps", "fuzz", "SEED=42", failing)

@@ -8,8 +8,8 @@ final class BoundChecker: Checker {
 
     /// A full window, and three batches of urgent records.
     private static let batchesMax = 11
-    /// Failed batches return to the outbox, which the node shortens only when it next sends.
-    private static let failedBatchesMax = 2
+    /// The step that handles a failed call can leave a few writes more than the limit.
+    private static let spareBatches = 2
 
     func see(_ observation: Observation, _ world: World) -> String? {
         guard case .stepped(let host) = observation, let own = host.own else { return nil }
@@ -38,7 +38,7 @@ final class BoundChecker: Checker {
             // `writesQueued` includes the batches that are under way, and each batch has a call.
             // An allowance for a full window would exceed the instances of nearly every world.
             let calls = host.calls.values.count { $0.address == peer.address }
-            let batches = min(calls + Self.failedBatchesMax, Self.batchesMax)
+            let batches = min(calls + Self.spareBatches, Self.batchesMax)
             let writesMax = cluster.outboxMax + batches * cluster.batchCountMax
             if peer.writesQueued > writesMax {
                 return "\(host.name) has \(peer.writesQueued) writes for \(peer.address), "
