@@ -12,9 +12,12 @@ BUILD_FLAGS ?= --static-swift-stdlib --experimental-lto-mode=full -Xswiftc -use-
 # What a training run has counted, and the flags with which the linker optimises by it.
 PROFILE := .build/profile/discovery.profdata
 PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFILE))
-# The quick builds have a package folder of their own, because they resolve fewer dependencies.
+# The build folder of `make try`, `make run` and `make test`.
 TRIAL := .build/trial
 SWIFT ?= swift
+# Without the library's trait, SwiftPM fetches no package.
+TRAITS := --disable-default-traits
+BUILD_RELEASE = $(SWIFT) build -c release $(TRAITS)
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
@@ -33,17 +36,14 @@ CHAOS_SECONDS ?= 1800
 # The seed of the fuzz tests, and the first seed of the chaos test. Without one, each run is new.
 SEED ?=
 FUZZ_SEED := $(or $(SEED),$(shell date +%s))
-# With MIXED=1, some nodes of the chaos test run release 1.2. Needs git history.
+# With MIXED=1, some nodes of the chaos test run release 1.2, or the last of RELEASED.
 MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
 INTEROP ?=
-# Where the web example is built. In .build-all it reuses the libraries that `make test-all` has
-# compiled, and leaves the package's own build out of date.
-EXAMPLE_BUILD ?= .build-example
-# The commits of the releases that upgrades start from, 1.0.0 to 1.3.0, and their programs.
-RELEASED := b72df83 c9872b8 28647dd8 a280235e
-released_program = .build-released/$(1)/.build/release/discovery
-CHAOS_RELEASED = $(if $(MIXED),$(call released_program,28647dd8))
+# The releases that upgrades start from: commits, or paths of programs. Comparisons take the last.
+RELEASED ?= $(if $(MIXED),28647dd8,b72df83 c9872b8 28647dd8 a280235e 0cb44fe1)
+LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(lastword $(RELEASED))'
+UNTRIED := .build-released/untried
 # The targets that `make release-check` runs.
 PARTS := test-upgrade package-check asan tsan fuzz fuzz-files simulate mutations soak
 
@@ -53,8 +53,9 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
 # SwiftPM's command $(1) for the targets $(2) of Package.swift, with the further flags $(3).
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
-swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 $(SWIFT) $(1) $(WARNINGS) $(3)
-IN_TRIAL = --package-path $(TRIAL) --scratch-path $(TRIAL)
+swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 \
+    $(SWIFT) $(1) $(TRAITS) $(WARNINGS) $(3)
+IN_TRIAL = --scratch-path $(TRIAL)
 quick = $(call swiftpm,$(1),quick,$(TEST_FLAGS) $(IN_TRIAL))
 all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
 # The test target of NAME, and its suite.
@@ -63,9 +64,7 @@ SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
 # An edit of Core recompiles all its tests, so the files of the other suites are left out.
 OTHER_SUITES = $(if $(wildcard $(filter Tests/CoreTests/%,Tests/$(ONLY)/$(SUITE).swift)), \
     $(filter-out $(SUITE).swift,$(notdir $(wildcard Tests/CoreTests/*Tests.swift))))
-# The library's tests fetch more packages, so they have a build folder of their own.
-only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) \
-    $(if $(filter Client%,$(ONLY)),--scratch-path .build-client,$(IN_TRIAL)))
+only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) $(IN_TRIAL))
 # The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
 PROGRAM := .build-all/debug/discovery
 BUILD_PROGRAM = $(call all,build) --product discovery
@@ -80,7 +79,7 @@ TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 # These tell "at once" from "late", so they run apart from the others.
 TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.|SmokeTests\..*/MainJobTests)
 # These mostly wait, so several run at the same time.
-WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|ClientIntegrationTests\.)
+WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|Client(Integration|Tests\.Curl))
 WIDTH := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH
 # The arguments of quietly.sh that run all tests that are built, with the command $(1).
 # Without a width, Swift Testing begins all tests at once, and reports none until most have run.
@@ -93,8 +92,8 @@ all_tests = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
 PHONY := help deps build run cluster test test-fast test-bench test-example lint format bench \
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
-    trial profiled package-tools image-tools try try-build trial-folder test-all test-build \
-    bench-zones release-check
+    trial profiled image-tools try try-build test-all test-build \
+    bench-zones release-check bench-load test-integrations last-released
 .PHONY: $(PHONY)
 
 # List the targets.
@@ -109,30 +108,26 @@ deps:
 
 # Build the server with link-time optimisation.
 build: deps
-	$(SWIFT) build -c release --product discovery $(BUILD_FLAGS)
+	$(BUILD_RELEASE) --product discovery $(BUILD_FLAGS)
 
 # Build the server as it is in the package: optimised by a profile too.
 profiled: $(PROFILE)
-	$(SWIFT) build -c release --product discovery $(PROFILED_FLAGS)
+	$(BUILD_RELEASE) --product discovery $(PROFILED_FLAGS)
 
 $(PROFILE): Package.swift $(shell find Sources -type f) | deps
-	SWIFT=$(SWIFT) bench/train.sh $@ $(BUILD_FLAGS)
-
-trial-folder: deps
-	@mkdir -p $(TRIAL) && cp -p Package.swift $(TRIAL)
-	@ln -sfn ../../Sources $(TRIAL)/Sources && ln -sfn ../../Tests $(TRIAL)/Tests
+	SWIFT=$(SWIFT) bench/train.sh $@ $(TRAITS) $(BUILD_FLAGS)
 
 # Links the debug or release program ($(1)) into .build/bin, where the quick start finds it.
 publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/discovery
 
 # Build an optimised node to try out, in about half the time of `make build`.
-trial: trial-folder
+trial: deps
 	@[ -e $(TRIAL)/release/discovery ] || \
 	    echo "On two cores the first build takes 3 to 10 minutes. 'make try' is quicker."
 	$(call swiftpm,build,quick,$(IN_TRIAL)) -c release --product discovery \
 	    --static-swift-stdlib -Xswiftc -use-ld=lld -debug-info-format none
 
-try-build: trial-folder
+try-build: deps
 	@[ -e $(TRIAL)/debug/discovery ] || echo "On two cores the first build takes 1 to 4 minutes."
 	$(call quick,build) --product discovery
 
@@ -152,12 +147,12 @@ cluster: trial
 	exec config/cluster/run.sh $(TRIAL)/release/discovery
 
 # Run the unit tests, a few simulated clusters, and real processes for the main paths.
-test: trial-folder
+test: deps
 	@[ -e $(TRIAL)/debug/discoveryPackageTests.xctest ] || \
 	    echo "On two cores the first run takes 5 to 15 minutes."
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    $(call all_tests,$(call quick,test) --skip-build)
-	@echo "'make test-all' adds the other end-to-end tests, the Swift library, the examples,"
+	@echo "'make test-all' adds the other end-to-end tests, the examples,"
 	@echo "hundreds of simulated clusters, the slowest unit tests, and all randomised rounds."
 
 test-all asan tsan fuzz: export ALL_ROUNDS = 1
@@ -168,19 +163,11 @@ test-all: deps
 	@$(QUIETLY) Building "$(call all,build) --build-tests" \
 	    $(call all_tests,$(call all,test) --skip-build)
 
-# Upgrade three real nodes from each release and go back, under load. Needs git history.
-test-upgrade: deps $(foreach commit,$(RELEASED),$(call released_program,$(commit)))
-	@$(QUIETLY) Building "$(call all,build) --build-tests" \
-	    $(foreach commit,$(RELEASED),"From $(commit)" \
-	    "DISCOVERY_RELEASED='$(abspath $(call released_program,$(commit)))' \
-	    $(call all,test) --skip-build --filter RollingUpgradeTests")
-
-$(call released_program,%): | deps
-	mkdir -p .build-released/$*
-	git archive -o .build-released/$*.tar $*
-	tar -x -f .build-released/$*.tar -C .build-released/$*
-	DISCOVERY_STRICT= $(SWIFT) build -c release --product discovery \
-	    --package-path .build-released/$*
+# Upgrade three real nodes from each of RELEASED and go back, under load.
+test-upgrade: deps
+	$(call all,build) --build-tests
+	@SWIFT='$(SWIFT)' Tests/Scripts/upgrades.sh $(UNTRIED) \
+	    "$(call all,test) --skip-build --filter RollingUpgradeTests" $(RELEASED)
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
@@ -189,10 +176,10 @@ test-interop: deps .build-interop/installed
 	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
-chaos: deps .build-interop/installed $(CHAOS_RELEASED)
+chaos: deps .build-interop/installed
 	$(BUILD_PROGRAM)
-	DISCOVERY_PROGRAM=$(PROGRAM) INTEROP_TOOLS=.build-interop \
-	    DISCOVERY_RELEASED=$(CHAOS_RELEASED) \
+	other=$(if $(MIXED),$$($(LAST_RELEASED))) && \
+	    DISCOVERY_PROGRAM=$(PROGRAM) DISCOVERY_RELEASED=$$other INTEROP_TOOLS=.build-interop \
 	    Tests/System/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
 
 .build-interop/installed: Tests/System/Interop/install.sh
@@ -203,13 +190,20 @@ chaos: deps .build-interop/installed $(CHAOS_RELEASED)
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
 	$(BUILD_PROGRAM)
-	$(SWIFT) build --package-path bench $(WARNINGS)
+	$(SWIFT) test --package-path bench --disable-xctest $(WARNINGS)
 	bench/.build/debug/bench-load smoke --server '$(abspath $(PROGRAM))'
 
-# Test a web service that uses the libraries, in a package of its own.
+# Build a program with the Swift library outside the checkout, and run it against a node.
 test-example: deps
-	$(call swiftpm,test,,$(TEST_FLAGS)) --package-path Tests/Examples/Web \
-	    --scratch-path $(EXAMPLE_BUILD)
+	$(BUILD_PROGRAM)
+	SWIFT='$(SWIFT)' Tests/System/library.sh '$(abspath $(PROGRAM))'
+
+test-integrations: TRAITS :=
+# Test the Swift library with its packages, and the Hummingbird example. Needs the internet.
+test-integrations: deps
+	@$(QUIETLY) Building "$(call all,build) --build-tests" \
+	    "The library" "$(WIDTH)=8 $(call all,test) --skip-build --filter '^Client.*Tests\.'"
+	$(call swiftpm,test,,$(TEST_FLAGS)) --package-path Tests/Examples/Web --scratch-path .build-all
 
 # Test the manifest and the scripts of the build.
 test-build: deps
@@ -219,14 +213,14 @@ test-build: deps
 test-fast test-only: export $(WIDTH) ?= 8
 
 # Run the part of `make test` that needs neither sockets nor whole clusters.
-test-fast: trial-folder
+test-fast: deps
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    "Unit tests" "$(call quick,test) --skip-build \
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
 
 # Build one test target, and run a suite or a test of it, such as NAME=CoreTests.PollTests.
 test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
-test-only: trial-folder
+test-only: deps
 	$(if $(filter Tests/$(ONLY),$(wildcard Tests/*Tests)),,$(error NAME must begin with a test \
 	    target, as in NAME=CoreTests.PollTests. There are $(notdir $(wildcard Tests/*Tests))))
 	@$(QUIETLY) Building "$(call only,build) --product discoveryPackageTests" \
@@ -249,32 +243,33 @@ lint:
 format:
 	$(SWIFT) format --in-place --recursive $(SWIFT_SOURCES)
 
-# Measure against the baseline and print the report.
-bench: profiled
+last-released: deps
+	$(LAST_RELEASED)
+
+bench-load: deps
 	$(SWIFT) build -c release --package-path bench
+
+# Measure against the baseline and print the report.
+bench: profiled bench-load
 	bench/.build/release/bench-load all
 
-# Compare the speed of this build with that of the last release. Needs git history.
-bench-release: profiled $(call released_program,$(lastword $(RELEASED)))
+# Compare the speed of this build with that of the last of RELEASED.
+bench-release: last-released profiled bench-load
 	@# Without the package's optimisations, the release would lose by a tenth for that alone.
-	$(MAKE) -C .build-released/$(lastword $(RELEASED)) profiled DISCOVERY_STRICT=
-	$(SWIFT) build -c release --package-path bench
-	bench/.build/release/bench-load versus --other $(lastword $^)
-	bench/.build/release/bench-load paced --other $(lastword $^)
+	other=$$($(LAST_RELEASED) profiled) && for scenario in versus paced; do \
+	    bench/.build/release/bench-load $$scenario --other "$$other" || exit; done
 
-# Compare two zones behind slow links with those of the last release. Needs root and git history.
-bench-zones: build $(call released_program,$(lastword $(RELEASED)))
+# Compare two zones behind slow links with those of the last of RELEASED. Needs root.
+bench-zones: last-released build
 	@command -v ip >/dev/null && command -v python3 >/dev/null || $(APT_INSTALL) iproute2 python3
-	bench/Zones/run.sh .build/release/discovery $(lastword $^)
+	other=$$($(LAST_RELEASED)) && bench/Zones/run.sh .build/release/discovery "$$other"
 
 # Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.
-soak: profiled
-	$(SWIFT) build -c release --package-path bench
+soak: profiled bench-load
 	bench/.build/release/bench-load soak
 
 # Check in a few seconds that the server and the load generator work together.
-bench-smoke: build
-	$(SWIFT) build -c release --package-path bench
+bench-smoke: build bench-load
 	bench/.build/release/bench-load smoke
 
 # Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
@@ -311,12 +306,12 @@ fuzz: deps
 	    $(call all,test) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files, filters and the exchange for FUZZ_SECONDS.
-fuzz-files: trial-folder
+fuzz-files: deps
 	SWIFT=$(SWIFT) Tests/Scripts/fuzz.sh $(FUZZ_SECONDS)
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
-	DISCOVERY_TARGETS=all $(SWIFT) build -c release --product simulate $(BUILD_FLAGS)
+	DISCOVERY_TARGETS=all $(BUILD_RELEASE) --product simulate $(BUILD_FLAGS)
 	.build/release/simulate --from $(FROM) --seeds $(SEEDS)
 
 # Break the core on purpose in many ways, and see that the simulator finds each.
@@ -325,13 +320,11 @@ mutations: deps
 
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
 INSTALLED = $(if $(FROM_TESTS),.build-all/debug,.build/release)
-BUILD_INSTALLED = $(if $(FROM_TESTS),$(call all,build),$(SWIFT) build -c release $(BUILD_FLAGS))
 
 # Install program, man page and shell completions under PREFIX (default /usr/local).
 install: $(if $(FROM_TESTS),deps,build)
-	$(BUILD_INSTALLED) --product generate-manual
 	mkdir -p .build/share
-	$(INSTALLED)/generate-manual $(INSTALLED)/discovery -o .build/share
+	$(INSTALLED)/discovery --generate-manual >.build/share/discovery.1
 	for shell in bash zsh fish; do $(INSTALLED)/discovery --generate-completion-script $$shell \
 	    >.build/share/$$shell || exit 1; done
 	@root='$(DESTDIR)$(PREFIX)'; folder=$$root; \
@@ -345,11 +338,8 @@ install: $(if $(FROM_TESTS),deps,build)
 	put 0644 .build/share/fish share/fish/vendor_completions.d/discovery.fish
 
 # Build a Debian package and a tarball, with checksums, for machines without the Swift toolchain.
-package: package-tools profiled
+package: profiled
 	BUILD_FLAGS='$(PROFILED_FLAGS)' config/debian/package.sh
-
-package-tools:
-	@command -v dpkg-shlibdeps >/dev/null || $(APT_INSTALL) dpkg-dev
 
 # Pack the package into a container image, in .build/image. Calls sudo for its last step.
 image: image-tools package
@@ -359,7 +349,7 @@ image-tools:
 	@command -v mmdebstrap >/dev/null || $(APT_INSTALL) mmdebstrap
 
 # Install the package in a bare Debian, and start it and the image. Needs root.
-package-check: package-tools image-tools profiled
+package-check: image-tools profiled
 	@command -v debootstrap >/dev/null && command -v lintian >/dev/null && \
 	    command -v ip >/dev/null || $(APT_INSTALL) debootstrap lintian iproute2
 	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh
@@ -373,13 +363,13 @@ release-check:
 	$(if $(strip $(PARTS)),,$(error PARTS names no target))
 	$(foreach part,$(filter-out $(PHONY),$(PARTS)),$(error PARTS has $(part), which is no target))
 	@# The parts run one by one even with -j, because several judge deadlines.
-	@failed=; for part in $(PARTS); do \
+	@rm -f $(UNTRIED); failed=; for part in $(PARTS); do \
 	    $(MAKE) -j1 $$part SEED='$(FUZZ_SEED)' || failed="$$failed $$part"; done; \
+	[ ! -e $(UNTRIED) ] || cat $(UNTRIED); \
 	[ -z "$$failed" ] || { echo "Some parts failed. Repeat them with:" \
 	    "make $@ PARTS='$${failed# }' SEED=$(FUZZ_SEED)" >&2; exit 1; }
 	@echo "Passed: $(PARTS)"
 
 # Remove everything that was built.
 clean:
-	rm -rf .build .build-all .build-client .build-asan .build-tsan .build-mutations \
-	    .build-example .build-released .build-fuzz .build-interop bench/.build
+	rm -rf .build .build-* bench/.build

@@ -28,6 +28,8 @@ let program: [Target] = [
         name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
     // Reads the XML of Eureka's clients. XMLCoder would bring all of Foundation.
     .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
+    // The library's HTTP without its trait. `pkgConfig` would link it with the trait too.
+    .systemLibrary(name: "CDiscoveryCurl"),
     // TOML, with the headers of toml++ (libtomlplusplus-dev).
     .target(name: "CTOML"),
     // The pages of the dashboard and the OpenAPI file, as bytes of the program.
@@ -45,6 +47,7 @@ let program: [Target] = [
     module("GoNodes", uses: ["DiscoveryCore"]),
     module("Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"]),
     module("Filter"),
+    module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
     module("Store", uses: ["CSQLite", "DiscoveryCore", "DiscoveryWire"]),
     module("HTTP", uses: ["CLibevent", "CNghttp2", "COpenSSL", "CZlib"]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
@@ -56,19 +59,18 @@ let program: [Target] = [
         uses: [
             "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
             "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "COpenSSL", "CTOML",
-            .logging,
         ] + protocols.map { .byName(name: $0.name) }),
     module(
         "Commands",
         uses: [
             "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
-            .argumentParser,
+            "DiscoveryCommandLine",
         ]),
     .executableTarget(
         name: "Discovery",
         dependencies: [
             "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared", "DiscoveryWire",
-            .argumentParser,
+            "DiscoveryCommandLine",
         ],
         path: "Sources/Discovery/Program", swiftSettings: .strict),
 ]
@@ -79,8 +81,8 @@ let libraries: [Target] = [
     module(
         "Client",
         uses: [
-            "DiscoveryModel", "DiscoveryText", .asyncHTTPClient, .nio("NIOCore"), .nio("NIOHTTP1"),
-            .logging, .serviceLifecycle,
+            "DiscoveryModel", "DiscoveryText", "CDiscoveryCurl", .asyncHTTPClient, .nio("NIOCore"),
+            .nio("NIOHTTP1"), .logging, .serviceLifecycle,
         ]),
     module("Testing", uses: ["DiscoveryClient", "DiscoveryCore", "DiscoveryWire", .logging]),
 ]
@@ -107,20 +109,19 @@ let quickTests: [Target] = [
     test("FilterTests", of: ["DiscoveryFilter"]),
     test("HTTPTests", of: ["DiscoveryHTTP"]),
     test("ServerTests", of: ["DiscoveryServer"], exclude: ["Fixtures"]),
+    test("CommandLineTests", of: ["DiscoveryCommandLine"]),
     test("CommandTests", of: ["Discovery"]),
+    test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
     test("ClusterTests", of: ["Simulator"]),
     test("SmokeTests", of: ["Discovery", "ProcessSupport"]),
     test("DocumentationTests", of: ["Discovery"]),
     test("TidyTests", of: []),
 ]
 
-let libraryTests: [Target] = [
-    test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
-    // The program of docs/guides/swift.md, compiled as a user would.
-    .executableTarget(
-        name: "client-example", dependencies: ["DiscoveryClient", .logging, .serviceLifecycle],
-        path: "Tests/Examples/Client"),
-]
+/// The programs of docs/guides/swift.md, compiled as a user would.
+let example: Target = .executableTarget(
+    name: "client-example", dependencies: ["DiscoveryClient", .logging, .serviceLifecycle],
+    path: "Tests/Examples/Client")
 
 let slowTests: [Target] = [
     test(
@@ -133,11 +134,11 @@ let slowTests: [Target] = [
 
 let tools: [Target] = [
     .executableTarget(
-        name: "simulate", dependencies: ["Simulator", .argumentParser],
+        name: "simulate", dependencies: ["Simulator", "DiscoveryCommandLine"],
         path: "Tests/Simulation/Simulate", swiftSettings: .strict),
     // A node with one more protocol: the example of docs/internals/protocols.md.
     .executableTarget(
-        name: "example-node", dependencies: ["DiscoveryServer", .argumentParser],
+        name: "example-node", dependencies: ["DiscoveryServer", "DiscoveryCommandLine"],
         path: "Tests/Examples/Protocol", swiftSettings: .strict),
 ]
 
@@ -148,18 +149,16 @@ let fuzzer: Target = .executableTarget(
 
 // MARK: The choice of targets
 
-// SwiftPM compiles every test and fetches every package, whatever is asked for. So the Makefile
-// names the targets in DISCOVERY_TARGETS, and the package has only those, the program, and what
-// they depend on.
+// SwiftPM compiles every test, whatever is asked for. So the Makefile names the targets in
+// DISCOVERY_TARGETS, and the package has only those, the products, and what they depend on.
 let everything: [Target] = Array(
-    [program, protocols, libraries, testSupport, quickTests, libraryTests, slowTests, tools]
-        .joined())
+    [program, protocols, libraries, testSupport, quickTests, slowTests, tools, [example]].joined())
 let chosen: [Target]
 switch Context.environment["DISCOVERY_TARGETS"] ?? "" {
 case "":
     // SmokeTests is left out, because `swift test` runs all tests at once. Nodes would miss their
     // deadlines, and each new process would keep the closed sockets of HTTPTests open for a moment.
-    chosen = libraries + libraryTests + quickTests.filter { $0.name != "SmokeTests" }
+    chosen = [example] + quickTests.filter { $0.name != "SmokeTests" }
 case "quick":
     chosen = quickTests
     // `make run` optimises only the modules that the native API needs.
@@ -184,32 +183,35 @@ case let choice:
 }
 
 var needed: Set<String> = []
-for target in program + chosen { target.collectNames(in: &needed, among: everything) }
-
-let packages: [(owner: String, name: String, from: Version)] = [
-    ("apple", "swift-argument-parser", "1.8.2"),
-    ("apple", "swift-log", "1.16.2"),
-    // Only the libraries and their tests need the others.
-    ("apple", "swift-nio", "2.101.2"),
-    ("apple", "swift-nio-ssl", "2.36.0"),
-    ("swift-server", "async-http-client", "1.37.0"),
-    ("swift-server", "swift-service-lifecycle", "2.13.0"),
-]
+for target in program + libraries + chosen { target.collectNames(in: &needed, among: everything) }
 
 let package = Package(
     name: "discovery",
     // The library; the server runs on Linux.
     platforms: [.macOS(.v26)],
     products: [.executable(name: "discovery", targets: ["Discovery"])]
-        + libraries.map(\.name).filter(needed.contains).map { .library(name: $0, targets: [$0]) },
-    dependencies: packages.filter { needed.contains($0.name) }.map {
-        .package(url: "https://github.com/\($0.owner)/\($0.name)", from: $0.from)
-    },
+        + libraries.map { .library(name: $0.name, targets: [$0.name]) },
+    traits: [
+        .trait(name: "Integrations", description: "AsyncHTTPClient, swift-log, ServiceLifecycle"),
+        .default(enabledTraits: ["Integrations"]),
+    ],
+    // An unused package is left out, because SwiftPM would fetch it even without the trait.
+    dependencies: [
+        github("apple/swift-log", "1.16.2"), github("apple/swift-nio", "2.101.2"),
+        github("swift-server/async-http-client", "1.37.0"),
+        github("swift-server/swift-service-lifecycle", "2.13.0"),
+    ]
+        + (needed.contains("ClientIntegrationTests")
+            ? [github("apple/swift-nio-ssl", "2.36.0")] : []),
     targets: (everything + [fuzzer]).filter { needed.contains($0.name) },
     cxxLanguageStandard: .cxx17
 )
 
 // MARK: Building blocks
+
+func github(_ repository: String, _ version: Version) -> Package.Dependency {
+    .package(url: "https://github.com/\(repository)", from: version)
+}
 
 func module(_ folder: String, uses: [Target.Dependency] = []) -> Target {
     .target(
@@ -248,27 +250,24 @@ extension [SwiftSetting] {
 }
 
 extension Target.Dependency {
-    static let argumentParser = product(name: "ArgumentParser", package: "swift-argument-parser")
-    static let logging = product(name: "Logging", package: "swift-log")
-    static let asyncHTTPClient = product(name: "AsyncHTTPClient", package: "async-http-client")
-    static let nioSSL = product(name: "NIOSSL", package: "swift-nio-ssl")
-    static let serviceLifecycle = product(
-        name: "ServiceLifecycle", package: "swift-service-lifecycle")
+    static let logging = integration("Logging", of: "swift-log")
+    static let asyncHTTPClient = integration("AsyncHTTPClient", of: "async-http-client")
+    static let nioSSL = integration("NIOSSL", of: "swift-nio-ssl")
+    static let serviceLifecycle = integration("ServiceLifecycle", of: "swift-service-lifecycle")
 
-    static func nio(_ name: String) -> Self { product(name: name, package: "swift-nio") }
+    static func nio(_ name: String) -> Self { integration(name, of: "swift-nio") }
+
+    static func integration(_ name: String, of package: String) -> Self {
+        product(name: name, package: package, condition: .when(traits: ["Integrations"]))
+    }
 }
 
 extension Target {
-    /// Adds the names of this target, and of all targets and packages that it depends on.
+    /// Adds the names of this target, and of all targets that it depends on.
     func collectNames(in names: inout Set<String>, among targets: [Target]) {
         guard names.insert(name).inserted else { return }
-        for dependency in dependencies {
-            switch dependency {
-            case .productItem(_, let package?, _, _): names.insert(package)
-            case .byNameItem(let name, _), .targetItem(let name, _):
-                targets.first { $0.name == name }?.collectNames(in: &names, among: targets)
-            default: break
-            }
+        for case .byNameItem(let name, _) in dependencies {
+            targets.first { $0.name == name }?.collectNames(in: &names, among: targets)
         }
     }
 }

@@ -20,10 +20,13 @@ if (($# == 0)); then
     command -v git >/dev/null || missing+=(git ca-certificates)
     command -v g++ >/dev/null || missing+=(g++)
     command -v openssl >/dev/null || missing+=(openssl)
+    # `make package` needs dpkg-dev, and works only where dpkg is.
+    ! command -v dpkg >/dev/null || command -v dpkg-shlibdeps >/dev/null || missing+=(dpkg-dev)
     has_header event2/http.h || missing+=(libevent-dev)
     has_header sqlite3.h || missing+=(libsqlite3-dev)
     has_header openssl/ssl.h || missing+=(libssl-dev)
     has_header toml++/toml.h || missing+=(libtomlplusplus-dev)
+    has_header curl/curl.h || missing+=(libcurl4-openssl-dev)
     has_header zlib.h || missing+=(zlib1g-dev)
     has_header expat.h || missing+=(libexpat1-dev)
     has_header nghttp2/nghttp2.h || missing+=(libnghttp2-dev)

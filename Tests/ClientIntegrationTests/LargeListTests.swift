@@ -1,16 +1,20 @@
-import AsyncHTTPClient
 import DiscoveryClient
 import Foundation
-import NIOCore
-import NIOHTTP1
 import TestSupport
 import Testing
 
 @testable import ProcessSupport
 
+#if Integrations
+import AsyncHTTPClient
+import NIOCore
+import NIOHTTP1
+#endif
+
 extension ClientIntegrationTests {
     /// gzip and deltas.
     @Suite(.serialized) struct LargeListTests {
+        #if Integrations
         @Test func `the shared client of AsyncHTTPClient takes a list that compresses very well`()
             async throws
         {
@@ -24,6 +28,20 @@ extension ClientIntegrationTests {
             #expect(response.headers["Vary"] == ["Accept-Encoding"])
             #expect(try node.get(target).header("Vary") == "Accept-Encoding")
             #expect(try Array(body.readableBytesView) == node.get(target).body)
+        }
+        #endif
+
+        @Test func `the library takes a list that compresses very well`() async throws {
+            let node = try NodeProcess()
+            try node.registerPadded(200)
+            let client = try RegistryClient(
+                ClientConfiguration(
+                    nodes: ["127.0.0.1:\(node.port)"], env: NodeProcess.env, zone: NodeProcess.zone)
+            )
+            let running = Task { await client.run() }
+            defer { running.cancel() }
+            _ = try await client.picker(for: "demo.app", within: .seconds(20))
+            #expect(await client.snapshot(of: "demo.app")?.instances.count == 200)
         }
 
         @Test func `the library and watch get a change without the list`() async throws {

@@ -1,3 +1,4 @@
+#if Integrations
 import AsyncHTTPClient
 import DiscoveryClient
 import Foundation
@@ -77,3 +78,4 @@ extension ClientIntegrationTests {
         }
     }
 }
+#endif

@@ -1,9 +1,12 @@
-import AsyncHTTPClient
 import DiscoveryClient
 import TestSupport
 import Testing
 
 @testable import ProcessSupport
+
+#if Integrations
+import AsyncHTTPClient
+#endif
 
 extension ClientIntegrationTests {
     /// Where the library's token goes, and what it allows.
@@ -29,6 +32,7 @@ extension ClientIntegrationTests {
             await task.value
         }
 
+        #if Integrations
         @Test(arguments: [false, true])
         func `a token that ends in a line break gives its rights`(isShared: Bool) async throws {
             let (folder, token) = (try TemporaryFolder(), "0123456789abcdef")
@@ -41,6 +45,18 @@ extension ClientIntegrationTests {
                 httpClient: isShared ? .shared : nil)
             try await run(client) { try !node.hostnames().isEmpty }
         }
+        #else
+        @Test func `a token that ends in a line break gives its rights`() async throws {
+            let (folder, token) = (try TemporaryFolder(), "0123456789abcdef")
+            try folder.write("auth", "")
+            let node = try NodeProcess(
+                "[cluster]\ntoken = \"\(token)\"\n"
+                    + "[auth]\nmode = \"enforce\"\nfile = \"\(folder.path(of: "auth"))\"")
+            let client = try RegistryClient(
+                configuration("127.0.0.1:\(node.port)", token: token + "\n"))
+            try await run(client) { try !node.hostnames().isEmpty }
+        }
+        #endif
 
         @Test func `a token of two lines is refused, and not shown`() throws {
             let error = #expect(throws: DiscoveryError.self) {
@@ -49,6 +65,7 @@ extension ClientIntegrationTests {
             #expect("\(error.map { "\($0)" } ?? "secret")".contains("secret") == false)
         }
 
+        #if Integrations
         @Test(arguments: [false, true])
         func `a redirect takes no token elsewhere`(isShared: Bool) async throws {
             let (node, stranger) = (try CheckedService(), try CheckedService())
@@ -62,6 +79,20 @@ extension ClientIntegrationTests {
             #expect(node.requests.allSatisfy { $0.contains("secret") })
             #expect(!stranger.requests.contains { $0.contains("secret") })
         }
+        #else
+        @Test(arguments: [301, 302, 303, 307, 308])
+        func `a redirect takes no token elsewhere`(status: Int) async throws {
+            let (node, stranger) = (try CheckedService(), try CheckedService())
+            node.answer(
+                "HTTP/1.1 \(status) X\r\nLocation: \(stranger.url)/\r\nContent-Length: 0\r\n"
+                    + "Connection: close\r\n\r\n")
+            let client = try RegistryClient(
+                configuration("127.0.0.1:\(node.port)", token: "secret"))
+            try await run(client) { node.requests.count >= 3 }
+            #expect(node.requests.allSatisfy { $0.contains("secret") })
+            #expect(stranger.requests.isEmpty)
+        }
+        #endif
 
         /// Defect: both sent their token only with writes, so they saw nothing.
         @Test func `a command and a Swift program with a token may read`() async throws {

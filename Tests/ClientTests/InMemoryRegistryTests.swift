@@ -1,9 +1,13 @@
-import Logging
 import Testing
 
 @testable import DiscoveryClient
 @testable import DiscoveryTesting
 
+#if Integrations
+import Logging
+#endif
+
+#if Integrations
 /// Lets a test wait for a message in the log.
 private struct StreamedLog: LogHandler {
     let sink: AsyncStream<String>.Continuation
@@ -17,6 +21,7 @@ private struct StreamedLog: LogHandler {
 
     func log(event: LogEvent) { sink.yield("\(event.message)") }
 }
+#endif
 
 /// The registry that users' tests run against, and the client with it.
 @Suite(.timeLimit(.minutes(5))) struct InMemoryRegistryTests {
@@ -51,7 +56,11 @@ private struct StreamedLog: LogHandler {
         let registry = InMemoryRegistry()
         await registry.setReachable(false)
         let (messages, sink) = AsyncStream.makeStream(of: String.self)
+        #if Integrations
         let logger = Logger(label: "test") { _ in StreamedLog(sink: sink) }
+        #else
+        let logger = Logger { sink.yield($0) }
+        #endif
         let client = try registry.makeClient(hostname: "me", logger: logger) {
             $0.registrations = [Registration(appID: "shop", addresses: ["http://10.0.0.2:80"])]
         }

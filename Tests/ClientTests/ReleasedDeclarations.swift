@@ -1,8 +1,11 @@
-public import AsyncHTTPClient
 public import DiscoveryClient
 public import DiscoveryTesting
+
+#if Integrations
+public import AsyncHTTPClient
 public import Logging
 public import ServiceLifecycle
+#endif
 
 /// The list of released public declarations; see Tests/Released/README.md.
 ///
@@ -14,6 +17,12 @@ public enum ReleasedDeclarations {
     public static func write<Root, Value>(_: WritableKeyPath<Root, Value>, _: Value.Type) {}
     public static func hashable(_: (some Hashable & Sendable).Type) {}
     public static func equatable(_: (some Equatable & Sendable).Type) {}
+
+    #if !Integrations
+    // The functions below use their parameters of these types only with the trait.
+    public typealias HTTPClient = Void
+    public typealias Logger = Void
+    #endif
 
     // MARK: c898805
 
@@ -49,8 +58,13 @@ public enum ReleasedDeclarations {
         _ configuration: ClientConfiguration, _ http: HTTPClient?, _ logger: Logger,
         _ registration: Registration
     ) async throws {
+        #if Integrations
         _ = try DiscoveryClient(configuration) as any Service & Actor
         let client = try DiscoveryClient(configuration, httpClient: http, logger: logger)
+        #else
+        let client = try DiscoveryClient(configuration)
+        let _: any Actor = client
+        #endif
         let _: ClientConfiguration = client.configuration
         await client.run()
         try await client.register(registration)
@@ -166,7 +180,11 @@ public enum ReleasedDeclarations {
         let registry = InMemoryRegistry()
         let _: any Sendable = registry
         let _: RegistryClient = try registry.makeClient()
+        #if Integrations
         _ = try registry.makeClient(hostname: "", logger: logger) { $0.region = "" }
+        #else
+        _ = try registry.makeClient(hostname: "") { $0.region = "" }
+        #endif
         try await registry.register("", at: "")
         try await registry.register("", at: "", hostname: "", metadata: ["": ""])
         try await registry.deregister("")

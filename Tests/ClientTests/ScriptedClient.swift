@@ -1,7 +1,10 @@
-import Logging
 import Testing
 
 @testable import DiscoveryClient
+
+#if Integrations
+import Logging
+#endif
 
 /// A client of scripted nodes.
 enum Scripted {
@@ -19,9 +22,15 @@ enum Scripted {
         // A busy machine may take a minute for what takes none.
         configuration.requestTimeout = .seconds(3_600)
         change(&configuration)
+        #if Integrations
         return try RegistryClient(
             configuration, transport: transport, random: SystemRandomNumberGenerator(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        #else
+        return try RegistryClient(
+            configuration, transport: transport, random: SystemRandomNumberGenerator(),
+            logger: Logger { _ in })
+        #endif
     }
 
     /// Runs the client for as long as `body` takes.

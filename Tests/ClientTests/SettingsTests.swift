@@ -1,7 +1,10 @@
-import Logging
 import Testing
 
 @testable import DiscoveryClient
+
+#if Integrations
+import Logging
+#endif
 
 /// What a client is told before it begins.
 @Suite struct SettingsTests {
@@ -11,10 +14,14 @@ import Testing
         var configuration = ClientConfiguration(
             nodes: ["n1:1"], env: "dev", zone: "sh001", hostname: "me")
         change(&configuration)
+        #if Integrations
         return try RegistryClient(
             configuration, transport: ScriptedTransport { _ in .silence },
             random: SystemRandomNumberGenerator(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+        #else
+        return try RegistryClient(configuration)
+        #endif
     }
 
     @Test func `a configuration says what it lacks`() throws {

@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import DiscoveryWire
 import Foundation
 import Testing
@@ -50,9 +50,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [CompletionShell.bash, .zsh, .fish])
-    func `completions know every command and its flags`(_ shell: CompletionShell) {
-        let script = DiscoveryCommand.completionScript(for: shell)
+    @Test(arguments: ["bash", "zsh", "fish"])
+    func `completions know every command and its flags`(_ shell: String) throws {
+        let script = try #require(Parsed("--generate-completion-script \(shell)").ending?.output)
         let names = [
             "serve", "check-config", "apps", "fetch", "watch", "nodes", "balance", "diff", "export",
             "run",
@@ -60,7 +60,7 @@ import Testing
         ]
         // Each has a part of its own, and not only its name somewhere.
         for name in names {
-            let part = shell == .fish ? "case '\(name)'" : "_discovery_\(name)() {"
+            let part = shell == "zsh" ? "_discovery_\(name)() {" : "'discovery \(name)'"
             #expect(script.contains(part), "\(name)")
         }
         #expect(script.contains("template") && script.contains("advertise"))
@@ -200,10 +200,7 @@ import Testing
         ["serve", "--frobnicate"], ["check-config"], ["x"],
     ])
     func `wrong usage exits with 64`(_ words: [String]) {
-        let error = #expect(throws: (any Error).self) {
-            try DiscoveryCommand.parseAsRoot(words)
-        }
-        #expect(error.map { DiscoveryCommand.exitCode(for: $0) } == .validationFailure)
+        #expect(Parsed(words).ending?.code == .validationFailure)
     }
 
     @Test func `check-config exits with 1 when something is wrong`() throws {

@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import Testing
 
 @testable import Discovery
@@ -12,8 +12,8 @@ import Testing
     private func parse<Command: ParsableCommand>(
         _ line: String, as _: Command.Type
     ) throws -> (command: Command, warnings: [String]) {
-        let (arguments, warnings) = DeprecatedUsage.rewrite(words(line))
-        return (try #require(DiscoveryCommand.parseAsRoot(arguments) as? Command), warnings)
+        let parsed = Parsed(line)
+        return (try #require(parsed.command as? Command), parsed.warnings)
     }
 
     @Test(arguments: [("--version 2", "2"), ("--version=2", "2"), ("--version=-rc", "-rc")])
@@ -57,9 +57,8 @@ import Testing
         "", "--version", "register --version", "register --version --json", "fetch --version 2",
         "run --version -- ls", "top --interval 5s", "watch a --pause 0", "run --grace 2 -- ls",
     ])
-    func `a command line without an old spelling stays as it is`(_ line: String) {
-        let (arguments, warnings) = DeprecatedUsage.rewrite(words(line))
-        #expect(arguments == words(line) && warnings.isEmpty)
+    func `a command line without an old spelling gets no warning`(_ line: String) {
+        #expect(Parsed(line).warnings.isEmpty)
     }
 
     @Test(arguments: [
@@ -68,9 +67,6 @@ import Testing
         "top --interval 9223372036854775807", "watch a --template t --output o --pause 60001",
     ])
     func `a value that was wrong is still wrong usage`(_ line: String) {
-        let error = #expect(throws: (any Error).self) {
-            try DiscoveryCommand.parseAsRoot(DeprecatedUsage.rewrite(words(line)).arguments)
-        }
-        #expect(error.map { DiscoveryCommand.exitCode(for: $0) } == .validationFailure)
+        #expect(Parsed(line).ending?.code == .validationFailure)
     }
 }

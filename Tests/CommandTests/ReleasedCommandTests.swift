@@ -1,4 +1,5 @@
-import ArgumentParser
+import DiscoveryCommandLine
+import DiscoveryWire
 import TestSupport
 import Testing
 
@@ -9,11 +10,44 @@ import Testing
     @Test func `every released command line is understood`() throws {
         for words in try Released.rows("commands.txt") {
             #expect(throws: Never.self, "\(words.joined(separator: " "))") {
-                let command = try DiscoveryCommand.parseAsRoot(
-                    DeprecatedUsage.rewrite(words).arguments)
-                let name = try #require(type(of: command).configuration.commandName)
+                let command = try DiscoveryCommand.parseAsRoot(words)
+                let name = type(of: command).configuration.commandName
                 #expect(words.prefix(2).contains(name))
             }
         }
+    }
+
+    @Test func `unusual and wrong command lines end as they did`() throws {
+        for row in try Released.rows("usage.txt") {
+            let parsed = Parsed(row.dropFirst(2).map { $0 == "''" ? "" : $0 })
+            #expect([outcome(of: parsed), "\(parsed.warnings.count)"] == row.prefix(2), "\(row)")
+        }
+    }
+
+    @Test func `every released parameter keeps its form and its default`() throws {
+        let json = Array(try #require(Parsed("--experimental-dump-help").ending?.output).utf8)
+        let present = parameters(of: try JSONTree.read(json.span, "the help")["command"])
+        #expect(try Set(Released.lines("parameters.txt")).subtracting(present) == [])
+    }
+
+    private func outcome(of parsed: Parsed) -> String {
+        guard let ending = parsed.ending else { return "runs" }
+        guard let output = ending.output else { return "exit-\(ending.code.rawValue)" }
+        if let usage = output.firstMatch(of: /\nUSAGE: discovery((?: [a-z][a-z-]*)*)/) {
+            return "help" + usage.1.replacing(" ", with: ":")
+        }
+        if output.hasPrefix("discovery ") { return "version" }
+        return output.hasPrefix("{") ? "json" : "script"
+    }
+
+    private func parameters(of command: JSONTree) -> [String] {
+        let path = (command["superCommands"].items + [command["commandName"]]).map(\.text)
+        let own = command["arguments"].items.map { argument in
+            let name = argument["preferredName"]["name"].textIfAny ?? argument["valueName"].text
+            let count = argument["isRepeating"] == .boolean(true) ? "many" : "one"
+            let fallback = argument["defaultValue"].textIfAny.map { [$0] } ?? []
+            return (path + [argument["kind"].text, name, count] + fallback).joined(separator: " ")
+        }
+        return own + command["subcommands"].items.flatMap(parameters)
     }
 }

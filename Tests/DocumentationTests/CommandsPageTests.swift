@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import TestSupport
 import Testing
 
@@ -15,7 +15,7 @@ import Testing
         -> [String: any ParsableCommand.Type]
     {
         parent.configuration.subcommands.reduce(into: [:]) { all, command in
-            let name = command.configuration.commandName ?? ""
+            let name = command.configuration.commandName
             let children = commands(of: command)
             if children.isEmpty { all[name] = command }
             for (words, child) in children { all["\(name) \(words)"] = child }
@@ -28,7 +28,7 @@ import Testing
 
     /// Only the lines that define options count: the help's examples name other commands' too.
     private func flags(of command: any ParsableCommand.Type) -> Set<String> {
-        let lines = DiscoveryCommand.helpMessage(for: command).split(separator: "\n")
+        let lines = command.helpMessage().split(separator: "\n")
         return flags(in: lines.filter { $0.hasPrefix("  -") }.map { $0.prefix(26) }.joined())
     }
 

@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import TestSupport
 import Testing
 
@@ -82,7 +82,8 @@ import Testing
             guard let key = row[0] else { continue }
             let value = key.hasSuffix("loops") ? "7" : "10.1.2.3:7"
             if let flag = row[1] {
-                let flags = try ServeCommand.parse([flag, value]).flags
+                let flags = try #require(ServeCommand.parseAsRoot([flag, value]) as? ServeCommand)
+                    .flags
                 #expect(changedKeys(try Defaults.load(flags: flags)).contains(key), "\(flag)")
             }
             if let variable = row[2] {

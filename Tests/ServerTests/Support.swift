@@ -1,14 +1,14 @@
 import DiscoveryProtocolKit
 import DiscoveryWire
-import Logging
 import TestSupport
 import Testing
 
 @testable import DiscoveryBilibili
 @testable import DiscoveryCore
 @testable import DiscoveryHTTP
+@testable import DiscoveryServer
 
-let silentLogger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+let silentLogger = Logger(settings: LogSettings()) { _ in }
 
 func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 

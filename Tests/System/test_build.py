@@ -1,6 +1,7 @@
 """The manifest's choice of targets, the check for libraries, and the runner of the tests."""
 import json
 import os
+import re
 import select
 import shutil
 import subprocess
@@ -54,6 +55,43 @@ class ReleaseCheck(unittest.TestCase):
         self.assertIn("SEED must be a number", made.stderr)
 
 
+class Upgrades(unittest.TestCase):
+    """A script stands in for SwiftPM, and another for the program of release 1.3.0."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = Path(folder.name).resolve()
+        self.program = self.script("discovery", "echo discovery 1.3.0")
+
+    def script(self, name, text):
+        (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
+        (self.folder / name).chmod(0o755)
+        return self.folder / name
+
+    def check(self, released):
+        swift = self.script(
+            "swift", 'echo "with $DISCOVERY_RELEASED"; echo "✔ Test run with 1 test passed"')
+        return run("make", "--silent", "release-check", "PARTS=test-upgrade", "MAKE=make -o deps",
+                   f"SWIFT={swift}", f"RELEASED={released}", f"UNTRIED={self.folder}/untried")
+
+    def test_a_program_is_tried_and_the_other_releases_are_named(self):
+        made = self.check(self.program)
+        self.assertEqual(made.returncode, 0, made.stderr)
+        self.assertIn(f"with {self.program}\n", made.stdout)
+        self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0", made.stdout.splitlines()[-2])
+
+    def test_a_release_that_is_missing_fails_the_run_after_the_others(self):
+        for release in ["no-commit", "no/file", self.script("other", "echo other 1.2.0")]:
+            made = self.check(f"{release} {self.program}")
+            self.assertNotEqual(made.returncode, 0)
+            self.assertIn(f"RELEASED: {release} ", made.stderr)
+            self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0", made.stdout)
+
+    def test_no_release_is_no_pass(self):
+        self.assertNotEqual(self.check("").returncode, 0)
+
+
 class Manifest(unittest.TestCase):
     def dump(self, choice):
         with tempfile.TemporaryDirectory() as scratch:
@@ -72,10 +110,28 @@ class Manifest(unittest.TestCase):
         folders = {folder.name for folder in ROOT.glob("Tests/*Tests")}
         self.assertEqual(self.names(self.load("all"), "test"), folders)
 
-    def test_quick_has_no_nio_and_no_example(self):
+    def test_every_package_is_used_and_only_with_the_default_trait(self):
+        for choice in ["", "quick", "all", "CoreTests", "ClientIntegrationTests"]:
+            package = self.load(choice)
+            declared = {entry["sourceControl"][0]["identity"] for entry in package["dependencies"]}
+            uses = [entry["product"] for target in package["targets"]
+                    for entry in target["dependencies"] if "product" in entry]
+            self.assertEqual({use[1] for use in uses}, declared, choice)
+            for use in uses:
+                self.assertEqual(use[3]["traits"], ["Integrations"], use)
+            traits = {trait["name"]: trait["enabledTraits"] for trait in package["traits"]}
+            self.assertEqual(traits["default"], ["Integrations"])
+
+    def test_only_the_test_of_the_integrations_has_the_trait(self):
+        for target in ["run", "test", "test-all", "install", "package", "simulate", "asan",
+                       "test-integrations"]:
+            commands = run("make", "--dry-run", "--always-make", target).stdout
+            calls = re.findall(r"(?:swift build|swift test|train.sh) .*", commands)
+            self.assertEqual({"--disable-default-traits" in call for call in calls},
+                             {target != "test-integrations"}, target)
+
+    def test_quick_has_no_example(self):
         package = self.load("quick")
-        fetched = {entry["sourceControl"][0]["identity"] for entry in package["dependencies"]}
-        self.assertEqual(fetched, {"swift-argument-parser", "swift-log"})
         self.assertEqual(self.names(package, "executable"), {"Discovery"})
 
     def test_one_test_target_comes_alone(self):
@@ -90,7 +146,9 @@ class Manifest(unittest.TestCase):
         for name in used:
             used += [(entry.get("byName") or entry["target"])[0]
                      for entry in targets[name]["dependencies"] if "product" not in entry]
-        self.assertEqual(set(used), {"DiscoveryClient", "DiscoveryModel", "DiscoveryText"})
+        self.assertEqual(
+            set(used), {"DiscoveryClient", "DiscoveryModel", "DiscoveryText", "CDiscoveryCurl"})
+        self.assertIsNone(targets["CDiscoveryCurl"].get("pkgConfig"))
 
     def test_a_typo_is_named(self):
         self.assertIn("DISCOVERY_TARGETS is qiuck; it must be", self.dump("qiuck").stderr)

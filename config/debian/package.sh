@@ -14,10 +14,7 @@ make install DESTDIR="$root" PREFIX=/usr ${BUILD_FLAGS:+"BUILD_FLAGS=$BUILD_FLAG
 strip --strip-unneeded "$root/usr/bin/discovery"
 version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
-# Debian wants neither empty lines in man pages, nor an interpreter for completions.
-sed -i '/^$/d' "$root/usr/share/man/man1/discovery.1"
 gzip -9n "$root/usr/share/man/man1/discovery.1"
-sed -i '1{/^#!/d}' "$root/usr/share/bash-completion/completions/discovery"
 
 install -D -m 0644 "$files/discovery.service" "$root/lib/systemd/system/discovery.service"
 install -D -m 0644 "$files/discovery.toml" "$root/etc/discovery/discovery.toml"

@@ -1,5 +1,8 @@
 internal import DiscoveryText
+
+#if Integrations
 internal import Logging
+#endif
 
 /// Follows apps. Each poll asks for up to `appsPerPoll` of them.
 extension RegistryClient {

@@ -1,5 +1,8 @@
 internal import DiscoveryText
+
+#if Integrations
 internal import Logging
+#endif
 
 /// Registers this program, renews its instances, and cancels them at the end.
 extension RegistryClient {

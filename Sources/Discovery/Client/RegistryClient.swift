@@ -1,6 +1,8 @@
+#if Integrations
 public import AsyncHTTPClient
 public import Logging
 public import ServiceLifecycle
+#endif
 
 /// A client of the registry: keeps this program registered, and finds the instances of other apps.
 ///
@@ -98,6 +100,7 @@ public actor RegistryClient: Service {
 
     static let nodesAppID = "infra.discovery"
 
+    #if Integrations
     /// Creates a client. Throws `DiscoveryError.misconfigured` if a setting is missing or wrong.
     ///
     /// Without an `httpClient` all clients of the program share one. If you pass your own, shut it
@@ -118,6 +121,15 @@ public actor RegistryClient: Service {
                 usesTLS: configuration.usesTLS),
             random: SystemRandomNumberGenerator(), logger: logger)
     }
+    #else
+    /// Creates a client that sends with libcurl, and writes warnings to the standard error.
+    /// Throws `DiscoveryError.misconfigured` if a setting is missing or wrong.
+    public init(_ configuration: ClientConfiguration) throws {
+        try self.init(
+            configuration, transport: CurlTransport(configuration: configuration),
+            random: SystemRandomNumberGenerator(), logger: .standardError)
+    }
+    #endif
 
     package init(
         _ configuration: ClientConfiguration, transport: any Transport,

@@ -1,4 +1,4 @@
-package import ArgumentParser
+package import DiscoveryCommandLine
 
 /// The commands that need no server in their own process, as `discovery --help` lists them.
 package enum ClientCommands {

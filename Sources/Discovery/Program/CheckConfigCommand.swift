@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 internal import DiscoveryServer
 internal import DiscoveryShared
 internal import DiscoveryWire

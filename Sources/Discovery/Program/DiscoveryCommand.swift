@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 internal import DiscoveryCommands
 internal import DiscoveryShared
 
@@ -24,20 +24,5 @@ struct DiscoveryCommand: ParsableCommand {
             ServeCommand.self, CheckConfigCommand.self, ClientCommands.reload, TokenCommand.self,
             ClientCommands.forward,
         ],
-        groupedSubcommands: ClientCommands.groups)
-
-    static func main() {
-        let (arguments, warnings) = DeprecatedUsage.rewrite(
-            Array(CommandLine.arguments.dropFirst()))
-        for warning in warnings { DeprecatedUsage.warn(warning) }
-        for option in RepeatedOptions.names(in: arguments, of: self) {
-            let problem = "--\(option) takes one value, but is given twice."
-            // A script may override a default. But a dropped target would keep its traffic.
-            if arguments[0] == "evacuate", ["machine", "zone"].contains(option) {
-                exit(withError: ValidationError(problem))
-            }
-            DeprecatedUsage.warn("\(problem) The last value counts.")
-        }
-        main(arguments)
-    }
+        groupedSubcommands: ClientCommands.groups, aliases: Aliases.flags)
 }

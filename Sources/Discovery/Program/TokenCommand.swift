@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryCommands
 internal import DiscoveryServer
 internal import DiscoveryShared

@@ -1,7 +1,6 @@
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
-internal import Logging
 
 /// Carries out the commands `serve`, `check-config` and `token`.
 package enum Server {
@@ -20,13 +19,9 @@ package enum Server {
         // A second is enough for a log collector that reads. One that does not read must not delay
         // the exit.
         defer { log.flush(milliseconds: 1_000) }
-        let level = LogLevelSwitch(settings.level)
-        LoggingSystem.bootstrap { _ in
-            LineLogHandler(settings: settings, level: level) { log.append($0) }
-        }
-        let logger = Logger(label: "discovery")
+        let logger = Logger(settings: settings) { log.append($0) }
         report(loaded, to: logger)
-        try Daemon(loaded: loaded, file: file, logger: logger, log: log, level: level) {
+        try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
             () throws(ConfigurationProblems) in
             try load(file, flags, protocols)
         }.run()

@@ -1,5 +1,8 @@
 public import DiscoveryClient
+
+#if Integrations
 public import Logging
+#endif
 
 /// A registry for tests, in memory: it needs no port and no process, and follows the real rules.
 ///
@@ -14,6 +17,7 @@ public struct InMemoryRegistry: Sendable {
 
     public init() {}
 
+    #if Integrations
     /// Creates a client of this registry. `change` may change any setting but `nodes`, `env` and
     /// `zone`.
     public func makeClient(
@@ -29,6 +33,27 @@ public struct InMemoryRegistry: Sendable {
         return try RegistryClient(
             configuration, transport: node, random: SystemRandomNumberGenerator(), logger: logger)
     }
+    #else
+    /// Creates a client of this registry. `change` may change any setting but `nodes`, `env` and
+    /// `zone`.
+    public func makeClient(
+        hostname: String = "test", _ change: (inout ClientConfiguration) -> Void = { _ in }
+    ) throws -> RegistryClient {
+        try makeClient(hostname: hostname, logger: .standardError, change)
+    }
+
+    func makeClient(
+        hostname: String, logger: Logger, _ change: (inout ClientConfiguration) -> Void
+    ) throws -> RegistryClient {
+        var configuration = ClientConfiguration(
+            nodes: ["in-memory:1"], env: InMemoryNode.env, zone: InMemoryNode.zone,
+            hostname: hostname)
+        configuration.gracePeriod = .zero
+        change(&configuration)
+        return try RegistryClient(
+            configuration, transport: node, random: SystemRandomNumberGenerator(), logger: logger)
+    }
+    #endif
 
     /// Registers an instance of another program. The instance stays until `deregister`, however
     /// long the test takes.

@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import DiscoveryServer
 import DiscoveryShared
 import Glibc
@@ -23,7 +23,7 @@ extension SideBySideTests {
                     "--addr", "http://\(address)", "--shared-port", "--", "true",
                 ]
             return try Registered(
-                try RunCommand.parse(words),
+                try #require(RunCommand.parseAsRoot(words) as? RunCommand),
                 try RegistryConnection(try nodes.map { try #require(Endpoint($0)) }),
                 renewMilliseconds: renewMilliseconds, callSeconds: callSeconds)
         }

@@ -1,3 +1,4 @@
+#if Integrations
 import DiscoveryClient
 import Foundation
 import Logging
@@ -39,3 +40,4 @@ struct Shop: Service {
         }
     }
 }
+#endif

@@ -1,9 +1,12 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import DiscoveryProtocolKit
 import DiscoveryServer
 
 /// A node with the built-in protocols and `HostsProtocol`. Takes the flags that the tests give.
 @main struct ExampleNode: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "example-node", abstract: "Run a node that serves a hosts file too.")
+
     @Argument(help: "Always serve.") var command: String
     @Option var config: String?
     @Option var listen: String?

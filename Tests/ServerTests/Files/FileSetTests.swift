@@ -1,4 +1,3 @@
-import Logging
 import TestSupport
 import Testing
 
@@ -13,7 +12,7 @@ import Testing
         folder = try TemporaryFolder()
         try folder.write("a.toml", "a = 1")
         let path = folder.path(of: "a.toml")
-        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        let logger = silentLogger
         let reading = try FileReading([path]) { () throws(ConfigurationProblems) in
             try ConfigurationFile(path: path).entries.count
         }

@@ -1,4 +1,3 @@
-import Logging
 import Synchronization
 import Testing
 
@@ -65,19 +64,30 @@ import Testing
         }
     }
 
-    @Test func `a logger merges its fields and keeps to its level`() {
+    @Test func `a logger sorts its fields and keeps to its level`() {
         let sink = Sink()
         var settings = LogSettings()
         settings.level = .notice
-        var handler = LineLogHandler(
-            settings: settings, now: { Self.moment }, write: { sink.append($0) })
-        handler.metadata = ["node": "a", "x": "1"]
-        let logger = Logger(label: "test", factory: { [handler] _ in handler })
+        let logger = Logger(settings: settings, write: sink.append, now: { Self.moment })
         logger.info("not written")
-        logger.warning("written", metadata: ["x": "2", "list": ["p", "q"]])
+        logger.warning("written", metadata: ["x": "2", "list": "p q", "node": "a"])
         #expect(
             sink.text.withLock { $0 }
-                == "2026-01-02T03:04:05.678Z WARNING written list=\"[\\\"p\\\", \\\"q\\\"]\""
-                + " node=a x=2\n")
+                == "2026-01-02T03:04:05.678Z WARNING written list=\"p q\" node=a x=2\n")
+    }
+
+    @Test(arguments: LogLevel.allCases)
+    func `a level that is off makes neither its message nor its fields`(threshold: LogLevel) {
+        let logger = Logger(settings: LogSettings()) { _ in }
+        logger.setLevel(threshold)
+        var made: [LogLevel] = []
+        func text(_ level: LogLevel) -> String {
+            made.append(level)
+            return ""
+        }
+        for level in LogLevel.allCases {
+            logger.log(level: level, text(level), metadata: ["field": text(level)])
+        }
+        #expect(made == LogLevel.allCases.drop { $0 != threshold }.flatMap { [$0, $0] })
     }
 }

@@ -1,7 +1,6 @@
 import DiscoveryCore
 import DiscoveryWire
 import Foundation
-import Logging
 import Synchronization
 import TestSupport
 import Testing
@@ -332,7 +331,7 @@ private func == (
         var settings = SchedulerSettings()
         settings.folder = folder.path
         let watcher = FileWatcher(
-            try #require(SchedulerFolder(settings: settings, logger: Logger(label: "test"))))
+            try #require(SchedulerFolder(settings: settings, logger: silentLogger)))
         let reported = Mutex(0)
         watcher.start { changes in reported.withLock { $0 += changes.count } }
         watcher.stop()

@@ -1,7 +1,6 @@
 import DiscoveryCore
 import DiscoveryWire
 import Foundation
-import Logging
 import Synchronization
 import TestSupport
 import Testing
@@ -15,7 +14,7 @@ import Testing
         settings.folder = folder.path(of: "store")
         let writer = try StoreWriter(
             settings: settings, limits: WireLimits(),
-            logger: Logger(label: "") { _ in SwiftLogNoOpLogHandler() })
+            logger: silentLogger)
         let depths = Mutex<[Int]>([])
         writer.start { input in
             guard case .saved = input else { return }

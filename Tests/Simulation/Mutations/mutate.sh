@@ -31,7 +31,6 @@ for path in Package.swift Sources Tests; do
         fi
     done
 done
-[ ! -e "$root/Package.resolved" ] || cp "$root/Package.resolved" "$scratch/tree/"
 # And what is gone is gone from the copy.
 (cd "$scratch/tree" && find Sources Tests -type f) | while read -r file; do
     [ -e "$root/$file" ] || rm "$scratch/tree/$file"
@@ -45,7 +44,7 @@ mkdir "$scratch/programs" "$scratch/caught"
 build() {
     if ! "$swift" build --product simulate -Xswiftc -O -debug-info-format none \
         --disable-index-store --package-path "$scratch/tree" --scratch-path "$scratch/build" \
-        >"$scratch/build.log" 2>&1; then
+        --disable-default-traits >"$scratch/build.log" 2>&1; then
         cat "$scratch/build.log" >&2
         echo "$1: does not compile" >&2
         exit 2

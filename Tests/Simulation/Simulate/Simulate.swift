@@ -1,4 +1,4 @@
-import ArgumentParser
+import DiscoveryCommandLine
 import Foundation
 import Simulator
 
@@ -6,6 +6,7 @@ import Simulator
 @main
 struct Simulate: ParsableCommand {
     static let configuration = CommandConfiguration(
+        commandName: "simulate",
         abstract: "Run whole clusters in one thread, from seeds, with faults.")
 
     @Option(help: "The first seed.") var from: UInt64 = 1

@@ -96,7 +96,7 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
 
 
 def run_round(seed: int, plan: Plan, keep: Path | None) -> Outcome:
-    mix = f", release 1.2 at {' '.join(plan.released)}" if plan.released else ""
+    mix = f", the released program at {' '.join(plan.released)}" if plan.released else ""
     print(f"seed {seed}: {plan.seconds} s, shape {plan.shape}, crowd {plan.crowd}{mix}",
           flush=True)
     receiving, sending = multiprocessing.Pipe(duplex=False)

@@ -1,11 +1,14 @@
+#if Integrations
 internal import AsyncHTTPClient
 internal import NIOCore
 internal import NIOHTTP1
+#endif
 
 struct NoAnswer: Error, CustomStringConvertible {
     var description: String { "no answer in time" }
 }
 
+#if Integrations
 /// Sends requests with AsyncHTTPClient, which has a pool of connections to each node.
 struct AsyncHTTPTransport: Transport {
     let client: HTTPClient
@@ -80,3 +83,4 @@ struct AsyncHTTPTransport: Transport {
         }
     }
 }
+#endif

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// `discovery nodes`: the nodes of the registry.

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryShared
 import Glibc
 
@@ -55,7 +55,7 @@ struct RunCommand: ClientCommand {
 
     @OptionGroup var declarations: DeclarationOptions
 
-    @Flag(inversion: .prefixedNo, help: "Connect to the program's port every second.")
+    @Flag(help: "Connect to the program's port every second.")
     var watch = true
 
     @Flag(help: "Register the program even if another process, such as a proxy, owns its port.")

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// `discovery status`: the nodes of the cluster, and all that is wrong.

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// `discovery upgrade-check`: whether a node may be restarted now.

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// `discovery evacuate`: keeps all instances of a zone or a machine out of traffic.
@@ -20,13 +20,16 @@ struct EvacuateCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
+    // A target that a second value replaced would keep its traffic.
     @Option(
+        repetition: .refused,
         help: ArgumentHelp(
             "Zone to evacuate. With --machine, only the machine in this zone is evacuated.",
             valueName: "name"))
     var zone: String?
 
     @Option(
+        repetition: .refused,
         help: ArgumentHelp(
             """
             Machine to evacuate: the host in its instances' addresses, their hostname, or the name \

@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// `discovery schedule`: how the requests for an app are shared among zones.

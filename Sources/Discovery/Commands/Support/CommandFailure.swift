@@ -1,4 +1,4 @@
-package import ArgumentParser
+package import DiscoveryCommandLine
 internal import DiscoveryShared
 internal import DiscoveryWire
 

@@ -1,8 +1,7 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
-import Glibc
 
 /// Which nodes a command asks.
 struct NodeOptions: ParsableArguments {
@@ -281,16 +280,6 @@ enum NameArgument {
                     what, "\"\(Message.shown(name))\"",
                     mustBe: "\(KeyField.unpaddedRule), and without control characters."))
         }
-    }
-}
-
-enum Environment {
-    /// Without the white space around it. Nil if it is not set, or empty.
-    static subscript(_ name: String) -> String? {
-        guard let value = unsafe getenv(name) else { return nil }
-        let text = unsafe String(cString: value).drop { $0.isWhitespace }
-        let end = text.lastIndex { !$0.isWhitespace }
-        return end.map { String(text[...$0]) }
     }
 }
 

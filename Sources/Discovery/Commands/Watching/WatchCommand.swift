@@ -1,4 +1,4 @@
-internal import ArgumentParser
+internal import DiscoveryCommandLine
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
-internal import Logging
 internal import Synchronization
 
 /// Decides which clients may write and read which apps. Callable from any thread.

@@ -1,9 +1,7 @@
-import Logging
-
 /// What is logged, and in which format.
 struct LogSettings: Sendable, Equatable {
     /// The least severe level that is written.
-    var level = Logger.Level.info
+    var level = LogLevel.info
     /// Text for people, JSON for collectors.
     var format = Format.text
 

@@ -1,5 +1,4 @@
 internal import DiscoveryShared
-internal import Logging
 
 /// A value that was read from files, with all that is needed to read it again.
 struct FileReading<Value: Sendable>: Sendable {

@@ -5,7 +5,6 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Glibc
-internal import Logging
 internal import Synchronization
 
 /// A running node, from its configuration to the end of the process.
@@ -18,9 +17,8 @@ struct Daemon {
     /// The path of the configuration, if it has one.
     let file: String?
     let logger: Logger
-    /// Where `logger` writes to, and from which level on.
+    /// Where `logger` writes to.
     let log: LogQueue
-    let level: LogLevelSwitch
     /// Reads the configuration again.
     let load: @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
     private let manager = ServiceManager()
@@ -48,7 +46,7 @@ struct Daemon {
         logger.notice(
             "this build is not optimised: use it neither for benchmarks nor in production")
         #endif
-        let services = try NodeServices(loaded, logger: logger, level: level)
+        let services = try NodeServices(loaded, logger: logger)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
         let context = makeContext(services, reloader: reloader, onJoined: opening.begin)

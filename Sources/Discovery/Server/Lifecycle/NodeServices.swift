@@ -1,6 +1,5 @@
 internal import DiscoveryHTTP
 internal import DiscoveryWire
-internal import Logging
 
 /// The parts of a running node that are made before its registry and its loops.
 struct NodeServices: Sendable {
@@ -17,12 +16,12 @@ struct NodeServices: Sendable {
     let loops: [LoopHandle]
     /// One for each loop.
     let rates: [ClientRates]
-    private let level: LogLevelSwitch
+    private let logger: Logger
 
     /// Throws if a file that the configuration names cannot be used.
-    init(_ loaded: Configuration.Loaded, logger: Logger, level: LogLevelSwitch) throws {
+    init(_ loaded: Configuration.Loaded, logger: Logger) throws {
         let configuration = loaded.configuration
-        self.level = level
+        self.logger = logger
         scheduler = SchedulerFolder(settings: configuration.scheduler, logger: logger)
             .map(FileWatcher.init)
         store = try StoreWriter(
@@ -73,7 +72,7 @@ struct NodeServices: Sendable {
             loop.tell { $0.take(configuration) }
         }
         for rate in rates { rate.change(to: configuration.clients) }
-        level.set(configuration.log.level)
+        logger.setLevel(configuration.log.level)
         shared.follow(configuration)
 
         var warnings: [String] = []

@@ -1,4 +1,3 @@
-internal import Logging
 internal import Synchronization
 
 /// Takes over changed settings while the node runs.

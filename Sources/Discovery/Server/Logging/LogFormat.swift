@@ -1,5 +1,4 @@
 internal import FoundationEssentials
-import Logging
 internal import Synchronization
 
 /// How a log event becomes a line of bytes. Pure: the time is a parameter.
@@ -10,7 +9,7 @@ internal import Synchronization
 enum LogFormat {
     /// The line, its line feed included.
     static func line(
-        _ format: LogSettings.Format, nanosecondsSince1970: Int64, level: Logger.Level,
+        _ format: LogSettings.Format, nanosecondsSince1970: Int64, level: LogLevel,
         message: String, fields: [(key: String, value: String)]
     ) -> [UInt8] {
         var line: [UInt8] = []

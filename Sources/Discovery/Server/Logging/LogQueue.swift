@@ -1,7 +1,6 @@
 internal import DiscoveryShared
 internal import Dispatch
 internal import Glibc
-internal import Logging
 internal import Synchronization
 
 /// Takes log lines from any thread and writes them from a thread of its own, so that a log

@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import Logging
 internal import Synchronization
 
 extension LoopLog {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import Logging
 
 /// Writes the notes of a node to the log: actions of clients at debug level, and what an operator
 /// has to know at the levels above.
@@ -21,7 +20,7 @@ struct NodeLog: Sendable {
         case .padded(let key, let field):
             logger.warning(
                 "a name or a version has white space at its ends: correct it at the provider",
-                metadata: fields(of: key).merging(["field": "\(field)"]) { $1 })
+                metadata: fields(of: key, and: ["field": "\(field)"]))
         case .survivedCancel(let instance):
             logger.info(
                 """
@@ -33,28 +32,31 @@ struct NodeLog: Sendable {
                 "a node is removed from infra.discovery: it has sent no heartbeat for a lease",
                 metadata: fields(of: key))
         case .evicted(let key, let silence, _), .evictedElsewhere(let key, let silence):
-            var fields = fields(of: key)
-            fields["silent_seconds"] = "\(silence / TimeSpan.second)"
-            logger.info("instance evicted: its lease ran out", metadata: fields)
+            logger.info(
+                "instance evicted: its lease ran out",
+                metadata: fields(of: key, and: ["silent_seconds": "\(silence / TimeSpan.second)"]))
         case .superseded(let key, let new):
-            var fields = fields(of: key)
-            fields["by"] = "\(String(decoding: new.packed[new.hostname.range], as: UTF8.self))"
-            logger.info("instance replaced: it goes when its lease ends", metadata: fields)
+            logger.info(
+                "instance replaced: it goes when its lease ends",
+                metadata: fields(of: key, and: ["by": text(new.packed[new.hostname.range])]))
         case .critical(let key, let verdict):
-            var fields = fields(of: key)
-            fields["reason"] = "\(String(decoding: verdict.reason.text, as: UTF8.self))"
-            fields["seen_by"] = "\(String(decoding: verdict.observer, as: UTF8.self))"
-            logger.info("instance critical: it takes no traffic", metadata: fields)
+            logger.info(
+                "instance critical: it takes no traffic",
+                metadata: fields(
+                    of: key,
+                    and: ["reason": text(verdict.reason.text), "seen_by": text(verdict.observer)]))
         case .recovered(let key):
             logger.info("instance recovered: its client was heard again", metadata: fields(of: key))
         case .checksChanged(let key, let health):
-            var fields = fields(of: key)
-            fields["state"] = "\(health.state.name)"
-            fields["reason"] = "\(String(decoding: health.reason.text, as: UTF8.self))"
-            fields["seen_by"] = "\(String(decoding: health.observer, as: UTF8.self))"
-            logger.info("the checks of an instance have a new state", metadata: fields)
+            logger.info(
+                "the checks of an instance have a new state",
+                metadata: fields(
+                    of: key,
+                    and: [
+                        "state": "\(health.state.name)", "reason": text(health.reason.text),
+                        "seen_by": text(health.observer),
+                    ]))
         case .livenessChanged(let key, let liveness):
-            guard logger.logLevel <= .debug else { return }
             debug("instance is \(liveness.name)", key)
         case .hidden(let key):
             logger.info(
@@ -102,7 +104,7 @@ struct NodeLog: Sendable {
                 "a drain has expired: the instance takes traffic again",
                 metadata: fields(of: key))
         case .ruleChanged(let subject, let order):
-            var fields = order.fields(about: subject).mapValues(Logger.MetadataValue.string)
+            var fields = order.fields(about: subject)
             fields["by"] = "\(String(decoding: order.author, as: UTF8.self))"
             logger.notice(
                 order.isEnd
@@ -220,19 +222,21 @@ struct NodeLog: Sendable {
         }
     }
 
+    private func text(_ bytes: some Collection<UInt8>) -> String {
+        String(decoding: bytes, as: UTF8.self)
+    }
+
     private func fields(_ address: String, _ zone: String) -> Logger.Metadata {
         ["node": "\(address)", "zone": "\(zone)"]
     }
 
-    private func debug(_ message: Logger.Message, _ key: InstanceKey) {
-        // Checked first, because making the fields costs more than the rest of a write.
-        guard logger.logLevel <= .debug else { return }
-        logger.debug(message, metadata: fields(of: key))
+    private func debug(_ message: @autoclosure () -> String, _ key: InstanceKey) {
+        logger.debug(message(), metadata: fields(of: key))
     }
 
     private func fields(of key: InstanceKey) -> Logger.Metadata {
-        func text(_ range: ByteRange) -> Logger.MetadataValue {
-            .string(String(decoding: key.packed[range.range], as: UTF8.self))
+        func text(_ range: ByteRange) -> String {
+            String(decoding: key.packed[range.range], as: UTF8.self)
         }
         return [
             "env": text(key.env), "appid": text(key.appid), "zone": text(key.zone),
@@ -240,10 +244,14 @@ struct NodeLog: Sendable {
         ]
     }
 
+    private func fields(of key: InstanceKey, and others: Logger.Metadata) -> Logger.Metadata {
+        fields(of: key).merging(others) { $1 }
+    }
+
     private func fields(ofApp app: AppKey) -> Logger.Metadata {
         [
-            "env": .string(String(decoding: app.packed[app.env.range], as: UTF8.self)),
-            "appid": .string(String(decoding: app.packed[app.appid.range], as: UTF8.self)),
+            "env": String(decoding: app.packed[app.env.range], as: UTF8.self),
+            "appid": String(decoding: app.packed[app.appid.range], as: UTF8.self),
         ]
     }
 

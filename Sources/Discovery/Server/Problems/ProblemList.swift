@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
-internal import Logging
 internal import Synchronization
 
 /// The problems of this node. Each reader gets them from fresh facts. A regular review keeps only

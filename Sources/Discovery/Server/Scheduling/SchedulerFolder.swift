@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
-internal import Logging
 
 /// The scheduler folder as a source of schedules for the node, and of lines for the log.
 struct SchedulerFolder: WatchedSource {

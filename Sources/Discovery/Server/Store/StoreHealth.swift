@@ -2,7 +2,6 @@ internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Glibc
-internal import Logging
 internal import Synchronization
 
 /// Logs and counts what happens to the store. Callable from any thread.

@@ -4,7 +4,6 @@ internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Dispatch
-internal import Logging
 internal import Synchronization
 
 /// Writes the transactions of a node to its store, one after the other, on a queue of its own. No

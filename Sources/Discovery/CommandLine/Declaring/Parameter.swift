@@ -1,0 +1,93 @@
+/// What the help says about a parameter.
+package struct ArgumentHelp: ExpressibleByStringInterpolation, Sendable {
+    let abstract: String
+    let valueName: String?
+    let isHidden: Bool
+
+    /// The parameter works, but only `--help-hidden` shows it.
+    package static let hidden = ArgumentHelp("", isHidden: true)
+
+    package init(_ abstract: String, valueName: String? = nil, isHidden: Bool = false) {
+        self.abstract = abstract
+        self.valueName = valueName
+        self.isHidden = isHidden
+    }
+
+    package init(stringLiteral abstract: String) { self.init(abstract) }
+}
+
+/// The name of an option or a flag, without its dashes.
+package enum ParameterName: Sendable {
+    /// The name of the property: `dryRun` gives `--dry-run`.
+    case long
+    case customLong(String)
+
+    func text(for property: String) -> String {
+        switch self {
+        case .long: property.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
+        case .customLong(let name): name
+        }
+    }
+}
+
+/// What happens if an option that takes one value is given two different values.
+package enum Repetition: Sendable {
+    /// The last value counts, with a warning. A script can then override its own default.
+    case overrides
+    case refused
+}
+
+/// One declared property, as the parser, the help and the completions see it.
+struct Parameter {
+    enum Kind: Equatable {
+        case flag
+        case option(Repetition)
+        case positional
+        /// All words behind `--`.
+        case trailing
+    }
+
+    let kind: Kind
+    let name: String
+    let help: ArgumentHelp
+    var shortName: String?
+    /// The name that turns a flag off.
+    var inverseName: String?
+    var isRequired = false
+    var isRepeating = false
+    var defaultValue = ""
+    var choices: [String] = []
+    /// Gives the property a value, and returns false if the value is invalid. A flag gets the name
+    /// that was typed.
+    var assign: (String) -> Bool = { _ in true }
+
+    var isNamed: Bool { kind != .positional && kind != .trailing }
+    var valueName: String { help.valueName ?? name }
+    var longNames: [String] { isNamed ? [name, inverseName].compactMap(\.self) : [] }
+
+    /// The words that name this parameter, like `-h` and `--help`.
+    var spellings: [String] { (shortName.map { ["-\($0)"] } ?? []) + longNames.map { "--\($0)" } }
+
+    /// Like `--env <name>`.
+    var label: String {
+        switch kind {
+        case .flag: spellings.joined(separator: inverseName == nil ? ", " : "/")
+        case .option: "--\(name) <\(valueName)>"
+        case .positional, .trailing: "<\(valueName)>"
+        }
+    }
+
+    /// Like `[--node <host:port> ...]`.
+    var synopsis: String {
+        let text = (kind == .trailing ? "-- " : "") + label + (isRepeating ? " ..." : "")
+        return isRequired ? text : "[\(text)]"
+    }
+
+    /// The abstract, followed by the choices and the default.
+    var explanation: String {
+        var notes: [String] = []
+        if !choices.isEmpty { notes.append("values: \(choices.joined(separator: ", "))") }
+        if !defaultValue.isEmpty { notes.append("default: \(defaultValue)") }
+        return help.abstract + (notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))")
+    }
+}

@@ -1,0 +1,85 @@
+internal import DiscoveryShared
+
+/// Makes a command from the words behind its name.
+struct Parser {
+    let node: CommandNode
+    let warn: (String) -> Void
+
+    /// Throws a `Request` if the words ask for a text instead, and a `ValidationError` if they are
+    /// wrong.
+    func parse(_ arguments: ArraySlice<String>) throws -> any ParsableCommand {
+        if let shell = try CompletionShell.requested(in: arguments) {
+            throw Request.completions(shell)
+        }
+        let command = node.type.init()
+        let parameters = command.parameters
+        let name = node.path.dropFirst().joined(separator: " ")
+        let aliases = node.root.configuration.aliases.filter { $0.commands.contains(name) }
+        let words = try Words(arguments, parameters: parameters, aliases: aliases, warn: warn)
+        try checkRepetitions(in: words, of: parameters)
+
+        let (positioned, surplus) = position(words, among: parameters)
+        let assignments = words.assignments + positioned
+        for (parameter, value) in assignments where !parameter.assign(value) {
+            throw ValidationError.invalid(value, for: parameter)
+        }
+
+        // `help fetch --help` is still about `fetch`.
+        let undeclared = words.undeclared.filter { !(command is HelpCommand && $0.asksForHelp) }
+        if let request = Request(undeclared, at: node) { throw request }
+        try checkLeftovers(options: undeclared, values: surplus, firstWord: arguments.first)
+        for parameter in parameters where parameter.isRequired {
+            guard assignments.contains(where: { $0.parameter.label == parameter.label }) else {
+                throw ValidationError.missing(parameter)
+            }
+        }
+        if let help = command as? HelpCommand { throw Request.helpAbout(help.subcommands) }
+        try command.validateWithGroups()
+        return command
+    }
+
+    private func checkRepetitions(in words: Words, of parameters: [Parameter]) throws {
+        for parameter in parameters where !parameter.isRepeating {
+            guard case .option(let repetition) = parameter.kind else { continue }
+            let values = words.assignments.filter { $0.parameter.name == parameter.name }
+            guard Set(values.map(\.value)).count > 1 else { continue }
+            let problem = "--\(parameter.name) takes one value, but is given twice."
+            if repetition == .refused { throw ValidationError(problem) }
+            warn("\(problem) The last value counts.")
+        }
+    }
+
+    /// Deals the values out to the positional parameters.
+    private func position(
+        _ words: Words, among parameters: [Parameter]
+    ) -> (assignments: [(parameter: Parameter, value: String)], surplus: ArraySlice<String>) {
+        var values = words.values[...]
+        var assignments: [(parameter: Parameter, value: String)] = []
+        if let parameter = parameters.first(where: { $0.kind == .trailing }) {
+            assignments = words.trailing.map { (parameter, $0) }
+        } else {
+            values += words.trailing
+        }
+        for parameter in parameters where parameter.kind == .positional {
+            let taken = parameter.isRepeating ? values : values.prefix(1)
+            assignments += taken.map { (parameter, $0) }
+            values.removeFirst(taken.count)
+        }
+        return (assignments, values)
+    }
+
+    private func checkLeftovers(
+        options: [OptionWord], values: ArraySlice<String>, firstWord: String?
+    ) throws(ValidationError) {
+        // Behind a mistyped subcommand, every option is unknown.
+        if let value = values.first, value == firstWord {
+            throw .unexpected(value, commands: node.children.map(\.name))
+        }
+        // Behind an unknown option, the option's value is left over.
+        if let option = options.first {
+            let known = (node.declared + node.builtIn).flatMap(\.longNames).map { "--\($0)" }
+            throw .unknown(option: option.name, among: known)
+        }
+        if let value = values.first { throw .unexpected(value, commands: []) }
+    }
+}
