@@ -7,10 +7,6 @@ let package = Package(
         // Linked by nothing.
         .library(name: "bench-call-count", type: .dynamic, targets: ["BenchCallCount"])
     ],
-    dependencies: [
-        // Latency percentiles.
-        .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0")
-    ],
     targets: [
         // The yardstick of every figure: evhttp, one callback, fixed bytes, nothing else.
         .executableTarget(
@@ -22,12 +18,13 @@ let package = Package(
         .target(
             name: "BenchSupport", path: "Support",
             linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto"), .linkedLibrary("z")]),
+        // Latency percentiles.
+        .target(name: "BenchLatencies", path: "Latencies", swiftSettings: [.strictMemorySafety()]),
+        .testTarget(name: "BenchTests", dependencies: ["BenchLatencies"], path: "Tests"),
         // The load generator and the side-by-side report.
         .executableTarget(
             name: "bench-load",
-            dependencies: [
-                "BenchSupport", .product(name: "Histogram", package: "hdrhistogram-swift"),
-            ],
+            dependencies: ["BenchLatencies", "BenchSupport"],
             path: "Load",
             swiftSettings: [
                 .enableUpcomingFeature("ExistentialAny"),

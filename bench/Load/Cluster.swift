@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// Nodes of one zone that know each other.
 struct Cluster {

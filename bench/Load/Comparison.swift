@@ -1,4 +1,4 @@
-import Histogram
+import BenchLatencies
 
 /// Two servers that take turns in short slices, in the order AB BA.
 ///
@@ -37,8 +37,8 @@ struct Comparison {
         fileprivate var cpu = 0.0
         fileprivate var generatorShares: [Double] = []
         fileprivate(set) var bodyBytes = 0...0
-        fileprivate(set) var closedLatency = Outcome().latency
-        fileprivate var openLatency = Outcome().latency
+        fileprivate(set) var closedLatency = Histogram()
+        fileprivate var openLatency = Histogram()
 
         var rate: Double { median(rates) }
         /// Nanoseconds of CPU for a request. A mean, so it has the rare work that a median hides.

@@ -1,6 +1,6 @@
+import BenchLatencies
 import BenchSupport
 import Glibc
-import Histogram
 
 /// A process that holds what providers with the Go SDK hold: for each of them a listener, and the
 /// connection of its last renewal.
@@ -49,7 +49,7 @@ extension Bench {
     private func singleCrashes() throws -> Row {
         let cluster = try Cluster(launcher)
         let fleet = Fleet(app: "crash", host: "host")
-        var histogram = Outcome().latency
+        var histogram = Histogram()
         for round in 0..<(options.smoke ? 2 : 100) {
             // Instance 0 stays, so that no list is empty.
             _ = try Control(port: cluster.nodes[0].port).succeed(fleet.register())

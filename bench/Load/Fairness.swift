@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// How many good clients fare while one asks without a pause, and the node makes it wait.
 extension Bench {

@@ -1,6 +1,6 @@
+import BenchLatencies
 import BenchSupport
 import Glibc
-import Histogram
 
 /// Which request numbers a run sends: `first ..< first + count`, walked in steps of `stride`, again
 /// and again. A stride that is no divisor touches them all in an order no cache likes.
@@ -28,8 +28,7 @@ struct Outcome {
     var answers = 0
     var seconds = 0.0
     /// Nanoseconds per request.
-    var latency = Histogram<UInt64>(
-        highestTrackableValue: 60_000_000_000, numberOfSignificantValueDigits: .three)
+    var latency = Histogram()
     /// The largest and the smallest body seen.
     var bodyBytes = 0...0
     /// Share of its core the generator itself used. Near 1 it is the bottleneck, not the server.
@@ -157,7 +156,7 @@ private struct Run {
     /// When the request under way on each connection was sent, or due.
     var sentAt: [Int64]
     private(set) var answers = 0
-    private var latency = Outcome().latency
+    private var latency = Histogram()
     private var bodyBytesMin = Int.max
     private var bodyBytesMax = 0
     private let expectedCode: Int?

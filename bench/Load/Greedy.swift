@@ -1,6 +1,6 @@
+import BenchLatencies
 import BenchSupport
 import Glibc
-import Histogram
 
 /// How good clients fare while a greedy one does to a node whatever it can, all at once.
 extension Bench {
@@ -29,7 +29,7 @@ extension Bench {
         let client = GreedyClient(port: node.port, connections: options.smoke ? Self.count : 5_000)
         let good = Control(port: node.port)
         var consumer = Consumer(node, of: Self.living)
-        var latency = Histogram<UInt64>(numberOfSignificantValueDigits: .three)
+        var latency = Histogram()
         var resident = 0
         // Three leases. Whoever is not renewed meanwhile is evicted.
         let end = now() + Int64((options.smoke ? 0.5 : 15) * nanosecondsPerSecond)

@@ -1,4 +1,4 @@
-import Histogram
+import BenchLatencies
 
 /// Requests at production's pace. Each client has its own connection, so most turns of a loop serve
 /// one request, and nothing that a turn costs is shared.
@@ -116,7 +116,7 @@ extension Bench {
     private func polls(_ what: String, _ builds: [Launcher], _ nodeCount: Int) throws -> Row {
         let settings = "[polls]\nhold_seconds = \(periodSeconds)\n"
         var windows: [[Double]] = builds.map { _ in [] }
-        var lateness = builds.map { _ in Outcome().latency }
+        var lateness = builds.map { _ in Histogram() }
         for start in 0..<(options.starts + 1) / 2 {
             // The builds take turns in getting each pair of polls first.
             let order = start.isMultiple(of: 2) ? Array(builds.indices) : builds.indices.reversed()

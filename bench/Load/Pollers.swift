@@ -1,4 +1,4 @@
-import Histogram
+import BenchLatencies
 
 /// Consumers whose long polls time out, and who then poll again, at the nodes of several builds.
 struct Pollers {
@@ -13,7 +13,7 @@ struct Pollers {
     private var sentAt: [Int64]
     private var answers: [Int]
     /// How long after the end of their hold the polls of each side were answered.
-    private(set) var lateness: [Histogram<UInt64>]
+    private(set) var lateness: [Histogram]
 
     init(_ sides: [[Server]], count: Int, holdSeconds: Int) throws {
         (self.sides, hold) = (sides, Int64(holdSeconds) * 1_000_000_000)
@@ -31,7 +31,7 @@ struct Pollers {
         }
         sentAt = Array(repeating: 0, count: connections.count)
         answers = sides.map { _ in 0 }
-        lateness = sides.map { _ in Outcome().latency }
+        lateness = sides.map { _ in Histogram() }
     }
 
     /// Spreads the first polls evenly over one hold, and lets them return. The first response on a
@@ -44,7 +44,7 @@ struct Pollers {
             try poll(on: connection)
         }
         while now() < start + 2 * hold { try receive() }
-        lateness = sides.map { _ in Outcome().latency }
+        lateness = sides.map { _ in Histogram() }
     }
 
     /// The nanoseconds of CPU time that each side has taken for a poll.

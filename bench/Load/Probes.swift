@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// Measures how long a change takes to show at every node, while others write.
 ///
@@ -28,7 +28,7 @@ struct Probes {
     /// When the last poll so far was answered.
     private var seenAt: Int64 = 0
     private(set) var writes = 0
-    private var histogram = Outcome().latency
+    private var histogram = Histogram()
 
     private var poll = Fleet(app: "probe", host: "host", perApp: 1).polls(since: 0)
     private var change = Fleet(app: "probe", host: "host", perApp: 1).register()
@@ -50,7 +50,7 @@ struct Probes {
     }
 
     /// The latencies of all probes that came within `seconds`.
-    mutating func run(seconds: Double, writesPerSecond: Double) throws -> Histogram<UInt64> {
+    mutating func run(seconds: Double, writesPerSecond: Double) throws -> Histogram {
         let start = now()
         let end = start + Int64(seconds * nanosecondsPerSecond)
         try arm()

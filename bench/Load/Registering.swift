@@ -1,4 +1,4 @@
-import Histogram
+import BenchLatencies
 
 /// New instances in small apps and in a large one; and very many of them.
 extension Bench {

@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// How a figure stands to what is to be reached.
 enum Verdict: String {
@@ -57,7 +57,7 @@ func kilobytes(_ bytes: Double) -> String {
     decimal(bytes / 1024) + " KB"
 }
 
-func percentiles(_ histogram: Histogram<UInt64>) -> String {
+func percentiles(_ histogram: Histogram) -> String {
     [50, 99, 99.9].map { duration(Double(histogram.valueAtPercentile($0))) }
         .joined(separator: ", ")
 }

@@ -1,6 +1,6 @@
+import BenchLatencies
 import BenchSupport
 import Glibc
-import Histogram
 
 /// The memory of polls that are held over TLS, and renewals while all their clients reconnect.
 extension Bench {
@@ -60,7 +60,7 @@ extension Bench {
         for descriptor in descriptors { try clients.greet(descriptor) }
         kill(node.process, SIGCONT)
         let begin = now()
-        var latency = Outcome().latency
+        var latency = Histogram()
         for (index, descriptor) in descriptors.enumerated() {
             if index.isMultiple(of: 20) {
                 let start = now()

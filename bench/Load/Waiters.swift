@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// Many requests that hang on one server, each on its own connection.
 struct Waiters {
@@ -46,7 +46,7 @@ struct Waiters {
         var first = 0.0
         var last = 0.0
         var bodyBytes = 0...0
-        var latency = Outcome().latency
+        var latency = Histogram()
     }
 
     /// Sends `trigger` on a connection of its own and takes the answer of every waiter.

@@ -1,5 +1,5 @@
+import BenchLatencies
 import Glibc
-import Histogram
 
 /// Scenarios of long polls: parked ones, and all of them woken at once.
 extension Bench {
@@ -141,7 +141,7 @@ extension Bench {
 
     private func wakeRow(_ wakes: [Waiters.Wake], _ releases: [Waiters.Wake]) -> Row {
         let ratio = Estimate(zip(wakes, releases).map { $0.last / max(1, $1.last) })
-        var latency = Outcome().latency
+        var latency = Histogram()
         for wake in wakes { latency.add(wake.latency) }
         let node = (median(wakes.map(\.first)), median(wakes.map(\.last)))
         let yardstick = (median(releases.map(\.first)), median(releases.map(\.last)))
