@@ -66,7 +66,8 @@ extension SideBySideTests {
                     case ("command", "DISCOVERY_SERVER"), ("command", "DISCOVERY_NODES"):
                         try namesNode(name)
                     case ("command", "DISCOVERY_ADMIN"): try namesAdminPort(name)
-                    case ("command", "DISCOVERY_TOKEN"): try givesRights(name)
+                    case ("command", "DISCOVERY_TOKEN"), ("command", "DISCOVERY_TOKEN_FILE"):
+                        try givesRights(name)
                     case ("command", "DISCOVERY_CA"), ("command", "DISCOVERY_CERT"),
                         ("command", "DISCOVERY_KEY"):
                         try isNeededForTLS(name)
@@ -149,9 +150,12 @@ extension SideBySideTests {
         private func givesRights(_ name: String) throws -> Bool {
             let guarded = try GuardedNode()
             let words = register(at: guarded.node) + Command.place
-            let with = try FinishedCommand(words, [name: GuardedNode.token])
+            let folder = try TemporaryFolder()
+            try folder.write("token", GuardedNode.token)
+            let value = name.hasSuffix("_FILE") ? folder.path(of: "token") : GuardedNode.token
+            let with = try FinishedCommand(words, [name: value])
             let without = try FinishedCommand(words)
-            return withExtendedLifetime(guarded) { with.code == 0 && without.code != 0 }
+            return withExtendedLifetime((guarded, folder)) { with.code == 0 && without.code != 0 }
         }
 
         private func isNeededForTLS(_ name: String) throws -> Bool {

@@ -6,8 +6,9 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The releases wrote store-1.1.0.db, store-1.2.0.db and store-1.3.0.db, and gave the responses
-    /// in store-1.1.0.json, store-1.2.0.json and store-1.3.0.json.
+    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db and store-1.4.0.db, and
+    /// gave the responses in store-1.1.0.json, store-1.2.0.json, store-1.3.0.json and
+    /// store-1.4.0.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
@@ -15,6 +16,7 @@ extension SideBySideTests {
     ///   has expired, and two instances that self-preservation kept after their leases.
     /// - 1.3.0 has splits by version and by metadata, a split that was cleared, the warm-ups of an
     ///   app and of an env, and the history of these rules.
+    /// - 1.4.0 has a split that two updates made, a drain, a warm-up and a permanent instance.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
@@ -62,7 +64,10 @@ extension SideBySideTests {
             }
         }
 
-        @Test(arguments: [("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0)])
+        @Test(arguments: [
+            ("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0),
+            ("store-1.4.0", 4, 1),
+        ])
         func `a store of a release opens whole, also a second time`(
             name: String, responses: Int, tombstones: Int
         ) throws {

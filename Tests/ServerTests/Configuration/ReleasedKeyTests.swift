@@ -17,6 +17,7 @@ import Testing
         // The port of a protocol needs the protocol.
         others += ["consul", "envoy", "eureka"].filter { key == "\($0).listen" }
             .map { "\($0).enabled = true" }
+        if key == "tls.only" { others.append("tls.peers = true") }
         return try Samples.load((others + [line]).joined(separator: "\n"))
     }
 
