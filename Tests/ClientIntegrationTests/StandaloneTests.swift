@@ -59,9 +59,29 @@ extension ClientIntegrationTests {
             #expect(program.errors.text.isEmpty)
         }
 
+        @Test func `no child process would inherit a connection`() throws {
+            let node = try NodeProcess()
+            let program = try start("127.0.0.1:\(node.port)")
+            #expect(try node.holds(1))
+            try expectRest(program)
+            let (files, folder) = (FileManager.default, "/proc/\(program.id)")
+            var flags: [Int32] = []
+            for number in try files.contentsOfDirectory(atPath: "\(folder)/fd") {
+                let target = try files.destinationOfSymbolicLink(atPath: "\(folder)/fd/\(number)")
+                guard target.hasPrefix("socket:") else { continue }
+                let info = try String(contentsOfFile: "\(folder)/fdinfo/\(number)", encoding: .utf8)
+                let octal = try #require(info.firstMatch(of: /flags:\t(\d+)/)).1
+                flags.append(try #require(Int32(octal, radix: 8)))
+            }
+            // The other sockets are inherited or wake libcurl 7, and never have the flag.
+            #expect(flags.contains { $0 & O_CLOEXEC != 0 })
+            withExtendedLifetime((node, program)) {}
+        }
+
         @Test(.enabled(if: try canMount(), "needs a mount namespace"))
         func `the library registers, polls and deregisters over TLS`() throws {
             let certificate = try TestCertificate("node")
+            defer { withExtendedLifetime(certificate) {} }
             let node = try NodeProcess(certificate.settings)
             let port = try #require(node.securePort)
             #expect(try node.register("h", [("appid", "stock")]).code == 0)

@@ -147,13 +147,14 @@ import Testing
         await #expect(throws: (any Error).self) { try await send(to: server.address) }
     }
 
-    @Test func `a write fails at once if its reused connection closes`() async throws {
+    @Test func `a write is repeated once if its reused connection closes`() async throws {
         let server = try ScriptedServer {
             if $0.hasPrefix("POST") { $1.closeSending() } else { $1.send(ScriptedServer.done) }
         }
         defer { server.stop() }
         try await send(RegistryRequest(method: .get, route: "a", fields: []), to: server.address)
         await #expect(throws: RequestFailure.self) { try await send(to: server.address) }
+        #expect(server.requests.map(\.count) == [2, 1])
     }
 
     @Test(arguments: [write, poll])

@@ -13,6 +13,7 @@ final class ScriptedServer: Sendable {
     private let seen = Mutex<(requests: [[String]], open: Set<Int32>)>(([], []))
 
     init(_ script: @escaping Script) throws {
+        OpenFiles.raiseLimit()
         let (listener, port) = try LoopbackSocket.listen(backlog: 1_024, blocks: true)
         self.listener = listener
         address = "127.0.0.1:\(port)"
@@ -20,7 +21,9 @@ final class ScriptedServer: Sendable {
             while true {
                 let descriptor = LoopbackSocket.accept(listener)
                 if descriptor < 0, errno == EINVAL { break }
-                if descriptor >= 0 { Thread.detachNewThread { self.serve(descriptor, script) } }
+                if descriptor < 0 { continue }
+                self.seen.withLock { _ = $0.open.insert(descriptor) }
+                Thread.detachNewThread { self.serve(descriptor, script) }
             }
             close(listener)
         }
@@ -39,7 +42,6 @@ final class ScriptedServer: Sendable {
         _ = fcntl(descriptor, F_SETFL, 0)
         let socket = TestSocket(accepted: descriptor)
         let number = seen.withLock {
-            $0.open.insert(descriptor)
             $0.requests.append([])
             return $0.requests.count - 1
         }

@@ -19,6 +19,8 @@ final class CurlLoop: Sendable {
     }
 
     private let inbox = Mutex(Inbox())
+    /// The thread holds this semaphore except while it waits for its sockets.
+    private let turn = DispatchSemaphore(value: 1)
 
     /// Returns the body of the response. Cancelling the task closes the request's connection.
     func load(_ request: CurlTransfer.Request) async throws -> [UInt8] {
@@ -33,7 +35,7 @@ final class CurlLoop: Sendable {
         }
         for try await body in bodies { return body }
         inbox.withLock { inbox in
-            // A write that has not begun must never be sent, because it could undo a newer write.
+            // A write that is still in the inbox is dropped, because it could undo a newer write.
             if inbox.new.removeValue(forKey: number) == nil { inbox.abandoned.append(number) }
             inbox.wake()
         }
@@ -50,6 +52,8 @@ final class CurlLoop: Sendable {
         }
         // Each poll holds a connection, and writes must not wait for polls.
         unsafe discovery_curl_multi_set(multi, CURLMOPT_MAX_HOST_CONNECTIONS, 256)
+        // OpenSSL frees its globals at the exit. This handler runs earlier, and halts the thread.
+        atexit { _ = CurlLoop.shared.turn.wait(timeout: .now() + 1) }
         let address = UInt(bitPattern: multi)
         DispatchQueue(label: "discovery.client").async {
             unsafe self.run(UnsafeMutableRawPointer(bitPattern: address))
@@ -60,6 +64,7 @@ final class CurlLoop: Sendable {
     private func run(_ multi: UnsafeMutableRawPointer?) {
         var transfers: [Int: CurlTransfer] = [:]
         while true {
+            turn.wait()
             let taken = inbox.withLock { inbox in
                 defer { (inbox.new, inbox.abandoned) = ([:], []) }
                 return inbox
@@ -79,8 +84,10 @@ final class CurlLoop: Sendable {
                 guard let place else { continue }
                 transfers.remove(at: place).value.finish(with: unsafe message.data.result)
             }
-            // A socket, a timer of libcurl or `wake()` ends the wait sooner.
-            unsafe curl_multi_poll(multi, nil, 0, 60_000, nil)
+            turn.signal()
+            // A socket, a timer of libcurl or `wake()` ends the wait sooner. If the system refuses
+            // the wait, the transfers advance in steps.
+            if unsafe curl_multi_poll(multi, nil, 0, 60_000, nil) != CURLM_OK { usleep(50_000) }
         }
     }
 }

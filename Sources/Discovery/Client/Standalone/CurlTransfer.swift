@@ -4,7 +4,8 @@ internal import CDiscoveryCurl
 /// One request in libcurl, which lasts until this object is released. Only the thread of `CurlLoop`
 /// uses a transfer.
 ///
-/// By default, libcurl verifies certificates, and has no redirects, cookies or decompression.
+/// By default, libcurl verifies certificates, and has no redirects, cookies or decompression. It
+/// repeats a request whose reused connection closes without a response.
 @safe final class CurlTransfer {
     typealias Caller = AsyncThrowingStream<[UInt8], any Error>.Continuation
 
@@ -95,6 +96,9 @@ internal import CDiscoveryCurl
         try unsafe set(CURLOPT_PROXY, pointer: "")
         try set(CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
         try set(CURLOPT_CONNECTTIMEOUT_MS, 3_000)
+        try set(CURLOPT_SSLVERSION, Int(CURL_SSLVERSION_TLSv1_2))
+        unsafe discovery_curl_cache_cas(easy, 60)
+        unsafe discovery_curl_close_on_exec(easy)
         // A name may lead to a new node at any time.
         try set(CURLOPT_DNS_CACHE_TIMEOUT, 0)
         // Signal handlers belong to the program.
