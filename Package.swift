@@ -185,6 +185,15 @@ case let choice:
 var needed: Set<String> = []
 for target in program + libraries + chosen { target.collectNames(in: &needed, among: everything) }
 
+var packages: [(path: String, from: Version)] = [
+    ("apple/swift-log", "1.16.2"),
+    ("apple/swift-nio", "2.101.2"),
+    ("swift-server/async-http-client", "1.37.0"),
+    ("swift-server/swift-service-lifecycle", "2.13.0"),
+]
+// Only these tests use NIOSSL, and SwiftPM would fetch an unused package even without the trait.
+if needed.contains("ClientIntegrationTests") { packages.append(("apple/swift-nio-ssl", "2.36.0")) }
+
 let package = Package(
     name: "discovery",
     // The library; the server runs on Linux.
@@ -195,23 +204,12 @@ let package = Package(
         .trait(name: "Integrations", description: "AsyncHTTPClient, swift-log, ServiceLifecycle"),
         .default(enabledTraits: ["Integrations"]),
     ],
-    // An unused package is left out, because SwiftPM would fetch it even without the trait.
-    dependencies: [
-        github("apple/swift-log", "1.16.2"), github("apple/swift-nio", "2.101.2"),
-        github("swift-server/async-http-client", "1.37.0"),
-        github("swift-server/swift-service-lifecycle", "2.13.0"),
-    ]
-        + (needed.contains("ClientIntegrationTests")
-            ? [github("apple/swift-nio-ssl", "2.36.0")] : []),
+    dependencies: packages.map { .package(url: "https://github.com/\($0.path)", from: $0.from) },
     targets: (everything + [fuzzer]).filter { needed.contains($0.name) },
     cxxLanguageStandard: .cxx17
 )
 
 // MARK: Building blocks
-
-func github(_ repository: String, _ version: Version) -> Package.Dependency {
-    .package(url: "https://github.com/\(repository)", from: version)
-}
 
 func module(_ folder: String, uses: [Target.Dependency] = []) -> Target {
     .target(
