@@ -41,7 +41,7 @@ struct AntiEntropyTests {
         switch reply {
         case .entries(let told): told.wanted.count + told.records.count
         case .changes(let reply): reply.wanted.count + reply.newer.count
-        case .same, .digests, .later, .events, .history, .consumers, .testimonies: 0
+        case .same, .digests, .groups, .later, .events, .history, .consumers, .testimonies: 0
         }
     }
 

@@ -152,7 +152,7 @@ import Testing
             let (operation, _) = try reader.read(
                 route: .exchange, query: bytes("a=b&zone=%zz").span,
                 body: body.span, contentType: bytes(type).span, holdHeader: nil, into: &batch)
-            guard case .exchange(.compare(digest: 3, _), .v1) = operation else {
+            guard case .exchange(.compare(digest: 3, _, _), .v1) = operation else {
                 Issue.record("not read: \(operation)")
                 continue
             }

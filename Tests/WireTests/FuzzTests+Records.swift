@@ -38,7 +38,7 @@ extension FuzzTests {
             for heard in reply.heard { #expect(heard.silence >= 0) }
             for record in reply.newer { check(record) }
             for key in reply.refused { checkKey(key.instance.packed, 4) }
-        case .same, .digests, .later: break
+        case .same, .digests, .groups, .later: break
         case .testimonies(let testimonies):
             for testimony in testimonies { checkText(testimony.reason.text) }
         case .entries(let differences):

@@ -53,8 +53,7 @@ extension Cluster {
     func horizons(at now: Instant) -> [Stability.Horizon] {
         peers.indices.compactMap { peer in
             guard peers[peer].target == .relay, peers[peer].link.makesProgress(at: now),
-                let since = peers[peer].batches.reduce(
-                    peers[peer].renewals.queriesSince, { earlier($0, $1.queriesSince) }),
+                let since = peers[peer].queriesSince,
                 since + TimeSpan.second < now
             else { return nil }
             return Stability.Horizon(zone: Array(peers[peer].zone.utf8), time: since)

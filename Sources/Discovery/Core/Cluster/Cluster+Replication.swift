@@ -56,21 +56,17 @@ extension Cluster {
         peers.indices.filter { peers[$0].target != nil && peers[$0].gaps.contains(gap) }
     }
 
-    /// Sends the record again, for what only nodes that make checks can use.
-    mutating func replicateToCheckers(_ key: InstanceKey, at now: Instant) {
-        for peer in peers.indices
-        where peers[peer].target != nil && peers[peer].capabilities.contains(.witness) {
-            peers[peer].resends.append(key, since: now)
-        }
-    }
-
     mutating func resend(_ key: InstanceKey, to peer: PeerIndex, at now: Instant) {
         peers[peer.index].outbox.append(key, since: now)
     }
 
     /// Called when the slot becomes vacant.
-    mutating func forgetRenewals(of slot: Slot) {
-        for peer in peers.indices { peers[peer].renewals.remove(slot) }
+    mutating func forget(_ slot: Slot) {
+        for peer in peers.indices {
+            peers[peer].renewals.remove(slot)
+            peers[peer].resends.records.remove(slot)
+            peers[peer].resends.verdicts.remove(slot)
+        }
     }
 
     // MARK: Sending
@@ -78,7 +74,6 @@ extension Cluster {
     /// Tends the peer's outbox, and returns whether to call `sendBatch`.
     mutating func prepareBatch(for peer: PeerIndex, in step: inout Step) -> Bool {
         boundOutbox(of: peer.index, in: &step)
-        if peers[peer.index].resends.writeCount > 0 { takeResends(for: peer.index, at: step.now) }
         return peers[peer.index].batchDue(settings, from: zone) ?? .max <= step.now
     }
 
@@ -91,17 +86,6 @@ extension Cluster {
         peers[peer].syncSoon(at: step.now.addingSaturated(TimeSpan.second))
         step.log(
             .outboxOverflowed(peers[peer].address, countMax: countMax), throttledAs: "outbox_max")
-    }
-
-    /// Adds some to the next batch, unless the outbox or anti-entropy needs the room.
-    private mutating func takeResends(for peer: Int, at now: Instant) {
-        guard peers[peer].isReachable, !peers[peer].outbox.holds(.repair), peers[peer].round == nil,
-            peers[peer].outbox.writeCount <= settings.outboxMax / 2
-        else { return }
-        for _ in 0..<max(1, min(settings.batchCountMax, settings.outboxMax) / 4) {
-            guard let (key, _) = peers[peer].resends.popWrite() else { return }
-            peers[peer].outbox.append(key, as: .repair, since: now)
-        }
     }
 
     mutating func sendBatch(to index: PeerIndex, _ records: RecordSource, in step: inout Step) {
@@ -120,6 +104,9 @@ extension Cluster {
         if batch.count == 0 { return }
         batch.flight = call(peer, .changes(batch.changes), in: &step)
         peers[peer].batches.append(batch)
+        if !batch.writes.isEmpty, peers[peer].outbox.isEmpty, isDistant(peer) {
+            peers[peer].link.gatherWrites(at: step.now)
+        }
         peers[peer].statistics.writesSent += batch.changes.records.count
         peers[peer].statistics.renewalsSent += batch.changes.renewals.count
     }

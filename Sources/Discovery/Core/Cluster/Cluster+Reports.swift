@@ -16,6 +16,19 @@ extension Cluster {
     var waitingWrites: Int { acks.count }
     var membersRefused: Int { refusedCount }
 
+    /// Roughly the memory of all that waits for the peers.
+    var byteCount: Int {
+        mutating get {
+            var count = 0
+            for peer in peers.indices {
+                count += peers[peer].outbox.writeCount * Outbox.writeBytes
+                count += peers[peer].renewals.count * SlotQueue.entryBytes
+                count += peers[peer].resends.count * SlotQueue.entryBytes
+            }
+            return count
+        }
+    }
+
     /// Whether every reachable target has acknowledged everything.
     var isFlushed: Bool {
         peers.allSatisfy {
@@ -37,11 +50,14 @@ extension Cluster {
             report.version = peer.node == nil ? nil : peer.version
             (report.roundTrip, report.clockOffset) = (peer.link.roundTrip, peer.clockOffset)
             report.isSteady = peer.isReachable && steadiness(of: peer) == .steady
-            guard peer.target != nil else { return report }
             let underWay = peer.batches.flatMap(\.writes)
-            report.isTarget = true
+            report.isTarget = peer.target != nil
             report.writesQueued = peer.outbox.writeCount + underWay.count
+            report.writesUnderWay = underWay.count
             report.renewalsQueued = peer.renewals.count
+            report.resendsQueued = peer.resends.count
+            guard report.isTarget else { return report }
+            report.heartbeatLag = now - (peer.queriesSince ?? now)
             report.lag = underWay.reduce(peer.outbox.lag(at: now)) { max($0, now - $1.write.since) }
             return report
         }.sorted { $0.address < $1.address }

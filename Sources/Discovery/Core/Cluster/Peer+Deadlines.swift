@@ -8,13 +8,14 @@ extension Peer {
     mutating func nextDue(_ settings: ClusterSettings, _ bootstrap: Bootstrap, from zone: String)
         -> Instant?
     {
-        if round?.records.isEmpty == false { return .min }
+        if round?.records.isEmpty == false || resends.isGathering { return .min }
         return earlier(syncDue(settings, bootstrap), batchDue(settings, from: zone))
     }
 
     /// During a long round the peer is still pinged, and asked for heartbeats.
     mutating func syncDue(_ settings: ClusterSettings, _ bootstrap: Bootstrap) -> Instant? {
         guard sync == nil, bootstrap.admits(number) else { return nil }
+        if let differing { return differing.due }
         return round == nil ? syncDue : lastSync + settings.comparisonInterval
     }
 
@@ -22,6 +23,10 @@ extension Peer {
     mutating func batchDue(_ settings: ClusterSettings, from zone: String) -> Instant? {
         guard isReachable else { return nil }
         let underWay = batches.count { !$0.isExpress }
+        if !outbox.isEmpty, !outbox.holds(.rule), !hasFullBatch(settings) {
+            if underWay == 0 { return earlier(link.nextWrite, renewals.due) }
+            return needsExpress(settings, from: zone) ? link.nextWrite : nil
+        }
         if underWay == 0 { return hasFullBatch(settings) || !outbox.isEmpty ? .min : renewals.due }
         let mayOverlap =
             isDistant(from: zone) && hasFullBatch(settings) && underWay < link.flightCount(settings)

@@ -89,11 +89,12 @@ struct Peer {
     /// What the peer still has to be sent.
     var outbox = Outbox()
     var renewals = RenewalQueue()
-    /// Keys whose health is sent again. They wait here, so that they cannot overflow the outbox.
-    var resends = Outbox()
+    var resends = Resends()
     /// Changes that were sent to the peer and are not acknowledged yet.
     var batches: [InFlightBatch] = []
     var sync: SyncRequest?
+    /// The `DigestGroups` that have differed in the running comparison, and when to ask for them.
+    var differing: (groups: UInt64, due: Instant)?
     var inquiry: (flight: PeerLink.Flight, size: Int)?
     var round: SyncRound?
     var pacing = RepairPacing()
@@ -116,6 +117,11 @@ struct Peer {
     var isMissed: Bool { link.failures > 0 }
     var lastAnswered: Instant? { link.lastAnswered }
     var missesThisNode: Bool { outlook?.missesThisNode == true }
+
+    /// When the oldest open query for a heartbeat was queued.
+    var queriesSince: Instant? {
+        batches.reduce(renewals.queriesSince) { earlier($0, $1.queriesSince) }
+    }
 
     var isRefusing: Bool { if case .refusing = state { true } else { false } }
 
@@ -199,7 +205,7 @@ struct Peer {
 
     /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
     mutating func failed(nextTry: Instant, refusedAt: Instant? = nil) -> Transition? {
-        (syncDue, outlook) = (nextTry, nil)
+        (syncDue, outlook, differing) = (nextTry, nil, nil)
         link.noteFailure(nextTry: nextTry, refusedAt: refusedAt)
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable

@@ -26,6 +26,7 @@ struct PeerLink {
     private static let settlingTime = 4 * TimeSpan.second
     /// A link that has delivered nothing for so long after a failure is cut, and not slow.
     private static let stallTime = 15 * TimeSpan.second
+    private static let gatheringMax = 400 * TimeSpan.millisecond
 
     /// The round trip of small calls, up to a second. It falls at once and rises slowly, so that
     /// the pauses of a peer do not pass for distance.
@@ -34,6 +35,8 @@ struct PeerLink {
     private(set) var window: Int
     /// Only full batches take the window beyond this: small ones say nothing of the bandwidth.
     private let firstWindow: Int
+    /// Until then a few writes wait for others, because the headers of a message outweigh a write.
+    private(set) var nextWrite = Instant.min
     /// Failed calls in a row.
     private(set) var failures = 0
     private(set) var lastAnswered: Instant?
@@ -76,6 +79,11 @@ struct PeerLink {
     /// How many batches of `batchBytes` fit into the window.
     func flightCount(_ settings: ClusterSettings) -> Int {
         min(window / batchBytes(settings), Self.flightsMax)
+    }
+
+    /// Called when all waiting writes have been sent to another zone.
+    mutating func gatherWrites(at now: Instant) {
+        nextWrite = now + min(2 * (roundTrip ?? .zero), Self.gatheringMax)
     }
 
     // MARK: Results of calls

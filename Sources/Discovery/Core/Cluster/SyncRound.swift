@@ -1,6 +1,10 @@
 /// A comparison of digests, or a ping, that the peer has not responded to yet.
 struct SyncRequest: Equatable {
-    enum Kind { case ping, digests }
+    enum Kind {
+        case ping, digests
+        /// The second request of a comparison, for the groups that have differed.
+        case buckets
+    }
 
     let flight: PeerLink.Flight
     let kind: Kind

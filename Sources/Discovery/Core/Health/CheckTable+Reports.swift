@@ -98,8 +98,12 @@ extension CheckTable {
         let (key, health) = (self[index].key, report.health)
         let stamp = ByteHash.join(
             UInt64(bitPattern: health.since.rawValue), UInt64(health.state.rawValue))
-        let digest = ByteHash.join(ByteHash.common.wide(key.packed.span), stamp)
-        update(index) { ($0.latest, $0.digest) = (report, health.state == .passing ? 0 : digest) }
+        update(index) { $0.latest = report }
+        if health.state == .passing {
+            reports.remove(self[index].slot)
+        } else {
+            reports.insert(self[index].slot, digest: ByteHash.join(key.digest, stamp))
+        }
         request(.persist(self[index].slot))
     }
 

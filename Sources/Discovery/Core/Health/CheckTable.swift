@@ -34,8 +34,8 @@ struct CheckTable {
     private var actions = Queue<Action>()
     /// The instances that have just failed the checks of this node.
     private var newlyFailed: [Slot] = []
-    /// The digest of all reports other than passing. Nodes that agree on it have the same.
-    private(set) var digest: UInt64 = 0
+    /// The instances whose last report is not a pass.
+    var reports = SlotDigests()
     private(set) var warningCount = 0
     private(set) var criticalCount = 0
     /// Checks, not instances. Implicit checks are only in the first.
@@ -102,6 +102,7 @@ struct CheckTable {
 
     mutating func remove(_ index: Int) {
         count(self[index], at: index, by: -1)
+        reports.remove(self[index].slot)
         (indices[self[index].slot], entries[index]) = (nil, nil)
         vacant.append(index)
     }
@@ -161,7 +162,6 @@ struct CheckTable {
 
     private mutating func count(_ entry: CheckedInstance, at index: Int, by sign: Int) {
         let declared = entry.isImplicit ? 0 : sign * entry.checks.count
-        digest ^= entry.digest
         checkCount += sign * entry.checks.count
         declaredCount += declared
         if entry.isOwned { ownedCount += declared }

@@ -47,8 +47,6 @@ struct CheckedInstance {
     var isOwned = false
     /// Whether this node runs the checks without being asked.
     var isWatched = false
-    /// The share of the entry in `CheckTable.digest`.
-    var digest: UInt64 = 0
 
     init(slot: Slot, key: InstanceKey, checks: [Check], at now: Instant) {
         (self.slot, self.key, self.checks, created) = (slot, key, checks, now)

@@ -37,13 +37,13 @@ struct CrashDetector {
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
     /// If the verdict is wrong, the ports have to prove themselves again before the next one.
-    mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot) {
-        verdicts[slot] = verdict
+    mutating func hold(_ verdict: Verdicts.Verdict, on key: InstanceKey, at slot: Slot) {
+        verdicts.insert(verdict, on: key, at: slot)
         forgetPorts(of: slot)
     }
 
     /// Returns whether there was one.
-    mutating func dropVerdict(on slot: Slot) -> Bool { exchange(&verdicts[slot], with: nil) != nil }
+    mutating func dropVerdict(on slot: Slot) -> Bool { verdicts.remove(slot) }
 
     /// Called when the instance has gone, or may be another process.
     mutating func forgetPorts(of slot: Slot) {
@@ -107,9 +107,12 @@ struct CrashDetector {
 
     /// Handles the timers that have ended, and begins the probes for which there is room.
     mutating func advance(
-        _ registry: borrowing Registry, _ leases: borrowing Leases, in step: inout Step
+        _ registry: borrowing Registry, _ leases: borrowing Leases, work: Int, in step: inout Step
     ) {
-        while let slot = ports.popTimer(at: step.now) { timerEnded(of: slot, leases, at: step.now) }
+        for _ in 0..<work {
+            guard let slot = ports.popTimer(at: step.now) else { break }
+            timerEnded(of: slot, leases, at: step.now)
+        }
         while let slot = ports.dequeue(at: step.now) {
             let addresses = registry[slot].content.addresses
             let called = ports[slot].callable.setBits.map { addresses[$0] }

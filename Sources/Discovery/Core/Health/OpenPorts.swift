@@ -14,7 +14,6 @@ struct OpenPorts {
     private var localNodes: [[UInt8]] = []
 
     var byteCount: Int { entries.count * MemoryLayout<Entry?>.stride }
-    var slots: [Slot] { entries.indices.filter { entries[$0] != nil }.map { Slot(UInt32($0)) } }
 
     @inline(__always)
     func holds(_ slot: Slot) -> Bool { Int(slot) < entries.count && entries[Int(slot)] != nil }

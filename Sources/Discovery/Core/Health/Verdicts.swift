@@ -2,7 +2,7 @@
 ///
 /// A verdict is a record beside one version of its instance, and holds until the client is heard
 /// again. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
-/// verdict is in no digest and is not stored: each round of anti-entropy sends it again.
+/// verdict is not stored: anti-entropy sends it again.
 struct Verdicts {
     struct Verdict {
         let evidence: Health
@@ -11,6 +11,7 @@ struct Verdicts {
     }
 
     private var verdicts: [Slot: Verdict] = [:]
+    private(set) var digests = SlotDigests()
 
     @inline(__always)
     var isEmpty: Bool { verdicts.isEmpty }
@@ -20,9 +21,17 @@ struct Verdicts {
     /// For counting only: the order differs from run to run.
     var unorderedSlots: [Slot] { Array(verdicts.keys) }
 
-    subscript(slot: Slot) -> Verdict? {
-        get { verdicts.isEmpty ? nil : verdicts[slot] }
-        set { if newValue != nil || !verdicts.isEmpty { verdicts[slot] = newValue } }
+    subscript(slot: Slot) -> Verdict? { verdicts.isEmpty ? nil : verdicts[slot] }
+
+    mutating func insert(_ verdict: Verdict, on key: InstanceKey, at slot: Slot) {
+        verdicts[slot] = verdict
+        digests.insert(slot, digest: key.health.digest)
+    }
+
+    /// Returns whether there was a verdict.
+    mutating func remove(_ slot: Slot) -> Bool {
+        digests.remove(slot)
+        return !verdicts.isEmpty && verdicts.removeValue(forKey: slot) != nil
     }
 
     func record(on instance: Instance, at slot: Slot, now: Instant) -> Record? {

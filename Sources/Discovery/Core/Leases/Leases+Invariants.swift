@@ -26,6 +26,11 @@ extension Leases {
         let held = leases.filter { $0.state != .none }
         precondition(held.count { $0.state != .fresh } == lateCount, "late leases miscounted")
         precondition(zones.reduce(0) { $0 + $1.count } == held.count, "members miscounted")
+        let unproven = held.count {
+            $0.state != .fresh && $0.lateness == .timely && $0.exemption == nil
+        }
+        precondition(
+            zones.reduce(0) { $0 + $1.unproven.all.overdue } == unproven, "unproven miscounted")
         precondition(lapsed == lapsedCount, "lapsed leases miscounted")
         precondition(
             zones.reduce(0) { $0 + $1.guardState.counts.all.expected } == all.expected,

@@ -11,17 +11,11 @@ extension Leases {
         return stability.horizons.first { $0.zone == zone }?.time ?? now
     }
 
-    /// The leases that are overdue only as long as their zone's queries are unanswered. Walks all
-    /// leases while a zone has a horizon. During a gap, `Lease.lateness` does not tell them apart.
-    var behindHorizons: [Lease] {
-        guard !stability.horizons.isEmpty, stability.gap == nil else { return [] }
-        let lags = zones.indices.map { zone in
-            stability.horizons.contains { $0.zone == zoneNumbers[zone] }
-        }
-        return leases.filter {
-            $0.state.rawValue >= State.overdue.rawValue && $0.lateness == .timely
-                && $0.exemption == nil && lags[Int($0.zone)]
-        }
+    /// The leases that are overdue only as long as the zone's queries are unanswered. During a gap,
+    /// `Lease.lateness` does not tell them apart.
+    func behindHorizon(in zone: Int) -> SelfPreservation.Counts {
+        let lags = stability.horizons.contains { $0.zone == zoneNumbers[zone] }
+        return lags && stability.gap == nil ? zones[zone].unproven : SelfPreservation.Counts()
     }
 
     /// By the age of the last heartbeat alone.
@@ -50,13 +44,6 @@ extension Leases {
 
     /// The permanent instances that no client renews, in ascending order.
     var unrenewed: [Slot] { permanents.filter { self[$0].state == .none }.sorted() }
-
-    /// All overdue instances, also those that self-preservation keeps. Walks all leases, unless no
-    /// instance is overdue.
-    var late: [Slot] {
-        if lateCount == 0 { return [] }
-        return leases.indices.map { Slot(UInt32($0)) }.filter(isOverdue)
-    }
 
     var isSelfPreserving: Bool { overall.isProtected || isAnyZoneProtected }
 

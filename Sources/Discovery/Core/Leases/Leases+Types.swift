@@ -23,6 +23,9 @@ extension Leases {
         /// Whether the instance has been in `newlyQuiet` since its last renewal.
         var isQuiet = false
         var lateness = Lateness.timely
+        /// Whether the instance has been overdue for a whole lease, and its zone's relay has still
+        /// not said whether it has a later heartbeat.
+        var isOutOfReach = false
     }
 
     /// An instance that may be evicted. The entry is outdated if the instance has renewed since, or
@@ -36,6 +39,8 @@ extension Leases {
         /// Instances, exempt ones among them.
         var count = 0
         var guardState = SelfPreservation.State()
+        /// The overdue leases whose `Lateness` is still timely.
+        var unproven = SelfPreservation.Counts()
         /// The instances that may be evicted, in the order in which their leases ended.
         var lapsed = Queue<Lapse>()
         /// The zone is in `troubled`.

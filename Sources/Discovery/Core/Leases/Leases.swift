@@ -24,6 +24,10 @@ struct Leases {
     private(set) var unprotected = Queue<Lapse>()
     /// Leases that are not `fresh`, exempt ones too.
     private(set) var lateCount = 0
+    /// The same leases, once the node has named them with `noteOverdue`.
+    private(set) var overdue = SlotDigests()
+    /// Grades all leases anew after a gap.
+    private var regrading = Sweep()
     private var budget: EvictionBudget
     /// Leases that are over, `expired` ones among them.
     private(set) var lapsedCount = 0
@@ -66,8 +70,17 @@ struct Leases {
         if let gap = stability.gap, last.addingSaturated(max(length, settings.lease)) > gap.began {
             new = min(new, old.lateness)
         }
-        leases[Int(slot)].lateness = new
-        return new != old.lateness
+        let isOutOfReach =
+            new != .ended && proven != .ended && now - last >= overdueAfter(of: slot) + length
+            && (stability.gap == nil || old.isOutOfReach)
+        if (new, isOutOfReach) == (old.lateness, old.isOutOfReach) { return false }
+        change(slot) { ($0.lateness, $0.isOutOfReach) = (new, isOutOfReach) }
+        return true
+    }
+
+    /// Must be called for each of `newlyOverdue`.
+    mutating func noteOverdue(_ key: InstanceKey, at slot: Slot) {
+        overdue.insert(slot, digest: key.digest)
     }
 
     mutating func nextRegraded() -> Slot? { regraded.popFirst() }
@@ -82,7 +95,7 @@ struct Leases {
     /// When to call `check` next.
     @inline(__always)
     var nextDue: Instant? {
-        if isInterrupted { return .min }
+        if isInterrupted || regrading.isRunning { return .min }
         let needsRecheck = lapsedCount > 0 || overall.isProtected || isAnyZoneProtected
         var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
         // No protection begins before `evictsFrom`, so the overdue instances are counted then.
@@ -111,7 +124,7 @@ struct Leases {
         leases[Int(slot)] = Lease(
             zone: zoneIndex, state: .fresh, hasRenewed: hasRenewed, claim: claim)
         zones[Int(zoneIndex)].count += 1
-        count(slot) { $0.expected += 1 }
+        count(slot, by: 1)
         wheel.catchUp(to: renewed)
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
     }
@@ -146,9 +159,9 @@ struct Leases {
         leases[index].isQuiet = false
         if leases[index].state == .fresh { return }
         if leases[index].state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
-        leases[index].state = .fresh
+        change(slot) { $0.state = .fresh }
         lateCount -= 1
-        count(slot) { $0.overdue -= 1 }
+        overdue.remove(slot)
         if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
     }
 
@@ -159,18 +172,12 @@ struct Leases {
 
     mutating func forgetCheckHeartbeats(of slot: Slot) { heartbeats.forgetChecks(of: slot) }
 
-    private mutating func noteFirstRenewal(of slot: Slot) {
-        count(slot, by: -1)
-        leases[Int(slot)].hasRenewed = true
-        count(slot, by: 1)
-    }
+    private mutating func noteFirstRenewal(of slot: Slot) { change(slot) { $0.hasRenewed = true } }
 
     /// Takes the instance out of self-preservation and the budget; nil puts it back.
     mutating func setExemption(_ exemption: Exemption?, of slot: Slot) {
         let old = leases[Int(slot)]
-        count(slot, by: -1)
-        leases[Int(slot)].exemption = exemption
-        count(slot, by: 1)
+        change(slot) { $0.exemption = exemption }
         if old.state != .fresh { markTroubled(Int(old.zone)) }
         if exemption != nil, old.state.rawValue >= State.lapsed.rawValue {
             unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
@@ -179,22 +186,24 @@ struct Leases {
 
     mutating func setClaim(_ claim: Claim, of slot: Slot) { leases[Int(slot)].claim = claim }
 
-    private mutating func count(_ slot: Slot, by difference: Int) {
-        let isOverdue = leases[Int(slot)].state != .fresh
-        count(slot) {
-            $0.expected += difference
-            if isOverdue { $0.overdue += difference }
-        }
+    private mutating func change(_ slot: Slot, _ change: (inout Lease) -> Void) {
+        count(slot, by: -1)
+        change(&leases[Int(slot)])
+        count(slot, by: 1)
     }
 
     /// Changes all the numbers that the instance is counted in.
-    private mutating func count(
-        _ slot: Slot, _ change: (inout SelfPreservation.Numbers) -> Void
-    ) {
+    private mutating func count(_ slot: Slot, by difference: Int) {
         let lease = leases[Int(slot)]
         if lease.exemption != nil { return }
-        overall.counts.change(hasRenewed: lease.hasRenewed, change)
-        zones[Int(lease.zone)].guardState.counts.change(hasRenewed: lease.hasRenewed, change)
+        func add(to numbers: inout SelfPreservation.Numbers) {
+            numbers.expected += difference
+            if lease.state != .fresh { numbers.overdue += difference }
+        }
+        overall.counts.change(hasRenewed: lease.hasRenewed, add)
+        zones[Int(lease.zone)].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
+        guard lease.state != .fresh, lease.lateness == .timely else { return }
+        zones[Int(lease.zone)].unproven.change(hasRenewed: lease.hasRenewed, add)
     }
 
     /// Ends the lease of a removed instance. Does nothing for an instance without a lease.
@@ -207,6 +216,7 @@ struct Leases {
         if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         count(slot, by: -1)
         if lease.state != .fresh { lateCount -= 1 }
+        overdue.remove(slot)
         leases[index] = Lease()
         heartbeats.forget(slot)
         if !lengths.isEmpty { lengths[slot] = nil }
@@ -221,14 +231,29 @@ struct Leases {
         lastCheck = now
         evictionZone = 0
         (newlyOverdue, newlyQuiet) = ([], [])
-        while let slot = wheel.popDue(at: now) { advance(Slot(slot), at: now) }
-        if stability.closeGap(at: now) {
-            for slot in late where grade(slot, at: now) { regraded.append(slot) }
+        if stability.closeGap(at: now), lateCount > 0 { regrading.begin(count: leases.count) }
+        for _ in 0..<settings.visitsPerStepMax {
+            if let slot = wheel.popDue(at: now) {
+                advance(Slot(slot), at: now)
+            } else if let slot = regrading.next().map({ Slot(UInt32($0)) }) {
+                if isOverdue(slot), grade(slot, at: now) { regraded.append(slot) }
+            } else {
+                break
+            }
         }
+        if isCounted(at: now) { settle(at: now, notes: &notes) }
+    }
+
+    /// Half a count could miss a self-preservation, so it decides nothing.
+    private func isCounted(at now: Instant) -> Bool {
+        wheel.nextDue ?? .max > now && !regrading.isRunning
+    }
+
+    private mutating func settle(at now: Instant, notes: inout [Effect]) {
         // While nothing is evicted, no protection has to begin.
         let percent = settings.overduePercentMax
         let canBegin = now >= stability.evictsFrom
-        let queued = behindHorizons
+        let queued = troubled.map { behindHorizon(in: Int($0)) }
         if let note = overall.settle(
             except: queued, percentMax: percent, canBegin: canBegin, scope: .overall)
         {
@@ -236,11 +261,11 @@ struct Leases {
             if !overall.isProtected { stability.noteSelfPreservationEnded(at: now) }
         }
         isAnyZoneProtected = false
-        for zone in troubled {
+        for (zone, queued) in zip(troubled, queued) {
             let index = Int(zone)
             let name = zoneNumbers[index]
             if let note = zones[index].guardState.settle(
-                except: queued.filter { $0.zone == zone }, percentMax: percent, canBegin: canBegin,
+                except: [queued], percentMax: percent, canBegin: canBegin,
                 scope: .zone(String(decoding: name, as: UTF8.self)))
             {
                 notes.append(.note(note))
@@ -260,7 +285,7 @@ struct Leases {
 
     /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
     mutating func nextEviction(at now: Instant) -> Slot? {
-        if lapsedCount == 0 || now < stability.evictsFrom { return nil }
+        if lapsedCount == 0 || now < stability.evictsFrom || !isCounted(at: now) { return nil }
         while let lapse = unprotected.popFirst() {
             let isExempt = leases[Int(lapse.slot)].exemption != nil
             if isExempt, Leases.isValid(lapse, leases, heartbeats) { return lapse.slot }
@@ -310,9 +335,8 @@ struct Leases {
         }
         let zone = Int(leases[index].zone)
         if leases[index].state == .fresh {
-            leases[index].state = .overdue
+            change(slot) { $0.state = .overdue }
             lateCount += 1
-            count(slot) { $0.overdue += 1 }
             newlyOverdue.append(slot)
             markTroubled(zone)
         }

@@ -39,11 +39,14 @@ enum SelfPreservation {
         /// Decides again whether the scope is protected. Returns a note if that has changed.
         /// `queued`: leases that do not count as overdue, because their heartbeats may be queued.
         mutating func settle(
-            except queued: [Leases.Lease], percentMax: Int, canBegin: Bool,
+            except queued: [Counts], percentMax: Int, canBegin: Bool,
             scope: @autoclosure () -> ProtectionScope
         ) -> Note? {
             var known = counts
-            for lease in queued { known.change(hasRenewed: lease.hasRenewed) { $0.overdue -= 1 } }
+            for some in queued {
+                known.all.overdue -= some.all.overdue
+                known.neverRenewed.overdue -= some.neverRenewed.overdue
+            }
             let (expected, overdue) = (known.significant.expected, known.significant.overdue)
             let allowed = SelfPreservation.allowedOverdue(of: expected, percentMax: percentMax)
             isExceeded = overdue > allowed

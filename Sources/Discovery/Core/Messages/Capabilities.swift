@@ -14,9 +14,11 @@ package struct Capabilities: OptionSet, Hashable, Sendable {
     package static let shaping = Capabilities(rawValue: 4)
     /// The node takes compressed messages and heartbeats by digest, and reports on its links.
     package static let compact = Capabilities(rawValue: 8)
+    /// The node compares `DigestGroups`.
+    package static let summary = Capabilities(rawValue: 16)
 
     /// The capabilities of this release.
-    package static let all: Capabilities = [.witness, .traffic, .shaping, .compact]
+    package static let all: Capabilities = [.witness, .traffic, .shaping, .compact, .summary]
 
     /// What a node needs to keep the traffic rule with this key.
     init(keeping rule: InstanceKey) {

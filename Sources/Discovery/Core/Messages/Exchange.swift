@@ -5,7 +5,8 @@ package enum Exchange: Equatable, Sendable {
     /// The digest of all that the sender holds. If the receiver's digest differs, the receiver
     /// responds with the digests of all buckets. `rules`: the digest of the traffic rules of
     /// release 1.2, then that of splits and warm-ups. An earlier release sends fewer.
-    case compare(digest: UInt64, rules: [UInt64] = [])
+    /// `groups`: for a node with `Capabilities.summary`, which then responds with `groups`.
+    case compare(digest: UInt64, rules: [UInt64] = [], groups: DigestGroups? = nil)
     /// What the sender holds in the buckets that differ. The response brings the records that the
     /// sender lacks, and names those that the receiver wants.
     case entries(Entries)
@@ -25,6 +26,7 @@ package enum ExchangeReply: Equatable, Sendable {
     /// `Readiness`), so that it can send a starting node everything.
     case same(isComplete: Bool)
     case digests([UInt64], isComplete: Bool)
+    case groups(DigestGroups, isComplete: Bool)
     case entries(Differences)
     /// The latest first.
     case events([Event])

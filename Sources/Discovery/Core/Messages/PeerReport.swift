@@ -20,7 +20,13 @@ package struct PeerReport: Equatable, Sendable {
     /// Whether the node is sent writes made here: it is in this zone, or the relay of its own.
     package var isTarget = false
     package var writesQueued = 0
+    /// Those of `writesQueued` that have been sent.
+    package var writesUnderWay = 0
     package var renewalsQueued = 0
+    /// Results of checks and probes that wait to be sent again.
+    package var resendsQueued = 0
+    /// For how long the node has owed the response to a query for heartbeats.
+    package var heartbeatLag: TimeSpan = .zero
     /// The age of the oldest write that the node has not acknowledged.
     package var lag: TimeSpan = .zero
     /// How long ago the node responded last; nil if it never has.

@@ -188,7 +188,7 @@ extension Node {
         forgetPorts(of: slot)
         _ = crashes.dropVerdict(on: slot)
         checks.forget(slot)
-        cluster.forgetRenewals(of: slot)
+        cluster.forget(slot)
         own.noteRemoved(slot)
         if let cancelled {
             removals.addCancel(

@@ -50,7 +50,7 @@ extension Node {
 
     private mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot, in step: inout Step) {
         let (instance, evidence) = (registry[slot], verdict.evidence)
-        crashes.hold(verdict, on: slot)
+        crashes.hold(verdict, on: instance.key, at: slot)
         if leases[slot].exemption == nil {
             successors.noteDeparture(of: instance.key, at: step.moment)
         }
@@ -64,7 +64,8 @@ extension Node {
     @inline(__always)
     mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
         if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
-        if leases[slot].lateness != .timely || checks.port(of: slot) != nil
+        if leases[slot].lateness != .timely || leases[slot].isOutOfReach
+            || checks.port(of: slot) != nil
             || (!lostZones.isEmpty && registry[slot].liveness == .unknown)
         {
             regrade(slot, in: &step)
@@ -99,7 +100,7 @@ extension Node {
             case .replicateHeartbeat(let slot):
                 cluster.replicateRenewal(of: slot, as: .urgent, at: step.now)
             case .replicatePort(let slot):
-                cluster.replicateToCheckers(registry[slot].key, at: step.now)
+                cluster.replicateToCheckers(slot, at: step.now)
             case .reviewMachine(let slot, let since):
                 removeIfLeftBehind(slot, silentSince: since, in: &step)
             case .remove(let slot, let reason):

@@ -105,6 +105,7 @@ extension Node {
         if leases.newlyOverdue.isEmpty { return }
         cluster.queryRenewals(of: leases.newlyOverdue, registry, at: now)
         for slot in leases.newlyOverdue {
+            leases.noteOverdue(registry[slot].key, at: slot)
             let lastHeard = leases.heartbeats[slot].time
             successors.noteOverdue(registry[slot], at: slot, lastHeard: lastHeard, now: now)
         }

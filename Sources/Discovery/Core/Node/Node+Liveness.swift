@@ -10,7 +10,8 @@ extension Node {
         seen.probing = entry?.probing ?? .impossible
         seen.hasCrashed = conditions.crash != nil
         seen.hasLeaseEnded = leases[slot].lateness == .ended
-        seen.isOutOfReach = !lostZones.isEmpty && isOutOfReach(slot, entry, at: now)
+        seen.isOutOfReach =
+            leases[slot].isOutOfReach || (!lostZones.isEmpty && isOutOfReach(slot, entry, at: now))
         for record in conditions.machine?.records ?? [] {
             seen.machine = max(seen.machine, record.liveness)
             if record.isCritical { seen.isMachineOut = true }
@@ -56,11 +57,7 @@ extension Node {
         }
     }
 
-    private mutating func nextOfSweep() -> Slot? {
-        guard let index = livenessSweep.take(), index < registry.slots.count else { return nil }
-        livenessSweep = index + 1
-        return Slot(UInt32(index))
-    }
+    private mutating func nextOfSweep() -> Slot? { livenessSweep.next().map { Slot(UInt32($0)) } }
 
     mutating func reviewLostZones(in step: inout Step) {
         let zones = cluster.unreachedZones()
@@ -69,7 +66,7 @@ extension Node {
             cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
         }
         if lostZones.update(zones, missesPeer: cluster.missesPeer, at: step.now) {
-            livenessSweep = 0
+            livenessSweep.begin(count: registry.slots.count)
         }
     }
 
@@ -100,7 +97,7 @@ extension Node {
             openPorts.add(port, of: slot)
         else { return }
         registry.markUnsaved(slot)
-        cluster.replicateToCheckers(instance.key, at: step.now)
+        cluster.replicateToCheckers(slot, at: step.now)
         reviewLiveness(of: slot, in: &step)
     }
 

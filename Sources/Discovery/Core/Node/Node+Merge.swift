@@ -50,7 +50,7 @@ extension Node {
         case (.stale, .newer), (.taken, .older): cluster.replicate([record.key], at: step.now)
         // The sender has evicted the instance with its failure, and so would report no recovery.
         case (.taken, .same) where state.health == nil && !state.source.isEmpty:
-            if registry[slot].isCritical { cluster.replicateToCheckers(record.key, at: step.now) }
+            if registry[slot].isCritical { cluster.replicateToCheckers(slot, at: step.now) }
         default: break
         }
         // Evidence that came while the instance was evicted was dropped. The peers send it back.

@@ -54,12 +54,12 @@ extension Node {
     ) -> ExchangeReply? {
         switch exchange {
         case .changes(let changes): return .changes(take(changes, in: &step))
-        case .compare(let digest, let rules):
+        case .compare(let digest, let rules, let groups):
             let isComplete =
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)
                 && !pauses.isJustOver(at: step.now)
             return records.compare(
-                with: digest, rules: rules, in: version, isComplete: isComplete)
+                with: digest, rules: rules, groups: groups, in: version, isComplete: isComplete)
         case .inquiries(let inquiries): return .testimonies(testify(inquiries, in: &step))
         case .entries(let entries): backlogs.entries.add((entries, version), for: id, of: batch)
         case .events(let query):

@@ -20,6 +20,10 @@ extension Node {
             }
             cluster.beginSync(with: peer, records, in: &step)
         }
+        var work = settings.visitsPerStepMax
+        for peer in peers where cluster.hasResends(for: peer) {
+            cluster.advanceResends(for: peer, records, work: &work, at: step.now)
+        }
         for peer in peers where cluster.prepareBatch(for: peer, in: &step) {
             cluster.sendBatch(to: peer, records, in: &step)
         }

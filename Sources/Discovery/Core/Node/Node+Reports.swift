@@ -25,7 +25,7 @@ extension Node {
                 + watches.byteCount
                 + registry.amendments.count * 250 + removals.byteCount
                 + successors.byteCount + checks.byteCount + openPorts.byteCount
-                + registry.externalIDs.byteCount
+                + registry.externalIDs.byteCount + cluster.byteCount + leases.overdue.byteCount
                 + registry.historyCount * History.entryBytes + registry.changeLog.byteCount
         }
     }

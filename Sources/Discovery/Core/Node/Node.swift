@@ -19,8 +19,8 @@ package struct Node {
     var openPorts = OpenPorts()
     var checks: HealthMonitor
     var lostZones = LostZones()
-    /// The next slot of a pass that derives the liveness of all instances anew.
-    var livenessSweep: Int?
+    /// Derives the liveness of all instances anew.
+    var livenessSweep = Sweep()
     var watches: Watches
     var cluster: Cluster
     var own: SelfRegistration
@@ -220,7 +220,7 @@ package struct Node {
         if lostZones.nextDue ?? .max <= step.now { reviewLostZones(in: &step) }
         reviewStaleLiveness(in: &step)
         successors.sweep(leases, at: step.moment)
-        crashes.advance(registry, leases, in: &step)
+        crashes.advance(registry, leases, work: settings.visitsPerStepMax, in: &step)
         advanceChecks(in: &step)
         removals.expire(at: step.now)
         expireRules(in: &step)

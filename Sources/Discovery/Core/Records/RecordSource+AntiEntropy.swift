@@ -2,24 +2,44 @@
 extension RecordSource {
     /// The evidence of checks has a bucket of its own, which version 1 lacks.
     func digest(in version: ExchangeVersion) -> UInt64 {
-        registry.total ^ (version == .v1 ? 0 : checks.digest)
+        registry.total ^ (version == .v1 ? 0 : checks.reports.total)
+    }
+
+    var bucketDigests: BucketDigests {
+        BucketDigests(all: digests(with: RuleTable.comparedRanges[...]) + observationDigests)
+    }
+
+    private func digests(with rules: ArraySlice<Range<Int>>) -> [UInt64] {
+        registry.bucketDigests + [checks.reports.total]
+            + rules.flatMap(registry.traffic.rules.digests(in:))
     }
 
     /// The response to a peer's digests. `isComplete`: whether this node knows all instances.
     /// `rules`: the peer's digests of the ranges of traffic rules, as far as it knows them.
-    func compare(with other: UInt64, rules: [UInt64], in version: ExchangeVersion, isComplete: Bool)
-        -> ExchangeReply
-    {
-        let table = registry.traffic.rules
+    func compare(
+        with other: UInt64, rules: [UInt64], groups: DigestGroups?, in version: ExchangeVersion,
+        isComplete: Bool
+    ) -> ExchangeReply {
+        if let groups, groups.selection != 0 {
+            let own = bucketDigests
+            let differing = own.groups(groups.selection, differingFrom: groups.digests)
+            let buckets = DigestGroups(selection: differing, digests: own.buckets(in: differing))
+            return differing == 0
+                ? .same(isComplete: isComplete) : .groups(buckets, isComplete: isComplete)
+        }
         let ranges = RuleTable.comparedRanges.prefix(version == .v1 ? 0 : rules.count)
         if other == digest(in: version),
-            zip(ranges, rules).allSatisfy({ table.digest(of: $0) == $1 })
+            zip(ranges, rules).allSatisfy({ registry.traffic.rules.digest(of: $0) == $1 }),
+            zip(observationTotals, groups?.digests ?? []).allSatisfy(==)
         {
             return .same(isComplete: isComplete)
         }
-        let health = version == .v1 ? [] : [checks.digest]
-        let further = ranges.flatMap(table.digests(in:))
-        return .digests(registry.bucketDigests + health + further, isComplete: isComplete)
+        guard groups == nil else {
+            return .groups(
+                DigestGroups(digests: bucketDigests.groups(.max)), isComplete: isComplete)
+        }
+        let all = version == .v1 ? registry.bucketDigests : digests(with: ranges)
+        return .digests(all, isComplete: isComplete)
     }
 
     /// The keys and versions in the last of these buckets, as many as fit into `bytesMax`.
@@ -69,6 +89,16 @@ extension RecordSource {
                 differences.records += unwellRecords(bytesMax: bytesMax - size, at: now)
                 size = bytesMax
             }
+            if case let position = Int(bucket) - firstObservationBucket,
+                ObservationKind.report.buckets.contains(position)
+            {
+                for slot in slots(observedIn: position) {
+                    if size >= bytesMax { break buckets }
+                    let record = record(at: slot, now)
+                    differences.records.append(record)
+                    size += record.sizeEstimate
+                }
+            }
             for rule in registry.rules(in: bucket) {
                 let held = rule.record(at: now)
                 if size >= bytesMax, held.key.isTrafficRule { break buckets }
@@ -109,8 +139,8 @@ extension RecordSource {
             records.append(record(at: entry.slot, now))
             size += records[records.count - 1].sizeEstimate
         }
-        for key in verdictKeys where size < bytesMax {
-            guard let record = record(of: key, at: now) else { continue }
+        for slot in verdicts.slots where size < bytesMax {
+            guard let record = record(of: registry[slot].key.health, at: now) else { continue }
             records.append(record)
             size += record.sizeEstimate
         }

@@ -45,24 +45,15 @@ struct RecordSource {
             ?? stored.recordWithoutInstance(of: key, at: now)
     }
 
-    /// The keys of the instances with evidence against them.
-    var failingKeys: [InstanceKey] {
-        checks.entries.compactMap { $0?.latestState ?? .passing == .passing ? nil : $0?.key }
-    }
-
-    /// The instances with an open port that this node is to tell a new peer of: those whose
+    /// Whether the instance has an open port that this node is to tell a new peer of, because its
     /// heartbeats come here, or nowhere.
-    var openPortKeys: [InstanceKey] {
-        stored.openPorts.slots.filter { leases.heartbeats[$0].isHere || leases.isOverdue($0) }
-            .map { registry[$0].key }
+    func tellsOfPort(_ slot: Slot) -> Bool {
+        stored.openPorts.holds(slot) && (leases.heartbeats[slot].isHere || leases.isOverdue(slot))
     }
 
-    var verdictKeys: [InstanceKey] { verdicts.slots.map { registry[$0].key.health } }
-
-    /// The instances whose TTL checks pass by their last heartbeat.
-    func slotsWithinTTL(at now: Instant) -> [Slot] {
-        checks.entries.compactMap {
-            $0?.isWithinTTL(leases.heartbeats, at: now) == true ? $0?.slot : nil
-        }
+    /// Whether a TTL check of the instance passes by its last heartbeat.
+    func isWithinTTL(_ slot: Slot, at now: Instant) -> Bool {
+        checks.ttlCount > 0
+            && checks.entry(of: slot)?.isWithinTTL(leases.heartbeats, at: now) == true
     }
 }

@@ -23,6 +23,9 @@ struct Outbox {
         var priority = Priority.registration
     }
 
+    /// Without the key, which all outboxes share with the registry.
+    static let writeBytes = 64
+
     private var writes: [InstanceKey: Write] = [:]
     /// The keys of each priority, in the order of their first change. A write that becomes more
     /// urgent leaves a stale key behind. The first key of a lane is never stale.

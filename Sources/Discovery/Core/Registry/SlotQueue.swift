@@ -2,6 +2,8 @@
 struct SlotQueue {
     typealias Entry = (slot: Slot, since: Instant)
 
+    static var entryBytes: Int { MemoryLayout<Entry>.stride }
+
     /// One bit for each slot, set while the slot is queued.
     private var marks: [UInt64] = []
     /// Entries whose bit is cleared are skipped.

@@ -179,6 +179,9 @@ extension InstanceKey {
         self.init(packed: packed)
     }
 
+    /// The same at all nodes.
+    var digest: UInt64 { ByteHash.common.wide(packed.span) }
+
     /// Whether the instance is a node. Nodes are not stored: each registers itself at its start.
     package var isOfNode: Bool { AppKey.namesNodes(packed.span) }
 }

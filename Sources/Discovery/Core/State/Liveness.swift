@@ -35,7 +35,7 @@ extension Liveness {
         var probing = Probing.impossible
         var hasCrashed = false
         var hasLeaseEnded = false
-        /// The instance's zone is lost and no heartbeat has come since; see `LostZones`.
+        /// No heartbeat has come since the instance's zone was lost, or fell a lease behind.
         var isOutOfReach = false
         /// The worst liveness among the records of the instance's machine.
         var machine = Liveness.healthy

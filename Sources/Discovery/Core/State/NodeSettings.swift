@@ -53,6 +53,9 @@ package struct NodeSettings: Sendable, Equatable {
     /// deadlines. A poll counts once for each of its apps. The rest follow in the next
     /// step, so that renewals get in between.
     package var wakesPerStepMax = 512
+    /// How many instances one step may decide on in each kind of review, such as the rounds of
+    /// indirect checks. Heartbeats are served between the steps.
+    package var reviewsPerStepMax = 128
     /// How many instances a response about several applications may hold, some 40 MB. The limit
     /// exists because the node's queue puts this response together. One about one application
     /// may be larger, and so may `fetch/all`.
@@ -80,6 +83,9 @@ package struct NodeSettings: Sendable, Equatable {
 }
 
 extension NodeSettings {
+    /// Like `reviewsPerStepMax`, for work that only looks at an instance.
+    var visitsPerStepMax: Int { 8 * reviewsPerStepMax }
+
     /// Nil if several sets in turn have added more metadata than an instance may have.
     func withinLimit(_ content: InstanceContent?) -> InstanceContent? {
         guard let content else { return nil }

@@ -118,7 +118,7 @@ extension Node {
 
     /// Whether all traffic rules, and all changes of liveness, have taken effect.
     package var isTrafficSettled: Bool {
-        reviews.isEmpty && previews.isEmpty && leases.regraded.isEmpty && livenessSweep == nil
+        reviews.isEmpty && previews.isEmpty && leases.regraded.isEmpty && !livenessSweep.isRunning
     }
 
     package func trafficRules(of app: AppKey? = nil, at now: Moment) -> TrafficListing {

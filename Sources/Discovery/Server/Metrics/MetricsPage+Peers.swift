@@ -55,10 +55,14 @@ extension MetricsPage {
                 help: "Time since the last response of the peer.",
                 labels: labels, Int(silence / TimeSpan.millisecond))
         }
-        for (kind, count) in [("write", peer.writesQueued), ("renewal", peer.renewalsQueued)] {
+        let queues = [
+            ("write", peer.writesQueued), ("renewal", peer.renewalsQueued),
+            ("resend", peer.resendsQueued),
+        ]
+        for (kind, count) in queues {
             text.gauge(
                 "discovery_peer_queue",
-                help: "Instances with a write or a renewal that waits for the peer.",
+                help: "Instances with a write, a renewal or a resend that waits for the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], count)
         }
         text.gauge(

@@ -105,6 +105,10 @@ struct Diagnosis {
         } else if link.lag > Self.lagMax {
             let text = "writes for \(name) wait for over 10 s: check its load and the bandwidth"
             found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
+        } else if link.heartbeatLag > Self.lagMax {
+            let text =
+                "heartbeats from \(name) are over 10 s behind: check the link's bandwidth and MTU"
+            found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
         }
         return found
     }

@@ -24,6 +24,7 @@ enum Schema {
         case testimonies = 7
         case history = 8
         case consumers = 9
+        case groups = 10
     }
 
     enum Changes: UInt8, ProtobufField {
@@ -43,6 +44,7 @@ enum Schema {
         case digest = 1
         case orders = 2
         case shaping = 3
+        case groups = 4
     }
 
     enum Entries: UInt8, ProtobufField {
@@ -80,10 +82,11 @@ enum Schema {
         case silence = 2
     }
 
-    /// The content of `Response.same` too, without `buckets`.
+    /// The content of `Response.same`, `Response.groups` and `Compare.groups` too.
     enum Digests: UInt8, ProtobufField {
         case isComplete = 1
         case buckets = 2
+        case selection = 3
     }
 
     enum Differences: UInt8, ProtobufField {

@@ -32,7 +32,7 @@ enum Version1Writer {
         case .changes(let changes):
             begin(.changes, &out)
             append(changes, &out)
-        case .compare(let sum, _):
+        case .compare(let sum, _, _):
             begin(.compare, &out)
             out.append(bigEndian: sum)
         case .entries(let entries):
@@ -65,7 +65,7 @@ enum Version1Writer {
             out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later, .testimonies, .history, .consumers: begin(.laterReply, &out)
+        case .later, .groups, .testimonies, .history, .consumers: begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)
             begin(.eventsReply, &out)

@@ -42,8 +42,11 @@ struct Version2Reader {
             case .changes: reply = .changes(try changesReply(value.reader(), bytes))
             case .same: reply = .same(isComplete: try digests(value.reader(), bytes).isComplete)
             case .digests:
-                let (buckets, isComplete) = try digests(value.reader(), bytes)
-                reply = .digests(buckets, isComplete: isComplete)
+                let (groups, isComplete) = try digests(value.reader(), bytes)
+                reply = .digests(groups.digests, isComplete: isComplete)
+            case .groups:
+                let (groups, isComplete) = try digests(value.reader(), bytes)
+                reply = .groups(groups, isComplete: isComplete)
             case .differences: reply = .entries(try differences(value.reader(), bytes))
             case .later: reply = .later
             case .testimonies:
@@ -110,16 +113,18 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Exchange {
         var (message, digest, orders) = (message, 0 as UInt64, UInt64?.none)
-        var shaping: UInt64?
+        var (shaping, groups): (UInt64?, DigestGroups?)
         while let (field, value) = try message.next(Schema.Compare.self, bytes) {
             switch field {
             case .digest: digest = try value.fixed64(UInt64.self)
             case .orders: orders = try value.fixed64(UInt64.self)
             case .shaping: shaping = try value.fixed64(UInt64.self)
+            case .groups: groups = try digests(value.reader(), bytes).groups
             }
         }
         return .compare(
-            digest: digest, rules: [orders, shaping].prefix { $0 != nil }.compactMap(\.self))
+            digest: digest, rules: [orders, shaping].prefix { $0 != nil }.compactMap(\.self),
+            groups: groups)
     }
 
     private func entries(
@@ -192,17 +197,18 @@ struct Version2Reader {
 
     private func digests(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> (buckets: [UInt64], isComplete: Bool) {
-        var (message, buckets, isComplete) = (message, [UInt64](), false)
+    ) throws(Rejection) -> (groups: DigestGroups, isComplete: Bool) {
+        var (message, groups, isComplete) = (message, DigestGroups(digests: []), false)
         while let (field, value) = try message.next(Schema.Digests.self, bytes) {
             switch field {
             case .isComplete: isComplete = try value.flag()
             case .buckets:
                 var list = try value.reader()
-                while !list.isAtEnd { buckets.append(try list.fixed64(bytes)) }
+                while !list.isAtEnd { groups.digests.append(try list.fixed64(bytes)) }
+            case .selection: groups.selection = try value.fixed64(UInt64.self)
             }
         }
-        return (buckets, isComplete)
+        return (groups, isComplete)
     }
 
     private mutating func differences(

@@ -6,12 +6,13 @@ enum Version2Writer {
         typealias Field = Schema.Request
         switch exchange {
         case .changes(let changes): out.append(Field.changes) { append(changes, to: &$0) }
-        case .compare(let digest, let rules):
+        case .compare(let digest, let rules, let groups):
             out.append(Field.compare) { out in
                 out.append(Schema.Compare.digest, fixed64: digest)
                 for (field, rules) in zip([Schema.Compare.orders, .shaping], rules) {
                     out.append(field, fixed64: rules)
                 }
+                if let groups { out.append(Schema.Compare.groups) { append(groups, to: &$0) } }
             }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
         case .inquiries(let inquiries):
@@ -38,9 +39,12 @@ enum Version2Writer {
         case .digests(let digests, let isComplete):
             out.append(Field.digests) { out in
                 out.append(Schema.Digests.isComplete, flag: isComplete)
-                out.append(Schema.Digests.buckets) {
-                    for one in digests { $0.append(fixed64: one) }
-                }
+                append(DigestGroups(digests: digests), to: &out)
+            }
+        case .groups(let groups, let isComplete):
+            out.append(Field.groups) { out in
+                out.append(Schema.Digests.isComplete, flag: isComplete)
+                append(groups, to: &out)
             }
         case .entries(let differences):
             out.append(Field.differences) { out in
@@ -61,6 +65,11 @@ enum Version2Writer {
                 }
             }
         }
+    }
+
+    private static func append(_ groups: DigestGroups, to out: inout [UInt8]) {
+        out.append(Schema.Digests.buckets) { for one in groups.digests { $0.append(fixed64: one) } }
+        if groups.selection != 0 { out.append(Schema.Digests.selection, fixed64: groups.selection) }
     }
 
     /// The most bytes of a renewal besides its key.

@@ -7,6 +7,7 @@ package enum CapabilitiesHeader {
 
     private static let names: [(name: String, capability: Capabilities)] = [
         ("witness", .witness), ("traffic", .traffic), ("shaping", .shaping), ("compact", .compact),
+        ("summary", .summary),
     ]
 
     /// Releases before 1.2 send no such header. Names of later ones are skipped.

@@ -20,7 +20,7 @@ enum Signature {
             changes.records.reduce(Names.fold(changes.bytes, from: 3)) {
                 Names.fold($1.key.packed, from: $0) ^ UInt64(bitPattern: $1.version.rawValue)
             }
-        case .compare(let sum, _): sum
+        case .compare(let sum, _, _): sum
         case .entries(let entries):
             entries.instances.reduce(6) { Names.fold($1.key.packed, from: $0) ^ $1.digest }
         case .events(let query): Names.fold(query.app.packed, from: 7)
@@ -73,7 +73,7 @@ enum Signature {
         case .exchange(.inquiries(let inquiries)):
             let list = inquiries.map { Names.text($0.key) + ($0.ageMax == nil ? "" : "?") }
             return "\(name) \(list.joined(separator: " "))"
-        case .exchange(.compare(let sum, _)): return "\(name) \(String(sum, radix: 16))"
+        case .exchange(.compare(let sum, _, _)): return "\(name) \(String(sum, radix: 16))"
         case .exchange(.entries(let entries)):
             let list = entries.instances.map {
                 "\(Names.text($0.key)) \(Trace.version($0.version))"
@@ -118,6 +118,7 @@ enum Signature {
             }.joined(separator: ", ")
         case .exchanged(.later): return "later"
         case .exchanged(.same): return "same"
+        case .exchanged(.groups(let groups, _)): return "\(groups.digests.count) sums of groups"
         case .exchanged(.digests): return "sums"
         case .exchanged(.events(let events)): return "\(events.count) events"
         case .exchanged(.history(let page)): return "\(page.events.count) events"
