@@ -26,6 +26,7 @@ final class Recorder {
             var differences = Differences()
             differences.bucketCount = entries.buckets.count
             return .answered(.entries(differences))
+        case .conclusions: return .answered(.conclusions(ConclusionPage()))
         case .inquiries: return .answered(.testimonies([]))
         case .events: return .answered(.events([]))
         case .history, .consumers: return .answered(.later)

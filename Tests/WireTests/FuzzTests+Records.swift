@@ -16,6 +16,7 @@ extension FuzzTests {
             for record in changes.records { check(record) }
             for key in changes.unreadable { checkKey(key.instance.packed, 4) }
         case .compare: break
+        case .conclusions(let query): #expect(query.bytesMax >= 0 && query.after?.count ?? 0 >= 0)
         case .inquiries(let inquiries):
             for inquiry in inquiries {
                 checkKey(inquiry.key.packed, 4)
@@ -39,6 +40,7 @@ extension FuzzTests {
             for record in reply.newer { check(record) }
             for key in reply.refused { checkKey(key.instance.packed, 4) }
         case .same, .digests, .groups, .later: break
+        case .conclusions(let page): for one in page.conclusions { checkKey(one.key.packed, 4) }
         case .testimonies(let testimonies):
             for testimony in testimonies { checkText(testimony.reason.text) }
         case .entries(let differences):

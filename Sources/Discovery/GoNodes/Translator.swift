@@ -130,7 +130,8 @@ package struct Translator {
             if differences?.wanted.isEmpty == false { verifySoon(call.address) }
             let reply = differences.map { ExchangeReply.entries($0) } ?? .later
             finish(call, PeerReply(outcome: .answered(reply)))
-        case .inquiries: send(.nodes, for: call, .greeting(.later), settings.callTimeout)
+        case .inquiries, .conclusions:
+            send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         // A Go node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))
         case .history, .consumers: finish(call, PeerReply(outcome: .answered(.later)))

@@ -60,7 +60,16 @@ extension Cluster {
     /// look again; nil if repair goes ahead.
     mutating func giveWay(_ peer: Int, at now: Instant) -> Instant? {
         guard isDistant(peer), !bootstrap.isRunning else { return nil }
-        let isBusy = peers.indices.contains { other in
+        guard isLinkBusy(to: peer, at: now) else {
+            peers[peer].pacing.noteWayFree()
+            return nil
+        }
+        return peers[peer].pacing.giveWay(at: now)
+    }
+
+    /// Whether records are queued between this node and the zone of the peer.
+    func isLinkBusy(to peer: Int, at now: Instant) -> Bool {
+        peers.indices.contains { other in
             guard peers[other].zone == peers[peer].zone else { return false }
             if hasBacklog(other, at: now) { return true }
             guard let outlook = peers[other].outlook, outlook.hasBacklog else { return false }
@@ -68,11 +77,6 @@ extension Cluster {
             return !outlook.missedZones.contains(zone)
                 || now < peers[other].link.upSince + Self.reconnectionTime
         }
-        guard isBusy else {
-            peers[peer].pacing.noteWayFree()
-            return nil
-        }
-        return peers[peer].pacing.giveWay(at: now)
     }
 
     func hasBacklog(_ peer: Int, at now: Instant) -> Bool {

@@ -15,6 +15,7 @@ extension Cluster {
     enum Response {
         case changes(ChangesReply, to: Changes)
         case testimonies([Testimony])
+        case conclusions(ConclusionPage)
         /// For `finishSync`.
         case sync(SyncRequest, ExchangeReply)
     }
@@ -31,16 +32,20 @@ extension Cluster {
         return PeerLink.Flight(call: call.id, sent: step.now)
     }
 
-    /// The limits of the next message to the peer.
-    func limits(for peer: PeerIndex) -> ClusterSettings {
-        var limits = settings
-        limits.batchBytesMax = peers[peer.index].link.batchBytes(settings)
-        return limits
+    func messageBytes(to peer: PeerIndex) -> Int { peers[peer.index].link.batchBytes(settings) }
+
+    /// Inquiries give way to a backlog. They keep the least window, because they decide on traffic.
+    func inquiryBytes(to peer: PeerIndex, at now: Instant) -> Int {
+        let isBusy = isDistant(peer.index) && isLinkBusy(to: peer.index, at: now)
+        return min(messageBytes(to: peer), isBusy ? PeerLink.windowMin : .max)
     }
 
-    mutating func send(_ inquiries: [Inquiry], to peer: PeerIndex, in step: inout Step) {
-        let flight = call(peer.index, .inquiries(inquiries), in: &step)
-        peers[peer.index].inquiry = (flight, inquiries.reduce(0) { $0 + $1.sizeEstimate })
+    /// One message about checks is under way to a peer at a time.
+    mutating func mayInquire(at peer: PeerIndex) -> Bool { peers[peer.index].inquiry == nil }
+
+    mutating func inquire(_ message: Exchange, size: Int, at peer: PeerIndex, in step: inout Step) {
+        let flight = call(peer.index, message, in: &step)
+        peers[peer.index].inquiry = (flight, size)
     }
 
     mutating func noteDelivery(
@@ -154,7 +159,12 @@ extension Cluster {
         }
         if let (flight, size) = peers[peer].inquiry, flight.call == call {
             peers[peer].inquiry = nil
-            noteDelivery(of: size, by: flight, to: peer, at: step.now)
+            if size == 0, case .answered(.conclusions(let page)) = outcome {
+                let size = page.conclusions.reduce(0) { $0 + $1.sizeEstimate }
+                if size > 0 { noteDelivery(of: size, by: flight, to: peer, at: step.now) }
+                return .conclusions(page)
+            }
+            if size > 0 { noteDelivery(of: size, by: flight, to: peer, at: step.now) }
             guard case .answered(.testimonies(let all)) = outcome else { return .testimonies([]) }
             return .testimonies(all)
         }

@@ -72,7 +72,10 @@ extension Cluster {
             nodes.members.append(
                 .init(
                     id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,
-                    callsThisNode: !peer.missesThisNode, steadiness: steadiness(of: peer)))
+                    callsThisNode: !peer.missesThisNode, steadiness: steadiness(of: peer),
+                    hasConclusionLog: peer.capabilities.contains(.summary),
+                    missedZones: (peer.outlook?.missedZones ?? []).map { Roster.zone($0.utf8.span) }
+                ))
         }
         return nodes
     }

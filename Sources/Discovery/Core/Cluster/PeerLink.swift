@@ -20,7 +20,7 @@ struct PeerLink {
     /// So many full batches may be under way to another zone. Each has a connection of its own, so
     /// a lost packet slows down only one.
     static let flightsMax = 8
-    private static let windowMin = 1_024
+    static let windowMin = 1_024
     private static let probation = 20 * TimeSpan.second
     /// A flapping link counts as working once it has been up for so long.
     private static let settlingTime = 4 * TimeSpan.second

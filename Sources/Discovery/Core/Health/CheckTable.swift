@@ -22,15 +22,22 @@ struct CheckTable {
     static let checkBytes = 600
 
     let hash: ByteHash
+    let ownZone: UInt64
+    private(set) var conclusions: ConclusionLog
     /// host:port of this node; empty until it listens.
     private(set) var origin: [UInt8] = []
     private(set) var entries: [CheckedInstance?] = []
     private var vacant: [Int] = []
     /// No result depends on the order of these tables.
     private var indices: [Slot: Int] = [:]
-    private var timedOut: Set<Int> = []
+    /// How many instances are listed although they time out.
+    private(set) var keptByApp: [AppKey: Int] = [:]
+    /// The same for instances with declared checks.
+    private(set) var keptByZone: [UInt64: Int] = [:]
     /// By `Timeout.hiddenAt`.
     private var hidden: [UInt64: [Int]] = [:]
+    /// The time-outs that failing open lists, or still may.
+    private(set) var undecided = BitSet()
     private var actions = Queue<Action>()
     /// The instances that have just failed the checks of this node.
     private var newlyFailed: [Slot] = []
@@ -47,7 +54,10 @@ struct CheckTable {
     private(set) var ttlCount = 0
     private var headerBytes = 0
 
-    init(hashSeed: UInt64) { hash = ByteHash(seed: hashSeed) }
+    init(id: NodeID, zone: String, hashSeed: UInt64) {
+        (hash, ownZone) = (ByteHash(seed: hashSeed), Roster.zone(zone.utf8.span))
+        conclusions = ConclusionLog(id: id)
+    }
 
     mutating func announce(_ address: String) { origin = Array(address.utf8) }
 
@@ -55,14 +65,10 @@ struct CheckTable {
 
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
-    var byteCount: Int { checkCount * Self.checkBytes + headerBytes }
+    var byteCount: Int { checkCount * Self.checkBytes + headerBytes + conclusions.byteCount }
     /// What counts against the limit for instances. A store of a release without implicit checks
     /// must still fit.
     var declaredBytes: Int { declaredCount * Self.checkBytes + headerBytes }
-    var allIndices: [Int] { entries.indices.filter { entries[$0] != nil } }
-    @inline(__always)
-    var hasTimeouts: Bool { !timedOut.isEmpty }
-    var timedOutIndices: [Int] { timedOut.sorted() }
     var hasHidden: Bool { !hidden.isEmpty }
     var hiddenIndices: [Int] { hidden.values.joined().sorted() }
 
@@ -73,9 +79,13 @@ struct CheckTable {
 
     /// The instances that this node checks, and whose TTL is about to expire. For a caller that
     /// comes once a second, an instance whose TTL has expired is among them every fifth time.
-    func slotsAwaitingHeartbeat(_ heartbeats: Heartbeats, at now: Instant) -> [Slot] {
-        entries.compactMap { entry in
-            guard let entry, entry.isOwned, let left = entry.ttlLeft(heartbeats, at: now) else {
+    func slotsAwaitingHeartbeat(among indices: [Int], _ heartbeats: Heartbeats, at now: Instant)
+        -> [Slot]
+    {
+        indices.compactMap { index in
+            guard let entry = entries[index], entry.isOwned,
+                let left = entry.ttlLeft(heartbeats, at: now)
+            else {
                 return nil
             }
             if left <= .zero { return left / TimeSpan.second % 5 == 0 ? entry.slot : nil }
@@ -103,6 +113,9 @@ struct CheckTable {
     mutating func remove(_ index: Int) {
         count(self[index], at: index, by: -1)
         reports.remove(self[index].slot)
+        if self[index].isDown, self[index].zone == ownZone {
+            conclusions.append(self[index].key, isDown: false)
+        }
         (indices[self[index].slot], entries[index]) = (nil, nil)
         vacant.append(index)
     }
@@ -111,7 +124,11 @@ struct CheckTable {
     mutating func update(_ index: Int, _ change: (inout CheckedInstance) -> Void) {
         guard var entry = entries[index].take() else { preconditionFailure("the entry is vacant") }
         count(entry, at: index, by: -1)
+        let before = (entry.timeout?.health, entry.port?.refusal?.reported)
         change(&entry)
+        if entry.zone == ownZone, before != (entry.timeout?.health, entry.port?.refusal?.reported) {
+            conclusions.append(entry.key, isDown: entry.isDown)
+        }
         count(entry, at: index, by: 1)
         entries[index] = entry
     }
@@ -171,7 +188,11 @@ struct CheckTable {
         if entry.state == .warning { warningCount += sign }
         if entry.state == .critical { criticalCount += sign }
         guard let timeout = entry.timeout else { return }
-        if sign > 0 { timedOut.insert(index) } else { timedOut.remove(index) }
+        undecided[index] = sign > 0 && (!entry.isOut || entry.isImplicit || timeout.isOfMass)
+        if !entry.isOut, !entry.isImplicit { keptByZone.add(sign, to: entry.zone) }
+        if entry.state != .critical, !entry.key.isOfMachine {
+            keptByApp.add(sign, to: entry.key.app)
+        }
         guard let endpoint = timeout.hiddenAt else { return }
         if sign > 0 { return hidden[endpoint, default: []].append(index) }
         hidden[endpoint]?.removeAll { $0 == index }

@@ -104,6 +104,8 @@ struct CheckedInstance {
     var hasUnconfirmedReport: Bool { latest?.health != accepted?.health }
     var hasFailed: Bool { state == .critical && health?.reason != .awaitingFirstPass }
 
+    /// Whether an indirect check has ended against the instance. No report says so.
+    var isDown: Bool { timeout != nil || port?.refusal != nil }
     /// Whether a time-out keeps the instance out of the lists.
     var isOut: Bool { timeout?.listing == .out }
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }

@@ -11,13 +11,13 @@ struct DirectChecker {
         /// Results in a row that were worse than `outcome`; below 0: better.
         fileprivate var streak = 0
         /// When the run of the latest result began.
-        fileprivate var began = Instant.min
+        fileprivate(set) var began = Instant.min
         /// A node waits for the result of a run that begins at this time or later.
-        fileprivate var wanted = Instant.min
+        fileprivate(set) var wanted = Instant.min
         /// Whether a run waits in the queue, or is under way.
         fileprivate var isRunning = false
         /// Whether the last run may have waited for a time-out, or for a name server.
-        fileprivate var isSlow = false
+        fileprivate(set) var isSlow = false
 
         var finding: Finding { streak == 0 ? outcome?.finding ?? .pending : .pending }
     }
@@ -38,6 +38,8 @@ struct DirectChecker {
         let check: Int
         /// As in `serials` when the run was due.
         let serial: UInt64
+        /// The hash of the host.
+        let machine: UInt64
         /// The hash of host and port.
         let target: UInt64
     }
@@ -48,6 +50,8 @@ struct DirectChecker {
     private static let probation = 10 * TimeSpan.second
     /// The least time between two runs that are slowed down.
     private static let slowInterval = TimeSpan.minute
+    /// How much longer the other nodes of the zone wait between runs for an instance that stays out.
+    private static let rest = 15 * TimeSpan.second
 
     /// One for each check of an entry that this node runs; otherwise empty.
     private var progress: [[Progress]] = []
@@ -61,11 +65,22 @@ struct DirectChecker {
     /// Nil: no implicit checks are made.
     private var probeRule: ProbeRule?
     private let ceiling: TimeSpan
+    private let sockets: (reserved: Int, borrowedMax: Int)
+    /// The machines whose last run has timed out. Their other instances probably share that fate.
+    private var silentMachines: Set<UInt64> = []
 
     init(settings: NodeSettings, now: Instant) {
         wheel = TimerWheel(tick: 50 * TimeSpan.millisecond, buckets: 2_048, now: now)
         queue = ProbeScheduler(.checks(socketsMax: settings.checkSocketsMax))
         ceiling = settings.protectionCeiling
+        let affordable = settings.instanceBytesMax / ProbeLimits.borrowedSocketBytes
+        sockets = (settings.checkSocketsMax, min(affordable, ProbeLimits.borrowedMax))
+    }
+
+    /// Borrowed files are not spare any more, so the runs end up with a quarter of the unused ones.
+    mutating func noteSpareFiles(_ count: Int) {
+        let borrowed = min(count / 3, sockets.borrowedMax)
+        queue.limits = .checks(socketsMax: sockets.reserved, borrowed: borrowed)
     }
 
     var nextDue: Instant? { earlier(wheel.nextDue, queue.nextDue()) }
@@ -163,9 +178,11 @@ struct DirectChecker {
 
     /// Queues the probes that are due, up to the next check that needs no connection.
     mutating func nextResult(
-        _ table: borrowing CheckTable, _ heartbeats: Heartbeats, in step: inout Step
+        _ table: borrowing CheckTable, _ heartbeats: Heartbeats, work: inout Int,
+        in step: inout Step
     ) -> Result? {
-        while let timer = wheel.popDue(at: step.now) {
+        while work > 0, let timer = wheel.popDue(at: step.now) {
+            work -= 1
             let (index, check) = Int(timer).quotientAndRemainder(dividingBy: Declarations.checksMax)
             let (entry, due) = (table[index], progress[index][check].due)
             let declared = entry.checks[check]
@@ -180,7 +197,7 @@ struct DirectChecker {
             } else {
                 let machine = entry.source.machine(Array(declared.host.utf8), table.hash)
                 let run = Run(
-                    index: index, check: check, serial: serials[index],
+                    index: index, check: check, serial: serials[index], machine: machine,
                     target: ByteHash.join(machine, UInt64(declared.port)))
                 progress[index][check].isRunning = true
                 let lane = Self.lane(of: entry, progress[index][check], at: step.now)
@@ -201,10 +218,15 @@ struct DirectChecker {
     }
 
     /// Begins the queued probes for which there is room.
-    mutating func beginRuns(_ table: borrowing CheckTable, in step: inout Step) {
+    mutating func beginRuns(_ table: borrowing CheckTable, work: Int, in step: inout Step) {
         let now = step.now
-        while let (run, lane) = queue.pop(at: now) {
+        for _ in 0..<work {
+            guard let (run, lane) = queue.pop(at: now) else { return }
             guard serials[run.index] == run.serial else { continue }
+            if lane == .high, silentMachines.contains(run.machine) {
+                queue.append(run, to: .normal)
+                continue
+            }
             guard queue.admits(run.target, at: now) else {
                 let pause = step.random.jittered(TimeSpan.second, downTo: 10)
                 schedule(run.index, run.check, at: now + pause, now: now)
@@ -219,7 +241,8 @@ struct DirectChecker {
                     CheckRun(
                         id: queue.begin(run, target: run.target), app: entry.key.app, check: check,
                         source: entry.source.address(at: table.origin),
-                        headers: entry.headers.filter { $0.check == run.check })))
+                        headers: entry.headers.filter { $0.check == run.check },
+                        borrowsFile: queue.sockets > sockets.reserved)))
         }
     }
 
@@ -238,6 +261,13 @@ struct DirectChecker {
         {
             schedule(run.index, run.check, at: step.now, now: step.now)
             return nil
+        }
+        if result.outcome == .silent {
+            // Machines that have gone are never removed one by one.
+            if silentMachines.count > table.checkCount { silentMachines = [] }
+            silentMachines.insert(run.machine)
+        } else {
+            silentMachines.remove(run.machine)
         }
         if entry.isImplicit {
             step.journal.statistics.countProbe(result.outcome)
@@ -277,9 +307,14 @@ struct DirectChecker {
                 ? 5 * TimeSpan.second : usual
         }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
-        guard entry.isHidden, let since = entry.outSince,
-            !entry.isOwned || now.monotonic - since >= ceiling
+        guard let since = entry.outSince, !entry.isOwned || now.monotonic - since >= ceiling
         else { return usual }
+        guard entry.isHidden else {
+            let rests =
+                !entry.isOwned && last.finding == .silent
+                && Timeout.isSettled(outSince: since, at: now.monotonic)
+            return rests ? usual + Self.rest : usual
+        }
         return max(usual, Self.slowInterval)
     }
 
@@ -335,58 +370,5 @@ struct DirectChecker {
 
     private func isNew(_ entry: CheckedInstance, _ now: Moment) -> Bool {
         (now.wall - entry.upSince).magnitude < Self.probation
-    }
-
-    // MARK: What this node finds
-
-    /// Heartbeats that other nodes have passed on count too. Runs from `since` on are recent.
-    func testimony(
-        on index: Int, _ entry: CheckedInstance, since: Instant, _ heartbeats: Heartbeats,
-        at now: Instant
-    ) -> Testimony {
-        var testimony = entry.blankTestimony(at: now)
-        let all = self[index]
-        for (position, check) in entry.checks.enumerated() {
-            let progress = all.isEmpty ? nil : all[position]
-            var (finding, reason) = (progress?.finding ?? .unable, progress?.reason ?? .none)
-            if check.kind != .ttl {
-                if progress?.began ?? since < since { testimony.isRecent = false }
-                // A result from before a pause of this node may be hours old.
-                if progress?.began ?? now < heartbeats.stability.listeningSince {
-                    finding = .pending
-                }
-            } else if heartbeats.age(of: entry.slot, check: position, at: now) < check.interval {
-                finding = .passing
-            } else if progress != nil, now - heartbeats.stability.listeningSince >= check.interval {
-                (finding, reason) = (.silent, .expired(check))
-            } else {
-                finding = .unable
-            }
-            if finding == .silent, testimony.reason == .none { testimony.reason = reason }
-            testimony.findings.append(finding)
-        }
-        return testimony
-    }
-
-    /// Whether an answer or a heartbeat is outstanding; nil if no run has begun since `time`.
-    func isLate(
-        _ index: Int, _ entry: CheckedInstance, since time: Instant, _ heartbeats: Heartbeats,
-        at now: Instant
-    ) -> Bool? {
-        var isLate: Bool?
-        let all = self[index]
-        for (position, check) in entry.checks.enumerated() {
-            if check.kind == .ttl {
-                let age = heartbeats.age(of: entry.slot, check: position, at: now)
-                if age > check.interval / 2 { return true }
-                isLate = false
-            } else if !all.isEmpty {
-                if all[position].isSlow || all[position].began < all[position].wanted {
-                    return true
-                }
-                if all[position].began >= time { isLate = false }
-            }
-        }
-        return isLate
     }
 }

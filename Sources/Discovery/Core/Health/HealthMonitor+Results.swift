@@ -2,15 +2,17 @@
 extension HealthMonitor {
     /// Handles the timers that are due, and begins the runs for which there is room.
     mutating func advance(_ heartbeats: Heartbeats, in step: inout Step) {
-        while true {
-            if let result = direct.nextResult(table, heartbeats, in: &step) {
-                take(result, heartbeats, in: &step)
-            } else if let index = indirect.popDue(at: step.now) {
-                beginRound(index, heartbeats, in: &step)
-            } else {
-                return direct.beginRuns(table, in: &step)
-            }
+        for index in followers.indices { followers[index].advance(to: step.now) }
+        reassign(in: &step)
+        var work = 2 * reviewsPerStep
+        while let result = direct.nextResult(table, heartbeats, work: &work, in: &step) {
+            take(result, heartbeats, in: &step)
         }
+        for _ in 0..<reviewsPerStep {
+            guard let index = indirect.popDue(at: step.now) else { break }
+            beginRound(index, heartbeats, in: &step)
+        }
+        direct.beginRuns(table, work: visitsPerStep, in: &step)
     }
 
     // MARK: This node's results
@@ -46,7 +48,7 @@ extension HealthMonitor {
         if result.isUnanswered { table.update(index) { $0.failingSince = now } }
         let entry = table[index]
         if entry.raisesSuspicion(result.finding) { indirect.suspect(index, at: now) }
-        if result.isNews { indirect.announceNews(of: index, roster, at: now) }
+        if result.isNews { indirect.announceNews(of: index, entry, roster, at: now) }
         guard entry.port == nil, isReporter(of: index) else { return }
         let progress = direct[index]
         if entry.isImplicit {
@@ -87,22 +89,33 @@ extension HealthMonitor {
         weigh(index, heartbeats, in: &step)
         guard let entry = table.entries[index] else { return }
         let view = view(heartbeats, at: step.now)
-        let alarms = indirect[index] != nil && direct.alarms(about: index, entry, view)
-        if !indirect.proceed(index, entry, alarms: alarms, view), !entry.isWatched {
+        let panel = roster.panel(of: entry)
+        var members = isAnsweredByLog(index, at: step.now) ? [] : panel.members
+        if indirect[index] != nil, direct.alarms(about: index, entry, view) {
+            members += roster.bystanders(of: entry, panel)
+        }
+        if !indirect.proceed(index, entry, with: members, view), !entry.isWatched {
             direct.stop(index)
         }
     }
 
+    mutating func hasInquiries(for peer: String) -> Bool { indirect.hasInquiries(for: peer) }
+
+    /// One step weighs all testimonies of a response, so a message has a step's budget.
     mutating func nextInquiries(
-        to peer: String, _ limits: ClusterSettings, _ heartbeats: Heartbeats, at now: Instant
+        to peer: String, bytesMax: Int, _ heartbeats: Heartbeats, at now: Instant
     ) -> [Inquiry]? {
         let view = view(heartbeats, at: now)
+        let limits = (bytesMax, 2 * reviewsPerStep)
         return indirect.nextInquiries(to: peer, table, limits, view) { [direct, table] in
             direct.alarms(about: $0, table[$0], view)
         }
     }
 
-    mutating func dropInquiries(to peer: String) { indirect.dropInquiries(to: peer) }
+    mutating func dropInquiries(to peer: String) {
+        indirect.dropInquiries(to: peer)
+        readers.removeAll { $0.address == peer }
+    }
 
     mutating func takeTestimonies(
         _ testimonies: [Testimony], from peer: String, _ heartbeats: Heartbeats, in step: inout Step
@@ -133,7 +146,11 @@ extension HealthMonitor {
         }
         reviewTimeout(of: index, round.findings, heartbeats, in: &step)
         guard let entry = table.entries[index] else { return }
-        if round.agreement?.isConfirmed == true, entry.awaitsTimeout { timeouts.propose(index) }
+        if let agreement = round.agreement, agreement.isConfirmed, entry.awaitsTimeout {
+            timeouts.propose(index, entry, agreedSince: agreement.since)
+        }
+        // The log would not name the instance a second time.
+        if follower(of: entry)?.isDown(entry) == true { return }
         indirect.close(index, entry, after: round, view)
     }
 
@@ -147,15 +164,7 @@ extension HealthMonitor {
             table[index].signature == inquiry.signature
         else { return inquiry.ageMax == nil ? nil : Testimony() }
         let entry = table[index]
-        if inquiry.isSuspected {
-            indirect.suspect(index, at: now)
-            // The client may renew here, outside its zone, and that zone may have missed it.
-            if entry.isWithinTTL(heartbeats, at: now),
-                heartbeats[slot].isHere || !heartbeats.checkAges(of: slot, at: now).isEmpty
-            {
-                table.request(.replicateHeartbeat(slot))
-            }
-        }
+        if inquiry.isSuspected { suspectOnAlarm(index, heartbeats, at: now) }
         if inquiry.hasNews { indirect.hasten(index, at: now) }
         guard let ageMax = inquiry.ageMax else { return nil }
         let panel = roster.panel(of: entry)
@@ -166,6 +175,18 @@ extension HealthMonitor {
         let since = max(now.subtractingSaturated(ageMax), heartbeats.stability.listeningSince)
         runChecks(index, since: since, at: now)
         return direct.testimony(on: index, entry, since: since, heartbeats, at: now)
+    }
+
+    /// Called when the instance times out at another node.
+    mutating func suspectOnAlarm(_ index: Int, _ heartbeats: Heartbeats, at now: Instant) {
+        let slot = table[index].slot
+        indirect.suspect(index, at: now)
+        // The client may renew here, outside its zone, and that zone may have missed it.
+        if table[index].isWithinTTL(heartbeats, at: now),
+            heartbeats[slot].isHere || !heartbeats.checkAges(of: slot, at: now).isEmpty
+        {
+            table.request(.replicateHeartbeat(slot))
+        }
     }
 
     private mutating func runChecks(_ index: Int, since: Instant, at now: Instant) {
@@ -188,10 +209,12 @@ extension HealthMonitor {
         }
         if isAnswered, findings[timeout.check] != .unable {
             table.update(index) { $0.failingSince = now }
-            // The runs for a hidden instance may have been slowed down.
-            if entry.isHidden { direct.requireRuns(of: index, entry, since: now, at: now) }
+            // The runs may have been slowed down.
+            if entry.isHidden || Timeout.isSettled(outSince: entry.outSince, at: now) {
+                direct.requireRuns(of: index, entry, since: now, at: now)
+            }
             table.set(nil, of: index, in: &step)
-            return indirect.announceNews(of: index, roster, at: now)
+            return indirect.announceNews(of: index, entry, roster, at: now)
         }
         table.hideIfDue(index, in: &step)
         guard let agreement = indirect[index]?.agreement, agreement.isConfirmed else { return }
@@ -214,7 +237,7 @@ extension HealthMonitor {
         }
         guard entry.isHidden, let outSince = entry.outSince,
             now - max(outSince, majority, heartbeats.stability.listeningSince) >= ceiling,
-            !timeouts.zonesFailingOpen.contains(entry.zone)
+            table.keptByZone[entry.zone] == nil
         else { return }
         let seconds = Int((now - outSince) / TimeSpan.second)
         let length = DurationText.text(milliseconds: seconds * 1_000)
@@ -241,7 +264,7 @@ extension HealthMonitor {
             suspicion.findings, of: index, in: &step)
         let entry = table[index]
         if entry.timeout?.health.state != old.timeout?.health.state {
-            indirect.announceNews(of: index, roster, at: now)
+            indirect.announceNews(of: index, entry, roster, at: now)
             // The next run was planned at the usual interval.
             if entry.role == .permanent {
                 direct.requireRuns(of: index, entry, since: now, at: now)
@@ -267,7 +290,7 @@ extension HealthMonitor {
 }
 
 extension DirectChecker {
-    /// Whether all nodes should ask about the instance, because of what this node finds.
+    /// Whether other nodes should ask about the instance, because of what this node finds.
     fileprivate func alarms(
         about index: Int, _ entry: CheckedInstance, _ view: IndirectChecker.View
     )

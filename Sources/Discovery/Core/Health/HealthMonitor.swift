@@ -20,18 +20,25 @@ struct HealthMonitor {
     /// Further overdue instances count as ones that cannot be probed. So many take a quarter of the
     /// memory that instances may.
     private let overduePortsMax: Int
+    let reviewsPerStep: Int
+    let visitsPerStep: Int
     var table: CheckTable
     var direct: DirectChecker
     var indirect: IndirectChecker
     var timeouts: TimeoutReview
     private(set) var roster: Roster
     private var nextRosterReview = Instant.min
+    /// Chooses the checking node of each instance anew, and brings its next round forward.
+    var reassignment = Sweep()
+    var followers: [ZoneFollower] = []
+    var readers: [Reader] = []
 
     init(id: NodeID, settings: NodeSettings, hashSeed: UInt64, now: Instant) {
         ceiling = settings.protectionCeiling
         overduePortsMax =
             settings.instanceBytesMax / 4 / (CheckTable.checkBytes + Self.suspicionBytes)
-        table = CheckTable(hashSeed: hashSeed)
+        (reviewsPerStep, visitsPerStep) = (settings.reviewsPerStepMax, settings.visitsPerStepMax)
+        table = CheckTable(id: id, zone: settings.zone, hashSeed: hashSeed)
         direct = DirectChecker(settings: settings, now: now)
         indirect = IndirectChecker(now: now)
         timeouts = TimeoutReview(settings: settings)
@@ -45,6 +52,7 @@ struct HealthMonitor {
 
     mutating func allowChecks(_ rule: @escaping CheckRule) { direct.allowChecks(rule) }
     mutating func allowProbes(_ rule: @escaping ProbeRule) { direct.allowProbes(rule) }
+    mutating func noteSpareFiles(_ count: Int) { direct.noteSpareFiles(count) }
 
     @inline(__always)
     mutating func nextAction() -> CheckTable.Action? { table.nextAction() }
@@ -60,15 +68,22 @@ struct HealthMonitor {
     var hasInquiries: Bool { indirect.hasInquiries }
     @inline(__always)
     var entries: CheckTable { table }
-    var byteCount: Int { table.byteCount + indirect.suspicionCount * Self.suspicionBytes }
+    var byteCount: Int {
+        table.byteCount + indirect.suspicionCount * Self.suspicionBytes
+            + followers.reduce(0) { $0 + $1.byteCount }
+    }
     var declaredBytes: Int { table.declaredBytes }
     var slots: [Slot] { table.entries.compactMap { $0?.slot } }
     var hiddenKeys: [InstanceKey] { table.hiddenIndices.map { table[$0].key } }
 
     /// Leaves out `nextCount`, which can be due without any check.
-    var nextDue: Instant? { earlier(earlier(nextRosterReview, direct.nextDue), indirect.nextDue) }
+    var nextDue: Instant? {
+        if reassignment.isRunning { return .min }
+        let due = earlier(earlier(nextRosterReview, direct.nextDue), indirect.nextDue)
+        return followers.reduce(due) { earlier($0, $1.nextDue) }
+    }
     @inline(__always)
-    var nextCount: Instant? { timeouts.nextDue(hasTimeouts: table.hasTimeouts) }
+    var nextCount: Instant? { timeouts.nextDue(hasTimeouts: !table.undecided.isEmpty) }
 
     /// Whether the instance has checks for as long as it is registered.
     func isChecked(_ slot: Slot) -> Bool { table.entry(of: slot).map { $0.port == nil } == true }
@@ -191,7 +206,8 @@ struct HealthMonitor {
                 $0.port?.hasLeaseEnded = hasEnded
                 $0.timeout = nil
             }
-            return indirect.hasten(index, at: step.now)
+            let due = firstRound(of: index, after: 2 * TimeSpan.second, at: step.now)
+            return indirect.planRound(of: index, at: due, now: step.now)
         }
         guard table.overduePortCount < overduePortsMax,
             let check = Check.ofOverdue(port, among: instance.content.addresses, lease: lease)
@@ -201,6 +217,8 @@ struct HealthMonitor {
         let index = table.insert(entry)
         assign(index, due: step.now, at: step.now)
         indirect.suspect(index, at: step.now)
+        let due = firstRound(of: index, after: hasEnded ? .zero : lease / 18, at: step.now)
+        indirect.planRound(of: index, at: due, now: step.now)
     }
 
     mutating func unwatchPort(of slot: Slot, in step: inout Step) {
@@ -234,7 +252,7 @@ struct HealthMonitor {
             let index = table.predecessor(
                 of: slot, from: source, registry, isolatesApps: isolatesApps),
             case let zone = table[index].zone, indirect[index]?.findings.contains(.silent) == true,
-            !timeouts.zonesFailingOpen.contains(zone), roster.majoritySince(in: zone) != nil,
+            table.keptByZone[zone] == nil, roster.majoritySince(in: zone) != nil,
             step.now - roster.lastChange(in: zone) >= IndirectChecker.reconnectionTime
         else { return }
         removeForGood(table[index].slot, because: "a newer instance has its address", in: &step)
@@ -252,6 +270,7 @@ struct HealthMonitor {
     /// Called when a node may have come or gone.
     mutating func noteNodes(_ nodes: Roster.Nodes, at now: Instant) {
         roster.update(nodes, at: now)
+        chooseSources(at: now)
         if roster.hasNewMembers { nextRosterReview = min(nextRosterReview, now + Self.rosterDelay) }
     }
 
@@ -261,11 +280,18 @@ struct HealthMonitor {
 
     /// Each node chooses by itself. While nodes disagree on who is reachable, an instance may have
     /// two checking nodes, but it always has one.
-    mutating func reviewOwners(among nodes: Roster.Nodes, in step: inout Step) {
-        let now = step.now
+    mutating func reviewOwners(among nodes: Roster.Nodes, at now: Instant) {
         roster.update(nodes, at: now)
         guard exchange(&roster.hasNewMembers, with: false) else { return }
-        for index in table.allIndices {
+        chooseSources(at: now)
+        reassignment.begin(count: table.entries.count)
+    }
+
+    mutating func reassign(in step: inout Step) {
+        let now = step.now
+        for _ in 0..<visitsPerStep {
+            guard let index = reassignment.next() else { return }
+            if table.entries[index] == nil { continue }
             assign(index, due: now + step.random.jittered(TimeSpan.second, downTo: 0), at: now)
             indirect.hasten(index, at: now)
         }
@@ -275,6 +301,8 @@ struct HealthMonitor {
     /// it is overdue.
     private mutating func assign(_ index: Int, due: Instant, at now: Instant) {
         let entry = table[index]
+        // The conclusion of another zone may have come before the instance.
+        if follower(of: entry)?.isDown(entry) == true { indirect.suspect(index, at: now) }
         let isOwned = roster.owner(of: entry)?.id == roster.ownID
         let isWatched = isOwned || (entry.port != nil && roster.panel(of: entry).hasThisNode)
         if (isOwned, isWatched) == (entry.isOwned, entry.isWatched) { return }

@@ -1,9 +1,9 @@
 /// Asks other nodes to check an instance, as in SWIM's indirect probe.
 ///
 /// A time-out says something of one path through the network, so no node passes it on as a fact. A
-/// node at which a check times out tells all others that it suspects the instance. Each of them
-/// then asks the nodes of the instance's zone that it reaches, and these make the checks
-/// themselves. So what a node concludes holds on its own side of a partition alone.
+/// node at which a check times out tells the others of the zone that it suspects the instance. Each
+/// of them makes the checks, and asks those that it reaches for their findings. So what a node
+/// concludes holds on its own side of a partition alone.
 ///
 /// Indices are those of the `CheckTable`.
 struct IndirectChecker {
@@ -71,7 +71,6 @@ struct IndirectChecker {
     @inline(__always)
     var hasInquiries: Bool { !queues.isEmpty }
     var suspicionCount: Int { suspicions.count }
-    var suspectedIndices: [Int] { suspicions.keys.sorted() }
     var nextDue: Instant? { wheel.nextDue }
 
     subscript(index: Int) -> Suspicion? { suspicions[index] }
@@ -90,6 +89,11 @@ struct IndirectChecker {
     /// Brings the next round forward, if the instance is suspected.
     mutating func hasten(_ index: Int, at now: Instant) {
         if suspicions[index] != nil { schedule(index, at: now, now: now) }
+    }
+
+    /// Moves the next round to `due`, if the instance is suspected.
+    mutating func planRound(of index: Int, at due: Instant, now: Instant) {
+        if suspicions[index] != nil { schedule(index, at: due, now: now) }
     }
 
     /// Lets only new runs decide, after the time that a change of the network takes.
@@ -213,8 +217,10 @@ struct IndirectChecker {
     }
 
     /// Begins the next round. Returns false if this node neither suspects the instance nor is asked
-    /// about it. `alarms`: whether all nodes are to hear of the suspicion.
-    mutating func proceed(_ index: Int, _ entry: CheckedInstance, alarms: Bool, _ view: View)
+    /// about it. `members`: the nodes that are asked, or told of the suspicion.
+    mutating func proceed(
+        _ index: Int, _ entry: CheckedInstance, with members: [Roster.Member], _ view: View
+    )
         -> Bool
     {
         let now = view.time
@@ -226,7 +232,6 @@ struct IndirectChecker {
             schedule(index, at: end, now: now)
             return true
         }
-        let members = alarms ? view.roster.members : view.roster.panel(of: entry).members
         enqueue(index, for: members, hasNews: false, view.roster)
         var due = now + min(max(now - suspicion.lastChange, TimeSpan.second), Self.roundMax)
         if let agreement = suspicion.agreement, entry.awaitsTimeout {
@@ -241,11 +246,18 @@ struct IndirectChecker {
     // MARK: Asking
 
     /// Called when this node would answer differently. Whoever cares asks again at once.
-    mutating func announceNews(of index: Int, _ roster: Roster, at now: Instant) {
+    mutating func announceNews(
+        of index: Int, _ entry: CheckedInstance, _ roster: Roster, at now: Instant
+    ) {
         hasten(index, at: now)
-        if suspicions[index] != nil || isAsked(index, at: now) {
-            enqueue(index, for: roster.members, hasNews: true, roster)
-        }
+        guard suspicions[index] != nil || isAsked(index, at: now) else { return }
+        let panel = roster.panel(of: entry)
+        if panel.hasThisNode { enqueue(index, for: panel.members, hasNews: true, roster) }
+        enqueue(index, for: roster.bystanders(of: entry, panel), hasNews: true, roster)
+    }
+
+    func hasInquiries(for peer: String) -> Bool {
+        queues.contains { $0.isReady && $0.peer == peer }
     }
 
     private mutating func enqueue(
@@ -259,16 +271,16 @@ struct IndirectChecker {
     }
 
     /// The next message for the peer; nil if there is none, or one is under way. `take` or
-    /// `dropInquiries` must follow. `alarms`: as for `proceed`.
+    /// `dropInquiries` must follow. `alarms`: whether the peer should suspect the instance too.
     mutating func nextInquiries(
-        to peer: String, _ table: CheckTable, _ limits: ClusterSettings, _ view: View,
+        to peer: String, _ table: CheckTable, _ limits: (bytes: Int, count: Int), _ view: View,
         alarms: (Int) -> Bool
     ) -> [Inquiry]? {
         guard let queue = queues.firstIndex(where: { $0.isReady && $0.peer == peer }) else {
             return nil
         }
         var (message, items, size): ([Inquiry], [InquiryQueue.Flight.Item], _) = ([], [], 0)
-        while size < limits.batchBytesMax, items.count < limits.batchCountMax,
+        while size < limits.bytes, items.count < limits.count,
             let (index, hasNews) = queues[queue].popFirst()
         {
             guard let entry = table.entries[index] else { continue }
@@ -312,9 +324,36 @@ struct IndirectChecker {
         return indices
     }
 
+    /// Takes the testimony that one node has given for the whole panel. It rests on runs of the
+    /// last interval before a recent round.
+    mutating func take(
+        joint testimony: Testimony, of panel: Roster.Panel, on index: Int, _ entry: CheckedInstance,
+        asked: Instant
+    ) {
+        let periods = entry.checks.filter { $0.kind != .ttl }.map { $0.interval + $0.timeout }
+        let since = asked - Self.roundMax - (periods.max() ?? .zero)
+        for member in panel.members {
+            suspicions[index]?.add(
+                .init(node: member.address, testimony: testimony, asked: asked, since: since))
+        }
+    }
+
     // MARK: Being asked
 
-    private func isAsked(_ index: Int, at now: Instant) -> Bool { now < askedUntil[index] ?? .min }
+    /// What the nodes of this zone find together. Their runs slow down for a settled time-out.
+    func jointTestimony(on index: Int, _ entry: CheckedInstance, _ view: View) -> Testimony? {
+        guard let suspicion = suspicions[index], !suspicion.findings.isEmpty else { return nil }
+        var testimony = entry.blankTestimony(at: view.time)
+        (testimony.findings, testimony.isRecent) = (suspicion.findings, false)
+        guard let agreement = suspicion.agreement else { return testimony }
+        testimony.reason = agreement.reason
+        testimony.isRecent =
+            agreement.isConfirmed && view.time >= graceEnd(index, entry, agreement.check, view)
+            && !Timeout.isSettled(outSince: entry.outSince, at: view.time)
+        return testimony
+    }
+
+    func isAsked(_ index: Int, at now: Instant) -> Bool { now < askedUntil[index] ?? .min }
 
     mutating func noteAsked(about index: Int, at now: Instant) {
         askedUntil[index] = now + Self.dutyTime

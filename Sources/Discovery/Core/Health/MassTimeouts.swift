@@ -17,7 +17,7 @@ struct MassTimeouts {
     }
 
     /// The machines of one zone.
-    private struct Tally {
+    fileprivate struct Tally {
         var machines = 0
         var timedOut = 0
         /// Machines that time out, or have yet to answer where they should have.
@@ -32,6 +32,8 @@ struct MassTimeouts {
         private static let machinesMin = 3
 
         var isMass: Bool { timedOut >= Self.machinesMin && timedOut * 2 > machines }
+        /// What the machines of one caller add to `callerBalance`.
+        var vote: Int { machines == 0 ? 0 : timedOut * 2 > machines ? 1 : -1 }
         var mayBecomeMass: Bool { late >= Self.machinesMin && late > alive }
 
         /// A TTL's address is only its client's word, so one caller with many addresses must not
@@ -64,42 +66,69 @@ struct MassTimeouts {
         return true
     }
 
-    /// Machines are counted, because a dead one may have most of the instances. A machine times out
-    /// if half of its instances do.
-    mutating func count(_ samples: [Sample], in step: inout Step) {
-        struct Place: Hashable {
-            let zone: UInt64
-            let address: UInt64
-        }
-        // Instances that time out, less the others; and late ones, less those that answer.
-        var balances: [Place: (timeouts: Int, late: Int, caller: UInt64)] = [:]
-        for sample in samples {
-            let machine = Place(zone: sample.zone, address: sample.machine)
-            var balance = balances[machine] ?? (0, 0, 0)
-            balance.timeouts += sample.timesOut ? 1 : -1
-            balance.late += sample.isLate.map { $0 ? 1 : -1 } ?? 0
-            balance.caller = max(balance.caller, sample.caller)
-            balances[machine] = balance
-        }
-        let old = exchange(&tallies, with: [:])
-        var callers: [Place: Tally] = [:]
-        for (machine, balance) in balances {
-            tallies[machine.zone, default: .init()].machines += 1
-            if balance.timeouts >= 0 { tallies[machine.zone]?.timedOut += 1 }
-            if balance.late > 0 { tallies[machine.zone]?.late += 1 }
-            if balance.late < 0 { tallies[machine.zone]?.alive += 1 }
-            let caller = Place(zone: machine.zone, address: balance.caller)
-            callers[caller, default: .init()].machines += 1
-            if balance.timeouts >= 0 { callers[caller]?.timedOut += 1 }
-        }
-        for (caller, own) in callers {
-            tallies[caller.zone]?.callerBalance += own.timedOut * 2 > own.machines ? 1 : -1
-            if own.isMass { tallies[caller.zone]?.massCallers.insert(caller.address) }
-        }
+    mutating func take(_ count: Count, in step: inout Step) {
+        let old = exchange(&tallies, with: count.zones)
         for zone in Set(old.keys).union(tallies.keys).sorted() {
             let tally = tallies[zone] ?? Tally()
             if tally.isMass == (old[zone]?.isMass == true) { continue }
             step.log(.massTimeout(isOn: tally.isMass, timedOut: tally.timedOut, of: tally.machines))
+        }
+    }
+}
+
+extension MassTimeouts {
+    /// A count in the making. Machines are counted, because a dead one may have most of the
+    /// instances. A machine times out if half of its instances do.
+    struct Count {
+        private struct Place: Hashable {
+            let zone: UInt64
+            let address: UInt64
+        }
+
+        private struct Machine {
+            /// Instances that time out, less the others.
+            var timeouts = 0
+            /// Late instances, less those that answer.
+            var late = 0
+            var caller: UInt64 = 0
+        }
+
+        fileprivate var zones: [UInt64: Tally] = [:]
+        private var machines: [Place: Machine] = [:]
+        private var callers: [Place: Tally] = [:]
+
+        mutating func add(_ sample: Sample) {
+            let place = Place(zone: sample.zone, address: sample.machine)
+            let old = machines[place]
+            var machine = old ?? Machine()
+            machine.timeouts += sample.timesOut ? 1 : -1
+            machine.late += sample.isLate.map { $0 ? 1 : -1 } ?? 0
+            machine.caller = max(machine.caller, sample.caller)
+            machines[place] = machine
+            var tally = zones.removeValue(forKey: sample.zone) ?? Tally()
+            if let old { count(old, in: sample.zone, &tally, by: -1) }
+            count(machine, in: sample.zone, &tally, by: 1)
+            zones[sample.zone] = tally
+        }
+
+        private mutating func count(
+            _ machine: Machine, in zone: UInt64, _ tally: inout Tally, by sign: Int
+        ) {
+            let place = Place(zone: zone, address: machine.caller)
+            var caller = callers[place] ?? Tally()
+            let before = caller
+            tally.machines += sign
+            caller.machines += sign
+            if machine.timeouts >= 0 {
+                tally.timedOut += sign
+                caller.timedOut += sign
+            }
+            if machine.late > 0 { tally.late += sign }
+            if machine.late < 0 { tally.alive += sign }
+            tally.callerBalance += caller.vote - before.vote
+            if caller.isMass { tally.massCallers.insert(machine.caller) }
+            if before.isMass, !caller.isMass { tally.massCallers.remove(machine.caller) }
+            callers[place] = caller
         }
     }
 }

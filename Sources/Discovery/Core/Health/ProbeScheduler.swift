@@ -25,9 +25,15 @@ struct ProbeLimits {
         sockets: ProbeLane.allCases.map { Probe.socketsMax - addressesMax * $0.rawValue },
         budgets: [500, 10, 10])
 
+    /// So many runs of checks may wait on spare files, besides those on the reserved ones.
+    static let borrowedMax = 8_192
+    /// The memory for instances allows one borrowed socket for each so many bytes.
+    static let borrowedSocketBytes = 32 * 1_024
+
     /// 5,000 runs a second.
-    static func checks(socketsMax: Int) -> ProbeLimits {
-        ProbeLimits(sockets: [socketsMax, socketsMax / 2, socketsMax / 2], budgets: [50])
+    static func checks(socketsMax: Int, borrowed: Int = 0) -> ProbeLimits {
+        let slow = socketsMax / 2 + borrowed * 3 / 4
+        return ProbeLimits(sockets: [socketsMax + borrowed, slow, slow], budgets: [50])
     }
 }
 
@@ -41,7 +47,7 @@ struct ProbeScheduler<Item> {
         let target: UInt64?
     }
 
-    private let limits: ProbeLimits
+    var limits: ProbeLimits
     private var waiting = ProbeLane.allCases.map { _ in Queue<Item>() }
     /// The lanes in the order in which they are served next.
     private var order = ProbeLane.allCases
@@ -52,7 +58,7 @@ struct ProbeScheduler<Item> {
     private var flightsByTarget: [UInt64: Int] = [:]
     private var startsByTarget: [UInt64: Int] = [:]
     private var targetWindowEnd = Instant.min
-    private var sockets = 0
+    private(set) var sockets = 0
     private var lastID: UInt64 = 0
     /// How many items wait.
     private(set) var count = 0

@@ -11,6 +11,10 @@ struct Roster {
         /// False if its calls to this node fail: then this node would never get its results.
         let callsThisNode: Bool
         var steadiness = Steadiness.steady
+        /// A node that keeps a `ConclusionLog` also reads those of the other zones.
+        var hasConclusionLog = false
+        /// The zones of which the node reaches no node.
+        var missedZones: [UInt64] = []
     }
 
     /// The cluster at one moment.
@@ -24,8 +28,8 @@ struct Roster {
 
     /// The nodes of one zone, or all.
     private struct Group {
-        /// The addresses of the reachable witnesses.
-        var witnesses: [String] = []
+        /// The reachable witnesses.
+        var witnesses: [Member] = []
         var changed: Instant
         var majoritySince: Instant?
         /// The most members at once, as far as they are still known or `forgotten`.
@@ -45,6 +49,8 @@ struct Roster {
         /// have been told.
         let isRelayed: Bool
         let hasThisNode: Bool
+        /// Whether the members are the reachable nodes of the instance's zone.
+        var isLocal = false
     }
 
     let ownID: NodeID
@@ -68,11 +74,12 @@ struct Roster {
         let (new, sizes) = (nodes.members, nodes.sizes)
         isAlone = nodes.isAlone
         func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
-            let witnesses = members.filter(\.isWitness).map(\.address)
+            let witnesses = members.filter(\.isWitness)
+            let isSame = old?.witnesses.map(\.address) == witnesses.map(\.address)
             let peak = max(members.count, min(old?.peak ?? 0, size + (old?.forgotten ?? 0)))
             return Group(
                 witnesses: witnesses,
-                changed: old.flatMap { $0.witnesses == witnesses ? $0.changed : nil } ?? now,
+                changed: isSame ? old?.changed ?? now : now,
                 majoritySince: members.count * 2 > max(size, peak)
                     ? old?.majoritySince ?? now : nil,
                 peak: peak, forgotten: max(0, peak - size),
@@ -135,10 +142,36 @@ struct Roster {
     /// The reachable nodes that can find out for themselves whether the instance answers.
     func panel(of entry: CheckedInstance) -> Panel {
         let host = host(of: entry)
+        if host?.zone ?? entry.zone == entry.zone, let local = zones[entry.zone]?.witnesses,
+            !local.isEmpty
+        {
+            let hasThisNode = local.contains { $0.id == ownID }
+            return Panel(members: local, isRelayed: false, hasThisNode: hasThisNode, isLocal: true)
+        }
         let near = members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
-        let others = near.isEmpty ? members.filter { $0.isWitness && $0.id != ownID } : near
+        let others = near.isEmpty ? members.filter { mayRelay($0, entry.zone) } : near
         return Panel(
             members: others, isRelayed: near.isEmpty, hasThisNode: near.contains { $0.id == ownID })
+    }
+
+    private func mayRelay(_ member: Member, _ zone: UInt64) -> Bool {
+        member.isWitness && member.id != ownID && !member.missedZones.contains(zone)
+    }
+
+    /// The nodes outside the panel that must be told of its findings, because they read no log.
+    func bystanders(of entry: CheckedInstance, _ panel: Panel) -> [Member] {
+        if panel.isRelayed { return [] }
+        guard panel.isLocal else { return members.filter { !panel.members.contains($0) } }
+        return members.filter {
+            $0.zone != entry.zone && (!$0.hasConclusionLog || $0.missedZones.contains(entry.zone))
+        }
+    }
+
+    func knows(_ zone: UInt64) -> Bool { zones[zone] != nil }
+
+    /// Equal at two nodes that reach the same nodes of the zone.
+    func digest(of zone: UInt64) -> UInt64 {
+        zones[zone]?.witnesses.reduce(0) { $0 ^ $1.id.rawValue } ?? 0
     }
 
     /// When the nodes to ask about the zone's instances last changed.

@@ -1,5 +1,8 @@
 /// Decides which of the instances that time out are listed: those of an app that fails open during
 /// a mass time-out. The time-outs of a moment are decided together, after one count.
+///
+/// A review counts the machines, sorts the time-outs, and then decides app by app. It takes as many
+/// steps as it needs, and only the instances of one app are decided in the same step.
 struct TimeoutReview {
     struct Decision {
         let index: Int
@@ -26,7 +29,33 @@ struct TimeoutReview {
         let isWaiting: Bool
     }
 
-    /// A count walks all checks.
+    /// The confirmed time-outs of listed instances, for the next review.
+    private struct Proposals {
+        var indices = BitSet()
+        /// Only a time-out that the count includes can begin a mass time-out.
+        var needCount = false
+        /// The latest agreement about an instance without a decision.
+        var newest = Instant.min
+    }
+
+    /// A review in progress.
+    private struct Pass {
+        let proposed: BitSet
+        /// The mass time-outs before the count.
+        let before: MassTimeouts
+        var count: MachineCount?
+        var unsorted: BitSet
+        /// The time-outs that their apps may list, and the order of these apps.
+        var candidates: [AppIndex: [Int]] = [:]
+        var apps = Queue<AppIndex>()
+        var steps = 0
+    }
+
+    /// A decision takes as long as a look at so many instances.
+    private static let decisionWork = 8
+    /// The pause after a review grows with its steps, so reviews take a part of the node's time.
+    private static let pausePerStep = 10 * TimeSpan.millisecond
+    private static let pauseMax = 3 * TimeSpan.second
     private static let pause = 250 * TimeSpan.millisecond
     /// For so long a time-out waits for a mass time-out even if its app is healthy.
     private static let patience = 8 * TimeSpan.second
@@ -37,131 +66,123 @@ struct TimeoutReview {
     private let percent: Int
     private let ceiling: TimeSpan
     private var mass = MassTimeouts()
-    /// Sorted where their order would matter.
-    private var proposed: Set<Int> = []
+    private let workPerStep: Int
+    private var proposals = Proposals()
+    private var pass: Pass?
+    /// Sorted where its order would matter.
     private(set) var failingOpen: Set<AppKey> = []
-    /// The zones in which an instance is listed although its declared checks time out.
-    private(set) var zonesFailingOpen: Set<UInt64> = []
+    /// From when the pause after the last review counts.
     private var reviewed = Instant.min
     /// Whether the end of a mass time-out, or of failing open, is still to come.
     private var isActive = false
 
     init(settings: NodeSettings) {
         (percent, ceiling) = (settings.failOpenPercent, settings.protectionCeiling)
+        workPerStep = settings.visitsPerStepMax
     }
 
     var isInMassTimeout: Bool { mass.isOn }
 
     @inline(__always)
     func nextDue(hasTimeouts: Bool) -> Instant? {
-        if !proposed.isEmpty { return reviewed + Self.pause }
+        if !proposals.indices.isEmpty { return reviewed + Self.pause }
         return hasTimeouts || isActive ? reviewed + TimeSpan.second : nil
     }
 
     /// Called when the nodes have confirmed the time-out of an instance that is listed.
-    mutating func propose(_ index: Int) { proposed.insert(index) }
+    mutating func propose(_ index: Int, _ entry: CheckedInstance, agreedSince time: Instant) {
+        proposals.indices[index] = true
+        if entry.isCounted { proposals.needCount = true }
+        if entry.isUndecided { proposals.newest = max(proposals.newest, time) }
+    }
 
     mutating func review(
         _ table: CheckTable, _ direct: inout DirectChecker, _ indirect: inout IndirectChecker,
         _ registry: Registry, _ leases: Leases, in step: inout Step
     ) -> [Decision] {
         let now = step.now
-        reviewed = now
-        var fresh = exchange(&proposed, with: []).filter {
-            table.entries[$0]?.awaitsTimeout == true && indirect[$0]?.agreement != nil
+        var pass = self.pass.take() ?? beginPass(table, at: now)
+        var (decisions, work) = ([Decision](), workPerStep)
+        if pass.count?.advance(table, &direct, indirect, leases.heartbeats, work: &work, at: now)
+            == true,
+            let count = pass.count.take()
+        {
+            mass.take(count.result, in: &step)
+            if pass.before.isOn { pass.unsorted.formUnion(count.suspected) }
         }
-        // Only a time-out that the count includes can begin a mass time-out.
-        if mass.isOn || fresh.contains(where: { table[$0].isCounted }) {
-            countMachines(for: fresh, table, &direct, &indirect, leases.heartbeats, in: &step)
-        }
-        fresh = fresh.filter { indirect[$0]?.agreement?.isConfirmed == true }
-        proposed = fresh.filter { waitsForOthers($0, table[$0], direct, indirect, at: now) }
-        fresh = fresh.filter {
-            !proposed.contains($0) || now - (indirect[$0]?.agreement?.since ?? now) >= Self.patience
-        }
-
-        var (decisions, apps): ([Decision], [AppIndex: [Case]]) = ([], [:])
-        for index in fresh.union(table.timedOutIndices).sorted() {
-            let one = makeCase(
-                index, table[index], indirect[index]?.agreement, isProposed: fresh.contains(index),
-                leases, at: now)
+        while work > 0, let index = pass.unsorted.popFirst() {
+            work -= 1
+            guard let entry = table.entries[index] else { continue }
+            recheckAfter(pass.before, index, entry, &indirect, at: now)
+            guard let one = makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now)
+            else { continue }
             if mayFailOpen(one, leases, at: now) {
-                apps[registry.app(of: one.entry.slot), default: []].append(one)
+                let app = registry.app(of: entry.slot)
+                if pass.candidates[app] == nil { pass.apps.append(app) }
+                pass.candidates[app, default: []].append(index)
             } else if let decision = decide(one, isListed: false, mayHurry: false, at: now) {
                 decisions.append(decision)
+                work -= Self.decisionWork
             }
         }
-        // While the node copies the registry, the healthy instances of an app may be yet to come.
-        let isJoining = table.origin.isEmpty
-        for (app, cases) in apps.sorted(by: { Int($0.key) < Int($1.key) }) {
-            decisions += review(
-                registry.apps[Int(app)], cases.filter { !isJoining || !$0.entry.isOut }, table,
-                &indirect, leases.heartbeats, at: now)
+        while work > 0, let app = pass.apps.popFirst() {
+            let cases = (pass.candidates[app] ?? []).compactMap { index -> Case? in
+                // While the node copies the registry, healthy instances may be yet to come.
+                guard let entry = table.entries[index], registry.app(of: entry.slot) == app,
+                    !table.origin.isEmpty || !entry.isOut
+                else { return nil }
+                return makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now)
+            }.filter { mayFailOpen($0, leases, at: now) }
+            if cases.isEmpty { continue }
+            let made = review(
+                registry.apps[Int(app)], cases, table, &indirect, leases.heartbeats, at: now)
+            decisions += made
+            work -= registry.apps[Int(app)].instanceCount + made.count * Self.decisionWork
         }
+        endStep(of: pass, at: now)
         return decisions
+    }
+
+    private mutating func beginPass(_ table: CheckTable, at now: Instant) -> Pass {
+        let fresh = exchange(&proposals, with: Proposals())
+        var pass = Pass(proposed: fresh.indices, before: mass, unsorted: table.undecided)
+        pass.unsorted.formUnion(fresh.indices)
+        guard mass.isOn || fresh.needCount else { return pass }
+        let probes = mass.takeSampleDue(for: fresh.newest, at: now)
+        pass.count = MachineCount(probes: probes, sampled: mass.sampled, ceiling: ceiling)
+        return pass
+    }
+
+    private mutating func endStep(of pass: Pass, at now: Instant) {
+        if pass.count == nil, pass.unsorted.isEmpty, pass.apps.isEmpty {
+            return reviewed = now + min(pass.steps * Self.pausePerStep, Self.pauseMax)
+        }
+        (self.pass, reviewed, isActive) = (pass, .min, true)
+        self.pass?.steps += 1
     }
 
     /// Called when the decisions have been carried out.
     mutating func noteFailingOpen(_ table: CheckTable, in step: inout Step) {
-        let listed = table.timedOutIndices.lazy.map { table[$0] }.filter { !$0.isOut }
-        zonesFailingOpen = Set(listed.filter { !$0.isImplicit }.map { $0.zone })
-        let kept = listed.filter { $0.state != .critical && !$0.key.isOfMachine }
-        let old = exchange(&failingOpen, with: Set(kept.map { $0.key.app }))
+        guard pass == nil else { return }
+        let old = exchange(&failingOpen, with: Set(table.keptByApp.keys))
         for app in old.symmetricDifference(failingOpen).sorted(by: { $0.packed.precedes($1.packed) }
         ) {
             step.log(.failingOpen(app, isOn: !old.contains(app)))
         }
-        isActive = mass.isOn || !failingOpen.isEmpty || !zonesFailingOpen.isEmpty
+        isActive = mass.isOn || !failingOpen.isEmpty
     }
 
     // MARK: Mass time-outs
 
-    private mutating func countMachines(
-        for fresh: Set<Int>, _ table: CheckTable, _ direct: inout DirectChecker,
-        _ indirect: inout IndirectChecker, _ heartbeats: Heartbeats, in step: inout Step
+    /// When the network is coming back, what is still listed gets a new chance to answer.
+    private func recheckAfter(
+        _ old: MassTimeouts, _ index: Int, _ entry: CheckedInstance,
+        _ indirect: inout IndirectChecker, at now: Instant
     ) {
-        let now = step.now
-        let newest = fresh.compactMap {
-            table[$0].isUndecided ? indirect[$0]?.agreement?.since : nil
-        }
-        if let newest = newest.max(), mass.takeSampleDue(for: newest, at: now) {
-            var machines: Set<UInt64> = []
-            for index in table.entries.indices where machines.count < MassTimeouts.sampleSize {
-                guard let entry = table.entries[index], entry.isOwned, entry.isCounted,
-                    entry.hasProbe, indirect[index] == nil, machines.insert(entry.machine).inserted
-                else { continue }
-                direct.requireRuns(of: index, entry, since: now, at: now)
-            }
-        }
-        var samples: [MassTimeouts.Sample] = []
-        for case (let index, let entry?) in table.entries.enumerated() where entry.isCounted {
-            let suspicion = indirect[index]
-            let agreement = suspicion?.agreement
-            // What went out by itself long ago is no sign of anything. What went out during a mass
-            // time-out is part of it up to the ceiling.
-            let isOfMass = entry.timeout?.isOfMass == true || agreement?.isOfMass == true
-            let outFor = now - (entry.outSince ?? agreement?.outSince ?? now)
-            if outFor >= (isOfMass ? ceiling : Timeout.settlingTime) { continue }
-            let isLate =
-                if let findings = suspicion?.findings, !findings.isEmpty {
-                    agreement != nil || findings.contains(.pending)
-                } else {
-                    direct.isLate(index, entry, since: mass.sampled, heartbeats, at: now)
-                }
-            samples.append(
-                .init(
-                    zone: entry.zone, machine: entry.machine, caller: entry.caller,
-                    timesOut: agreement != nil, isLate: isLate))
-        }
-        let old = mass
-        mass.count(samples, in: &step)
-        // The network is coming back, so what is still listed gets a new chance to answer.
-        for index in old.isOn ? indirect.suspectedIndices : [] {
-            let entry = table[index]
-            if !entry.isImplicit, !entry.isOut, old.covers(entry), !mass.covers(entry) {
-                indirect.recheck(index, at: now)
-            }
-        }
+        guard !entry.isImplicit, !entry.isOut, old.covers(entry), !mass.covers(entry),
+            indirect[index] != nil
+        else { return }
+        indirect.recheck(index, at: now)
     }
 
     /// Whether a mass time-out may be about to begin: for two periods of the check at most, and a
@@ -183,10 +204,19 @@ struct TimeoutReview {
 
     // MARK: Failing open
 
-    private func makeCase(
-        _ index: Int, _ entry: CheckedInstance, _ agreement: Suspicion.Agreement?, isProposed: Bool,
-        _ leases: Leases, at now: Instant
-    ) -> Case {
+    /// Nil if there is nothing to decide yet. A time-out that waits is proposed again.
+    private mutating func makeCase(
+        _ index: Int, _ entry: CheckedInstance, _ proposed: BitSet, _ direct: DirectChecker,
+        _ indirect: IndirectChecker, _ leases: Leases, at now: Instant
+    ) -> Case? {
+        let agreement = indirect[index]?.agreement
+        let isProposed = proposed[index] && entry.awaitsTimeout && agreement?.isConfirmed == true
+        guard isProposed || entry.timeout != nil else { return nil }
+        let isWaiting = isProposed && waitsForOthers(index, entry, direct, indirect, at: now)
+        if isWaiting, let since = agreement?.since {
+            propose(index, entry, agreedSince: since)
+            if now - since < Self.patience { return nil }
+        }
         var began = agreement?.since ?? now
         if entry.port != nil {
             began = leases.heartbeats[entry.slot].time + leases.overdueAfter(of: entry.slot)
@@ -195,7 +225,6 @@ struct TimeoutReview {
         }
         let isSettled = Timeout.isSettled(
             outSince: entry.timeout?.firstOut ?? agreement?.outSince, at: now)
-        let isWaiting = proposed.contains(index)
         let joinsMass =
             !entry.isImplicit && !entry.isOut && !isSettled
             && (mass.covers(entry) || (isWaiting && mass.mayBegin(in: entry.zone)))
@@ -290,7 +319,7 @@ struct TimeoutReview {
 
 extension CheckedInstance {
     /// Whether a time-out of the instance would be a sign of the network's state.
-    fileprivate var isCounted: Bool { !isImplicit && acceptedState != .critical }
+    var isCounted: Bool { !isImplicit && acceptedState != .critical }
     /// Whether the instance is listed, and no time-out has made a difference to it yet.
     fileprivate var isUndecided: Bool { isCounted && timeout == nil }
 }

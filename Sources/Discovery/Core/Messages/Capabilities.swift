@@ -14,7 +14,7 @@ package struct Capabilities: OptionSet, Hashable, Sendable {
     package static let shaping = Capabilities(rawValue: 4)
     /// The node takes compressed messages and heartbeats by digest, and reports on its links.
     package static let compact = Capabilities(rawValue: 8)
-    /// The node compares `DigestGroups`.
+    /// The node compares `DigestGroups`, and exchanges `Conclusion`s with other zones.
     package static let summary = Capabilities(rawValue: 16)
 
     /// The capabilities of this release.

@@ -22,6 +22,8 @@ package struct CheckRun: Sendable {
     /// The 16 bytes of the IPv6 address that the register came from; empty if that is not known.
     package var source: [UInt8]
     package var headers: [CheckHeader] = []
+    /// Whether the run is beyond `checkSocketsMax`, and takes one of the spare files.
+    package var borrowsFile = false
 }
 
 /// Why the node may not make a check that was registered from `source`; nil if it may, or if only

@@ -18,6 +18,8 @@ package enum Exchange: Equatable, Sendable {
     case consumers(ConsumerFilter)
     /// Only for a node with `Capabilities.witness`.
     case inquiries([Inquiry])
+    /// Only for a node with `Capabilities.summary`.
+    case conclusions(ConclusionQuery)
 }
 
 package enum ExchangeReply: Equatable, Sendable {
@@ -33,6 +35,7 @@ package enum ExchangeReply: Equatable, Sendable {
     case history(HistoryPage)
     case consumers(ConsumerPage)
     case testimonies([Testimony])
+    case conclusions(ConclusionPage)
     /// The node is reachable, but cannot respond to this query at present.
     case later
 }

@@ -76,6 +76,8 @@ package enum Input: Sendable {
     case probesAllowed(ProbeRule)
     /// The result of an `Effect.check`.
     case checked(UInt64, CheckRun.Result)
+    /// How many more files the process could open. Runs of checks borrow some.
+    case spareFiles(Int)
     /// Turns TCP and HTTP checks on. Before any instance is known.
     case checksAllowed(CheckRule)
     /// The operator has changed these schedules. Before `started`: all schedules at the start.

@@ -122,12 +122,15 @@ extension Node {
                 if checks.entries.declaredCount + checks.entries.overduePortCount > 0 {
                     cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
                 }
-                if !checks.isEmpty { checks.reviewOwners(among: checkers(), in: &step) }
-                queryWithheldHeartbeats(at: step.now)
+                if !checks.isEmpty { checks.reviewOwners(among: checkers(), at: step.now) }
+                if checks.entries.ttlCount > 0, !cluster.withholdingPeers.isEmpty {
+                    ttlSweep.begin(count: checks.entries.entries.count)
+                }
                 reviewLegacyPeers(in: &step)
             }
             checks.advance(leases.heartbeats, in: &step)
         }
+        if ttlSweep.isRunning { queryWithheldHeartbeats(at: step.now) }
         carryOutCheckActions(in: &step)
         checks.reviewTimeouts(registry, leases, in: &step)
         carryOutCheckActions(in: &step)
@@ -137,9 +140,10 @@ extension Node {
     /// An indirect check asks only the nodes of the instance's zone, but a client may have failed
     /// over to a node of another zone.
     private mutating func queryWithheldHeartbeats(at now: Instant) {
-        guard case let peers = cluster.withholdingPeers, !peers.isEmpty else { return }
-        let slots = checks.entries.slotsAwaitingHeartbeat(leases.heartbeats, at: now)
-        cluster.queryRenewals(of: slots, at: peers, now: now)
+        let indices = (0..<settings.visitsPerStepMax).compactMap { _ in ttlSweep.next() }
+        let slots = checks.entries.slotsAwaitingHeartbeat(
+            among: indices, leases.heartbeats, at: now)
+        cluster.queryRenewals(of: slots, at: cluster.withholdingPeers, now: now)
     }
 
     mutating func checkers() -> Roster.Nodes {

@@ -27,13 +27,23 @@ extension Node {
         for peer in peers where cluster.prepareBatch(for: peer, in: &step) {
             cluster.sendBatch(to: peer, records, in: &step)
         }
-        if checks.isEmpty || !checks.hasInquiries { return }
-        for peer in peers {
-            let inquiries = checks.nextInquiries(
-                to: cluster.address(of: peer), cluster.limits(for: peer), leases.heartbeats,
-                at: step.now)
-            if let inquiries { cluster.send(inquiries, to: peer, in: &step) }
+        if checks.isEmpty || !(checks.hasInquiries || checks.hasConclusionQueries) { return }
+        for peer in peers where cluster.mayInquire(at: peer) { inquire(at: peer, in: &step) }
+    }
+
+    private mutating func inquire(at peer: PeerIndex, in step: inout Step) {
+        let (address, now) = (cluster.address(of: peer), step.now)
+        let pageBytes = cluster.messageBytes(to: peer)
+        if let query = checks.nextConclusionQuery(to: address, bytesMax: pageBytes, at: now) {
+            return cluster.inquire(.conclusions(query), size: 0, at: peer, in: &step)
         }
+        guard checks.hasInquiries(for: address),
+            let inquiries = checks.nextInquiries(
+                to: address, bytesMax: cluster.inquiryBytes(to: peer, at: now), leases.heartbeats,
+                at: now)
+        else { return }
+        let size = inquiries.reduce(0) { $0 + $1.sizeEstimate }
+        cluster.inquire(.inquiries(inquiries), size: size, at: peer, in: &step)
     }
 
     mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
@@ -106,6 +116,10 @@ extension Node {
         case .testimonies(let testimonies):
             let address = cluster.address(of: peer)
             checks.takeTestimonies(testimonies, from: address, leases.heartbeats, in: &step)
+            carryOutCheckActions(in: &step)
+        case .conclusions(let page):
+            let address = cluster.address(of: peer)
+            checks.take(page, from: address, registry, leases.heartbeats, at: step.now)
             carryOutCheckActions(in: &step)
         case .sync(let request, let reply):
             cluster.finishSync(request, with: peer, reply, records, in: &step)

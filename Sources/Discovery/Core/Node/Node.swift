@@ -21,6 +21,8 @@ package struct Node {
     var lostZones = LostZones()
     /// Derives the liveness of all instances anew.
     var livenessSweep = Sweep()
+    /// Looks for TTL checks whose heartbeats a peer may withhold.
+    var ttlSweep = Sweep()
     var watches: Watches
     var cluster: Cluster
     var own: SelfRegistration
@@ -168,6 +170,7 @@ package struct Node {
         case .checked(let id, let result):
             checks.checked(id, result, leases.heartbeats, in: &step)
             carryOutCheckActions(in: &step)
+        case .spareFiles(let count): checks.noteSpareFiles(count)
         case .checksAllowed(let rule): checks.allowChecks(rule)
         case .restored(let stored): restore(stored, in: &step)
         case .saved(let isEmpty, let pause):
@@ -202,7 +205,7 @@ package struct Node {
     }
 
     private mutating func nextDue(eventCount: Int) -> Instant? {
-        if !backlogs.isEmpty || !isTrafficSettled { return .min }
+        if !backlogs.isEmpty || !isTrafficSettled || ttlSweep.isRunning { return .min }
         // Compared one by one: an array of them would be allocated twice per turn.
         var due = earlier(watches.nextDue, leases.nextDue)
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))

@@ -67,7 +67,7 @@ package struct NodeSettings: Sendable, Equatable {
     /// use it.
     package var skewMax = TimeSpan.day
 
-    /// How many runs of checks may be under way. Each takes a file descriptor.
+    /// How many file descriptors are reserved for runs of checks; see also `Input.spareFiles`.
     package var checkSocketsMax = 256
     /// Whether teams are kept apart, so that no address lets one app replace another's instance.
     package var isolatesApps = false

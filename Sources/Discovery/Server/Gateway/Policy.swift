@@ -108,7 +108,7 @@ extension Policy.Right {
 extension Policy.Backlog {
     fileprivate init?(_ exchange: Exchange) {
         switch exchange {
-        case .changes, .compare, .inquiries: return nil
+        case .changes, .compare, .inquiries, .conclusions: return nil
         case .entries: self = .comparisons
         case .events, .history, .consumers: self = .questions
         }

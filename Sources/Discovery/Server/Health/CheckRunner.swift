@@ -35,12 +35,15 @@ final class CheckRunner {
 
     var hasResults: Bool { !results.isEmpty }
 
-    func takeResults() -> [Input] { exchange(&results, with: []) }
+    func takeResults() -> [Input] {
+        results.isEmpty ? [] : exchange(&results, with: []) + [.spareFiles(loop.spareFiles)]
+    }
 
     func start(_ run: CheckRun) {
         guard let hop = CheckHop(run.check, headers: run.headers) else {
             return results.append(.checked(run.id, .skipped("its body has not reached this node")))
         }
+        if run.borrowsFile { loop.borrowFile() }
         locate(Flight(run: run, hop: hop))
     }
 
@@ -161,6 +164,7 @@ final class CheckRunner {
     }
 
     private func finish(_ flight: Flight, _ result: CheckRun.Result) {
+        if flight.run.borrowsFile { loop.returnFile() }
         results.append(.checked(flight.run.id, flight.hop.conclusion(from: result)))
     }
 }

@@ -18,19 +18,17 @@ enum InquiryCoding {
     }
 
     static func append(_ testimonies: [Testimony], to out: inout [UInt8]) {
+        for one in testimonies { out.append(Schema.List.items) { append(one, to: &$0) } }
+    }
+
+    static func append(_ testimony: Testimony, to out: inout [UInt8]) {
         typealias Field = Schema.Testimony
-        for testimony in testimonies {
-            out.append(Schema.List.items) { out in
-                out.append(Field.inquiry, varint: UInt64(testimony.inquiry))
-                out.append(Field.findings, bytes: testimony.findings.map(\.rawValue))
-                out.append(Field.isRecent, flag: testimony.isRecent)
-                out.append(Field.reason, text: testimony.reason.text)
-                if let age = testimony.outFor {
-                    out.append(Field.outFor, varint: age)
-                }
-                if testimony.isOfMassTimeout { out.append(Field.isOfMassTimeout, flag: true) }
-            }
-        }
+        out.append(Field.inquiry, varint: UInt64(testimony.inquiry))
+        out.append(Field.findings, bytes: testimony.findings.map(\.rawValue))
+        out.append(Field.isRecent, flag: testimony.isRecent)
+        out.append(Field.reason, text: testimony.reason.text)
+        if let age = testimony.outFor { out.append(Field.outFor, varint: age) }
+        if testimony.isOfMassTimeout { out.append(Field.isOfMassTimeout, flag: true) }
     }
 
     static func inquiries(
@@ -73,7 +71,7 @@ enum InquiryCoding {
     }
 
     /// A finding that a later release has added decides nothing here.
-    private static func testimony(
+    static func testimony(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Testimony {
         var (message, testimony) = (message, Testimony(isRecent: false))

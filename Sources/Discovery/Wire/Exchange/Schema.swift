@@ -12,6 +12,7 @@ enum Schema {
         case inquiries = 5
         case history = 6
         case consumers = 7
+        case conclusions = 8
     }
 
     enum Response: UInt8, ProtobufField {
@@ -25,6 +26,7 @@ enum Schema {
         case history = 8
         case consumers = 9
         case groups = 10
+        case conclusions = 11
     }
 
     enum Changes: UInt8, ProtobufField {
@@ -119,6 +121,26 @@ enum Schema {
         case reason = 4
         case outFor = 5
         case isOfMassTimeout = 6
+    }
+
+    enum ConclusionQuery: UInt8, ProtobufField {
+        case sender = 1
+        case after = 2
+        case bytesMax = 3
+    }
+
+    enum ConclusionPage: UInt8, ProtobufField {
+        case conclusions = 1
+        case end = 2
+        case hasMore = 3
+        case panel = 4
+    }
+
+    enum Conclusion: UInt8, ProtobufField {
+        case key = 1
+        case signature = 2
+        case isDown = 3
+        case testimony = 4
     }
 
     /// A record has one of the fields from `instance` on, which is its kind.

@@ -44,7 +44,8 @@ enum Version1Writer {
             out.append(contentsOf: query.app.packed)
             append(text: query.hostname, &out)
         // Version 1 has no such queries. The response to a ping tells the sender so.
-        case .inquiries, .history, .consumers: append(.changes(Changes(isSameZone: true)), to: &out)
+        case .inquiries, .conclusions, .history, .consumers:
+            append(.changes(Changes(isSameZone: true)), to: &out)
         }
     }
 
@@ -65,7 +66,8 @@ enum Version1Writer {
             out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later, .groups, .testimonies, .history, .consumers: begin(.laterReply, &out)
+        case .later, .groups, .testimonies, .conclusions, .history, .consumers:
+            begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)
             begin(.eventsReply, &out)

@@ -25,6 +25,7 @@ struct Version2Reader {
                 case .events: .events(try eventQuery(value.reader(), bytes))
                 case .history: .history(try HistoryCoding.positions(value.reader(), bytes))
                 case .consumers: .consumers(try ConsumerCoding.filter(value.reader(), bytes))
+                case .conclusions: .conclusions(try ConclusionCoding.query(value.reader(), bytes))
                 case .inquiries: .inquiries(try InquiryCoding.inquiries(value.reader(), bytes))
                 }
         }
@@ -51,6 +52,8 @@ struct Version2Reader {
             case .later: reply = .later
             case .testimonies:
                 reply = .testimonies(try InquiryCoding.testimonies(value.reader(), bytes))
+            case .conclusions:
+                reply = .conclusions(try ConclusionCoding.page(value.reader(), bytes))
             case .history: reply = .history(try HistoryCoding.page(value.reader(), bytes))
             case .consumers: reply = .consumers(try ConsumerCoding.page(value.reader(), bytes))
             case .events: reply = .events(try events(value.reader(), bytes))

@@ -17,6 +17,8 @@ enum Version2Writer {
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
         case .inquiries(let inquiries):
             out.append(Field.inquiries) { InquiryCoding.append(inquiries, to: &$0) }
+        case .conclusions(let query):
+            out.append(Field.conclusions) { ConclusionCoding.append(query, to: &$0) }
         case .history(let positions):
             out.append(Field.history) { HistoryCoding.append(positions, to: &$0) }
         case .consumers(let filter):
@@ -55,6 +57,8 @@ enum Version2Writer {
         case .later: out.append(Field.later) { _ in }
         case .testimonies(let testimonies):
             out.append(Field.testimonies) { InquiryCoding.append(testimonies, to: &$0) }
+        case .conclusions(let page):
+            out.append(Field.conclusions) { ConclusionCoding.append(page, to: &$0) }
         case .history(let page): out.append(Field.history) { HistoryCoding.append(page, to: &$0) }
         case .consumers(let page):
             out.append(Field.consumers) { ConsumerCoding.append(page, to: &$0) }

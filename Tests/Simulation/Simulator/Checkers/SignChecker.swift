@@ -91,7 +91,9 @@ final class SignChecker: Checker {
         switch reply {
         case .changes(let reply): claims(in: reply.newer, host, world)
         case .entries(let differences): claims(in: differences.records, host, world)
-        case .same, .digests, .groups, .later, .events, .history, .consumers, .testimonies: nil
+        case .same, .digests, .groups, .later, .events, .history, .consumers, .testimonies,
+            .conclusions:
+            nil
         }
     }
 

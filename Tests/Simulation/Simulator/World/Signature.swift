@@ -26,6 +26,7 @@ enum Signature {
         case .events(let query): Names.fold(query.app.packed, from: 7)
         case .history: 9
         case .consumers: 10
+        case .conclusions: 11
         case .inquiries(let inquiries): inquiries.reduce(8) { Names.fold($1.key.packed, from: $0) }
         }
     }
@@ -48,13 +49,15 @@ enum Signature {
         case .exchange(.history): "history"
         case .exchange(.consumers): "consumers"
         case .exchange(.inquiries): "inquiries"
+        case .exchange(.conclusions(let query)): query.after == nil ? "notice" : "conclusions"
         }
     }
 
     static func text(_ request: NodeRequest) -> String {
         let name = name(request)
         switch request {
-        case .nodes, .fetchAll, .exchange(.events), .exchange(.history), .exchange(.consumers):
+        case .nodes, .fetchAll, .exchange(.events), .exchange(.history), .exchange(.consumers),
+            .exchange(.conclusions):
             return name
         case .write(let write):
             return "\(name) \(Names.text(write.key)) \(Trace.version(write.version))"
@@ -116,6 +119,9 @@ enum Signature {
                 "\(testimony.inquiry): \(testimony.isRecent ? "" : "earlier ")"
                     + testimony.findings.map { "\($0)" }.joined(separator: " ")
             }.joined(separator: ", ")
+        case .exchanged(.conclusions(let page)):
+            return page.conclusions.map { "\(Names.text($0.key)) \($0.isDown ? "down" : "up")" }
+                .joined(separator: ", ")
         case .exchanged(.later): return "later"
         case .exchanged(.same): return "same"
         case .exchanged(.groups(let groups, _)): return "\(groups.digests.count) sums of groups"

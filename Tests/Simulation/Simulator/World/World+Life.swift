@@ -71,6 +71,8 @@ extension World {
         settings.isHealthAware = host.release != .earlier
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount
+        // Small budgets spread the reviews of a small world over many steps.
+        if options.seed.isMultiple(of: 3) { settings.reviewsPerStepMax = 1 }
         if options.faults.contains(.tightLimits) {
             settings.wakesPerStepMax = 1
             settings.evictionsPerStepMax = 1
