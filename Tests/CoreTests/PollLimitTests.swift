@@ -28,6 +28,27 @@ struct PollLimitTests {
         for id in ids { #expect(test.take(id)?.view?.hosts == ["h1", "h2"]) }
     }
 
+    @Test func `a small app does not wait for all waiters of a large one`() {
+        let test = TestNode { $0.wakesPerStepMax = 4 }
+        let crowd = (0..<40).map { _ in test.poll([("a.b", 0)]) }
+        let small = test.poll([("small", 0)])
+        _ = test.register("h1")
+        _ = test.register("h2", app: "small")
+        test.tick()
+        #expect(test.take(small)?.view?.hosts == ["h2"])
+        test.wait(0)
+        for id in crowd { #expect(test.take(id)?.view?.hosts == ["h1"]) }
+    }
+
+    @Test func `a list that waits to be sent can be read again in its newest version`() throws {
+        let test = TestNode()
+        _ = test.register("h1")
+        let view = try #require(test.take(test.poll([("a.b", 0)]))?.view)
+        _ = test.register("h2")
+        let newest = test.node.newest(view, at: test.now.monotonic)
+        #expect(newest.hosts == ["h1", "h2"])
+    }
+
     @Test func `waiters that leave in the middle of a sliced wake-up tear nothing`() {
         let test = TestNode { $0.wakesPerStepMax = 4 }
         _ = test.register("h1")

@@ -13,7 +13,7 @@ struct WatchThrottle {
 
     /// So much of a list is free: apps of some 70 instances are never paced.
     static let freeBytes = 32 * 1024
-    /// 64 MB a second for each app. A compressed list counts a tenth.
+    /// A second for 64 MB, up to `pauseMax`. A compressed list counts a tenth.
     private static let pausePerByte = 16 * TimeSpan.nanosecond
     private static let compression = 10
     /// Leaves time to send the lists within a second.

@@ -83,7 +83,7 @@ struct Watchers<Topic: SlabIndex> {
     private var lists = PagedArray<List>()
     private var wheel: TimerWheel
     private var byRequest = KeyTable()
-    /// `ready` has the topics to wake at once, oldest change first. `delayed` has those that
+    /// `ready` has the topics to wake at once, in turns. `delayed` has those that
     /// were woken a moment ago, in the order in which they are due.
     private var ready = Queue<Topic>()
     private var delayed = Queue<Wake>()
@@ -279,6 +279,12 @@ struct Watchers<Topic: SlabIndex> {
         lists[index].hasStarted = false
         lists[index].changedAgain = false
         if isChanged, lists[index].first != noLink { enqueue(topic, at: now) }
+    }
+
+    /// Puts an unfinished wake-up behind the others that are due, so that a topic with thousands of
+    /// waiters delays another by one step at most.
+    mutating func yieldWake() {
+        if let topic = ready.popFirst() { ready.append(topic) }
     }
 
     private mutating func enqueue(_ topic: Topic, at now: Instant) {

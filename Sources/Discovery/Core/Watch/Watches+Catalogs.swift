@@ -80,6 +80,7 @@ extension Watches {
                 step.journal.statistics.wokenByChange += 1
                 endWait(wait.waiter, with: catalog(index, registry, at: now), in: &step)
             }
+            if budget == 0 { catalogs.watchers.yieldWake() }
         }
         while budget > 0, let waiter = catalogs.watchers.popExpired(at: now) {
             budget -= 1

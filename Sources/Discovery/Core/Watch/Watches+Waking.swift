@@ -88,6 +88,7 @@ extension Watches {
                     polls.release(app, at: now)
                 }
                 budget -= max(1, before - polls.subscriptionCount)
+                if budget <= 0 { polls.yieldWake() }
             }
         }
     }
