@@ -21,6 +21,8 @@ extension Connection {
             if !ahead.isEmpty { wakeSoon() }
         case .reading where isIdle, .lingering: close()
         case .reading: refuse(isInBody ? .bodyNotInTime : .headNotInTime)
+        // A client that has made room waits for the server, unless the server needs the memory.
+        case .writing where unsent?.isQueued == true && !loop.memory.isTight: startReplyTimeout()
         case .writing:
             let bytesMin = loop.memory.isTight ? loop.limits.replyBytesMin : 1
             if unsent?.takenCount ?? 0 >= bytesMin { return startReplyTimeout() }

@@ -73,7 +73,7 @@ internal import Glibc
     override func ready() {
         switch state {
         case .reading where joinsReadBatch: read(mayBatch: loop.hasRequests)
-        case .writing: writeUnsent()
+        case .writing: writeOrQueue()
         case .multiplexed: streams?.ready()
         case .reading where tls?.isShakingHands == true: awaitHandshakeStep()
         case .reading where !ahead.isEmpty:
@@ -319,7 +319,9 @@ internal import Glibc
         }
     }
 
-    private func writeUnsent() {
+    func writeUnsent() {
+        let offeredCount = unsent?.count ?? 0
+        defer { loop.sends.charge(self, offeredCount: offeredCount) }
         switch sendUnsent() {
         case .all: outputSent()
         case .part: break

@@ -11,6 +11,10 @@ final class UnsentOutput {
     var takenCount = 0
     /// The memory that the output takes without the shared body.
     private(set) var ownCount = 0
+    /// Nil: the flow of the client's address.
+    var flow: Flow?
+    /// Whether the socket has room, and the output waits in the `SendQueue`.
+    var isQueued = false
 
     /// Smaller pieces are put together, so that they cost neither a system call nor a TLS record
     /// each.

@@ -3,7 +3,7 @@ internal import Synchronization
 /// Counts the connections of clients, and closes one when there is one too many.
 extension EventLoop {
     func accepted(_ descriptor: Int32, by listener: Listener, from client: SocketAddress) {
-        precondition(descriptor < Ticket.descriptorMax - 1, "descriptor out of a ticket's range")
+        precondition(descriptor < Ticket.descriptorMax - 2, "descriptor out of a ticket's range")
         let connection = Connection(self, by: listener, from: client)
         while connections.count <= Int(descriptor) { connections.append(nil) }
         connections[Int(descriptor)] = connection

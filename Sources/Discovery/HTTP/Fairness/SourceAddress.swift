@@ -6,6 +6,9 @@ package struct SourceAddress: Hashable, Sendable, CustomStringConvertible {
     package let bits: UInt64
     private let isIPv4: Bool
 
+    /// 0.0.0.0, which no client has.
+    package static let unspecified = SourceAddress([0, 0, 0, 0])
+
     package enum Scope: Sendable { case loopback, privateNetwork, internet }
 
     /// Private are the ranges of RFC 1918, RFC 6598 and RFC 4193, and link-local addresses.

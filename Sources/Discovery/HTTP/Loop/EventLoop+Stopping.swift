@@ -10,6 +10,7 @@ extension EventLoop {
         for connection in callPool.all.values { connection.fail(.stopped) }
         for probe in probes.values { probe.finish(.notTried(reason: "the node stops")) }
         for delay in delays.values { delay.cancel() }
+        serveSends(workMax: .max)
         runDeferred()
         for case let connection? in connections where connection.isAsked || connection.isWaiting {
             connection.turnAway(Self.stoppingSentence)

@@ -42,6 +42,7 @@ internal import Glibc
     var overflow = FairQueue<Connection>()
     /// What counts towards `HTTPLimits.turnWorkMax` so far.
     var turnWork = 0
+    var sends = SendQueue()
     var handshakes = HandshakeQueue()
     /// See `StreamServer.flushSoon`.
     var dueFlushes: [StreamServer] = []
@@ -129,9 +130,12 @@ internal import Glibc
         }
         let hasLinesLeft = hasLines && serveLines()
         for action in handle.takeActions() { action(self) }
+        if !sends.isEmpty { serveSends(workMax: limits.turnSentBytesMax) }
         if !deferred.isEmpty { runDeferred() }
         delegate?.turnEnded(self)
-        if !dueFlushes.isEmpty { for server in exchange(&dueFlushes, with: []) { server.flush() } }
+        if !dueFlushes.isEmpty {
+            for server in exchange(&dueFlushes, with: []) { server.flushOrQueue() }
+        }
         while let connection = turnRequests.popLast() {
             if connection.state == .answering { connection.park() }
         }
@@ -139,8 +143,9 @@ internal import Glibc
         if !spareSockets.isEmpty { closeSpareSockets() }
         replyWriter.turnEnded()
         connectionMemory?.turnEnded()
+        let hasWritesLeft = sends.endTurn() || !dueFlushes.isEmpty
         // Without a wake-up, work that is left would wait until a client sends something.
-        if !deferred.isEmpty || hasLinesLeft || !handshakes.isEmpty || !dueFlushes.isEmpty {
+        if !deferred.isEmpty || hasLinesLeft || !handshakes.isEmpty || hasWritesLeft {
             handle.wake()
         }
         statistics.turns &+= 1
@@ -216,5 +221,6 @@ internal import Glibc
         // The queues may refer to closed connections, which refer to the loop.
         (turnRequests, largeRequests, shares) = ([], FairQueue(), ConnectionShares())
         (overflow, handshakes, dueFlushes) = (FairQueue(), HandshakeQueue(), [])
+        sends = SendQueue()
     }
 }

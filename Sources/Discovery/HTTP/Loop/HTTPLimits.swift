@@ -33,6 +33,9 @@ package struct HTTPLimits: Sendable, Equatable {
     /// The two limits are in units of `MessageHead.weight`.
     package var smallBytesMax = 4 * 1024
     package var turnBytesMax = 64 * 1024
+    /// Bytes of large replies and of streams that one turn writes: some milliseconds. The rest
+    /// waits in the `SendQueue`, and the next turn follows without a pause.
+    package var turnSentBytesMax = 2 << 20
     /// Connections accepted in one turn.
     package var turnAcceptsMax = 256
     /// Bytes read ahead while a request is held. Over it the socket is not read until the reply is

@@ -8,9 +8,26 @@ extension EventLoop {
     }
 
     /// Answers with `body` by reference: clients that read slowly keep no copies of it.
-    package func reply(_ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody) {
+    /// A large body is sent in the turns of `flow`, by default that of the client's address.
+    package func reply(
+        _ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody,
+        in flow: @autoclosure () -> Flow? = nil
+    ) {
+        if body.count > Self.smallReplyBytesMax { return reply(ticket, head, large: body, flow()) }
         if replyBatch.isOpen { return batch(ticket, head, body) }
         askingConnection(ticket)?.reply(head, body)
+    }
+
+    private func reply(_ ticket: Ticket, _ head: ReplyHead, large body: SharedBody, _ flow: Flow?) {
+        guard let connection = askingConnection(ticket) else { return }
+        guard sendsAtOnce(body) else {
+            return whenSending(in: flow ?? Flow(connection.source)) { [self] in
+                reply(ticket, head, large: body, flow)
+            }
+        }
+        connection.reply(head, body)
+        connection.unsent?.flow = flow
+        sends.charge(connection, offeredCount: body.count)
     }
 
     /// Returns the connection whose unanswered request the ticket names. If there is none, counts a

@@ -14,7 +14,7 @@ struct ReplyBatch {
 }
 
 extension EventLoop {
-    /// Lets the replies that `work` gives leave in groups, in their order, and all by the end.
+    /// Lets the small replies that `work` gives leave in groups, in order, and all by the end.
     package func batchingReplies(_ work: () -> Void) {
         preconditionOnLoop()
         replyBatch.isOpen = true

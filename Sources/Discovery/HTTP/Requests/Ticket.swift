@@ -32,6 +32,11 @@ package struct Ticket: Hashable, Sendable {
     /// Nil for the ticket of a request or a message.
     package var wait: UInt32? { slot == Self.descriptorMax - 1 ? number : nil }
 
+    /// For work of the delegate that no client has asked for.
+    package init(ownOf loop: Int) {
+        self.init(loop: loop, descriptor: Self.descriptorMax - 2, number: 0)
+    }
+
     /// Index of the loop that holds the request.
     package var loop: Int { Int(rawValue >> 56) }
 

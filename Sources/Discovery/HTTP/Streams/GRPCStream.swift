@@ -111,9 +111,10 @@ package final class GRPCStream {
     /// Counts work of the handler towards `HTTPLimits.turnWorkMax`.
     package func charge(work: Int) { connection.loop.turnWork += work }
 
-    /// Says that the handler has a message.
-    package func resume() {
+    /// Says that the handler has a message. The connection's writes count for `flow` from now on.
+    package func resume(in flow: Flow? = nil) {
         guard let server else { return }
+        if let flow { server.flow = flow }
         switch state {
         case .new:
             state = .open

@@ -13,6 +13,8 @@ internal import Glibc
     /// The work of opening a stream.
     private static let openingWork = 2_048
 
+    private enum Flush { case notDue, atEndOfTurn, queued }
+
     let connection: Connection
     let session: HTTP2Session
     /// The memory of the streams and their handlers.
@@ -27,12 +29,15 @@ internal import Glibc
     /// Set while its socket takes no more.
     private var writeDeadline: UInt64?
     private var isInLine = false
-    private var isFlushDue = false
+    private var nextFlush = Flush.notDue
+    /// The flow of the latest message.
+    var flow: Flow
 
     private var loop: EventLoop { connection.loop }
 
     init(_ connection: Connection) {
         self.connection = connection
+        flow = Flow(connection.source)
         session = HTTP2Session(
             .server(streamsMax: Self.streamsMax), headBytesMax: connection.loop.limits.headBytesMax)
         session.delegate = self
@@ -55,6 +60,8 @@ internal import Glibc
 
     /// No stream carries a renewal, so in a full turn the connection waits in line, unread.
     func ready() {
+        // The socket would be reported in every turn. `flush` watches it again.
+        if nextFlush == .queued { return connection.wake(when: []) }
         if connection.unsent != nil { return flushSoon() }
         guard loop.isTurnFull else { return read() }
         isInLine = true
@@ -115,22 +122,39 @@ internal import Glibc
 
     func body(of id: Int32) -> HTTP2Session.Body { streams[id]?.body() ?? .pause }
 
-    /// All that a turn has for the connection leaves at its end, in one system call.
+    /// All that a turn has for the connection leaves at its end, in one system call. A message
+    /// that the `SendQueue` has just begun is written next, and so counts for the turn of its flow.
     func flushSoon() {
-        if !exchange(&isFlushDue, with: true) { loop.dueFlushes.append(self) }
+        guard nextFlush == .notDue else { return }
+        if loop.sends.isServing { return queueFlush() }
+        nextFlush = .atEndOfTurn
+        loop.dueFlushes.append(self)
     }
 
-    func flush() {
-        isFlushDue = false
+    func flushOrQueue() {
+        let hasOutput = connection.unsent != nil || session.hasOutput
+        if loop.hasRoomToSend || !hasOutput { flush() } else { queueFlush() }
+    }
+
+    private func queueFlush() {
+        nextFlush = .queued
+        loop.sends.add(to: flow, hasBegun: true) { [connection] in connection.streams?.flush() }
+    }
+
+    private func flush() {
+        nextFlush = .notDue
         if connection.state == .closed { return }
         if connection.tls?.needsNewCheck(by: connection.listener.certificate) == true {
             return hangUp("the server has new rules for certificates", isFault: false)
         }
         let countBefore = connection.unsent?.count
+        var offeredCount = countBefore ?? 0
         var sent = connection.sendUnsent()
         if sent == .all, case let bytes = session.output(), !bytes.isEmpty {
+            offeredCount += bytes.count
             sent = connection.send(bytes.span)
         }
+        loop.sends.charge(connection, offeredCount: offeredCount)
         switch sent {
         case .failed: return connection.close(byClient: true)
         case .all where session.isOver: return connection.close()
