@@ -108,8 +108,8 @@ import Testing
 
     @Test func `readers that wait share one response, from the latest view`() throws {
         let (rig, sent, queue) = (try makeRig(20), Sent(), DispatchQueue(label: "writing"))
-        let large = LargeResponses(memory: rig.memory, target: queue) { response, _ in
-            sent.responses.withLock { $0.append(response) }
+        let large = LargeResponses(memory: rig.memory, target: queue) { encoded, _ in
+            sent.responses.withLock { $0.append(encoded?.response) }
         }
         let (reader, gate) = (rig.eureka(.all), DispatchSemaphore(value: 0))
         queue.async { gate.wait() }
@@ -128,8 +128,8 @@ import Testing
 
     @Test func `a read that has little to do does not wait for one that has much`() throws {
         let (rig, sent, held) = (try makeRig(1_000), Sent(), HeldList(HeldList.Gate()))
-        let large = LargeResponses(memory: rig.memory) { response, _ in
-            sent.responses.withLock { $0.append(response) }
+        let large = LargeResponses(memory: rig.memory) { encoded, _ in
+            sent.responses.withLock { $0.append(encoded?.response) }
         }
         let reader = rig.consul(.services)
         func ask(_ encoder: AnyEncoder) throws {
@@ -150,8 +150,8 @@ import Testing
     @Test func `a read that waited for its list does not wait for the next large one`() throws {
         let (rig, sent) = (try makeRig(1_000), Sent())
         let (first, second) = (HeldList(HeldList.Gate()), HeldList(HeldList.Gate()))
-        let large = LargeResponses(memory: rig.memory) { response, _ in
-            sent.responses.withLock { $0.append(response) }
+        let large = LargeResponses(memory: rig.memory) { encoded, _ in
+            sent.responses.withLock { $0.append(encoded?.response) }
         }
         let reader = rig.consul(.services)
         func ask(_ encoder: AnyEncoder, gzip: Bool = false) throws {
@@ -176,9 +176,9 @@ import Testing
 
     @Test func `a reader that shares a job does not wait for the other's backlog`() throws {
         let (rig, order, quickLane) = (try makeRig(1_000), Sent(), DispatchSemaphore(value: 0))
-        let large = LargeResponses(memory: rig.memory) { response, ticket in
+        let large = LargeResponses(memory: rig.memory) { encoded, ticket in
             order.tickets.withLock { $0.append(ticket.rawValue) }
-            order.responses.withLock { $0.append(response) }
+            order.responses.withLock { $0.append(encoded?.response) }
             if ticket.rawValue == 4 { quickLane.wait() }
         }
         let (reader, lists) = (rig.consul(.services), (0..<4).map { _ in HeldList(.init()) })

@@ -10,7 +10,8 @@ import Testing
 @testable import DiscoveryHTTP
 @testable import DiscoveryServer
 
-/// A list that waits for its encoding must not grow old, or removed instances still get calls.
+/// A list that waits for its encoding or its loop must not grow old, or removed instances
+/// still get calls.
 @Suite(.timeLimit(.minutes(5))) struct ListFreshnessTests {
     private final class Sent: Sendable {
         let bodies = Mutex<[UInt64: [UInt8]]>([:])
@@ -67,8 +68,8 @@ import Testing
     ) throws -> [[UInt8]] {
         let sent = Sent()
         let large = LargeResponses(memory: MemoryBudget(bytesMax: 32_000_000), target: queue) {
-            response, ticket in
-            sent.bodies.withLock { $0[ticket.rawValue] = response?.body.bytes ?? [] }
+            encoded, ticket in
+            sent.bodies.withLock { $0[ticket.rawValue] = encoded?.response.body.bytes ?? [] }
         }
         do {
             queue?.suspend()
@@ -113,8 +114,8 @@ import Testing
         let (sent, queue) = (Sent(), DispatchQueue(label: "encoding"))
         let (hasEncoded, mayGoOn) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
         let large = LargeResponses(memory: MemoryBudget(bytesMax: 32_000_000), target: queue) {
-            response, ticket in
-            sent.bodies.withLock { $0[UInt64($0.count)] = response?.body.bytes ?? [] }
+            encoded, ticket in
+            sent.bodies.withLock { $0[UInt64($0.count)] = encoded?.response.body.bytes ?? [] }
             guard ticket.rawValue == 1 else { return }
             hasEncoded.signal()
             mayGoOn.wait()
@@ -142,8 +143,8 @@ import Testing
         let (sent, queue) = (Sent(), DispatchQueue(label: "encoding"))
         let (hasEncoded, mayGoOn) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
         let large = LargeResponses(memory: MemoryBudget(bytesMax: 32_000_000), target: queue) {
-            response, ticket in
-            sent.bodies.withLock { $0[ticket.rawValue] = response?.body.bytes ?? [] }
+            encoded, ticket in
+            sent.bodies.withLock { $0[ticket.rawValue] = encoded?.response.body.bytes ?? [] }
             guard ticket.rawValue == 0 else { return }
             hasEncoded.signal()
             mayGoOn.wait()
@@ -164,6 +165,62 @@ import Testing
             mayGoOn.signal()
         }
         #expect(sent.bodies.withLock { $0[2] } == [9])
+    }
+
+    @Test func `operators, peers, heartbeats and small lists do not wait for a large list`() throws
+    {
+        let sent = Sent()
+        let mayGoOn = DispatchSemaphore(value: 0)
+        defer { mayGoOn.signal() }
+        let large = LargeResponses(memory: MemoryBudget(bytesMax: 32_000_000)) { _, ticket in
+            sent.bodies.withLock { $0[ticket.rawValue] = [] }
+            if ticket.rawValue == 0 { mayGoOn.wait() }
+        }
+        let outcomes: [Outcome] = [
+            .apps([view(1, byteCount: 2_000_000)]), .apps([view(1, list: 2, byteCount: 10_000)]),
+            .drains([]), .exchanged(.same(isComplete: true)), .renewed(instance, renewed: 1),
+        ]
+        for (number, outcome) in outcomes.enumerated() {
+            try large.add(
+                outcome, with: AnyEncoder(VersionEncoder()), for: Ticket(rawValue: UInt64(number)),
+                from: .local(2), percentMax: 25)
+        }
+        #expect(eventually(within: 120) { sent.bodies.withLock { $0.count } == outcomes.count })
+    }
+
+    private func encoded(_ outcome: Outcome, gzip: Bool = false) throws -> EncodedResponse {
+        let encoder = AnyEncoder(VersionEncoder())
+        let response = try Responder.encode(
+            outcome, with: encoder, in: MemoryBudget(bytesMax: 32_000_000))
+        return EncodedResponse(
+            response, to: outcome, with: encoder, gzip: gzip, for: Ticket(rawValue: 0))
+    }
+
+    @Test func `a consumer whose response has not begun gets the newest list of its kind`() throws {
+        let lists = WaitingLists(newest: { views, _ in views }, encode: { _, _ in })
+        let responses =
+            try [view(1), view(3), view(2), view(4, list: 2)].map { try encoded(.apps([$0])) }
+            + [encoded(.apps([view(5)]), gzip: true)]
+        let entries = responses.map { lists.join($0, at: Instant(0)) }
+        let bodies = entries.map { lists.leave($0, at: Instant(0)).body.bytes }
+        #expect(bodies == [[3], [3], [3], [4], [5]])
+    }
+
+    @Test func `a waiting list is refreshed once at a time, and never to an empty one`() throws {
+        var present = view(1)
+        var jobs: [Outcome] = []
+        let lists = WaitingLists(
+            newest: { _, _ in [present] }, encode: { outcome, _ in jobs.append(outcome) })
+        var now = Instant(0)
+        var entries = try (0..<5).map { _ in lists.join(try encoded(.apps([present])), at: now) }
+        for next in [view(1), view(2, showing: .waiting), view(3), view(4)] {
+            present = next
+            now += WaitingLists.refreshInterval
+            #expect(lists.leave(entries.removeFirst(), at: now).body.bytes == [1])
+        }
+        try #require(jobs.count == 1)
+        lists.refreshed(try encoded(jobs[0]), at: now)
+        #expect(lists.leave(entries[0], at: now).body.bytes == [3])
     }
 
     /// At a nice value of 10, a thread gets a tenth of the time of a busy neighbour.

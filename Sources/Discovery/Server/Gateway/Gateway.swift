@@ -10,26 +10,28 @@ internal import DiscoveryWire
 /// to `deliver`, which audits and encodes it. Every response is counted in `count`.
 final class Gateway {
     /// Strong, as in `LoopDriver`.
-    private let loop: EventLoop
-    private let context: GatewayContext
-    private let counts: RequestCounts
+    let loop: EventLoop
+    let context: GatewayContext
+    let counts: RequestCounts
     private let screening: Screening
-    private let audit: PendingAudit
+    let audit: PendingAudit
     /// By the position of the listener.
     private var routers: [Router]
     private var authenticator = Authenticator()
     private var authorizer: Authorizer
     private var reads = RecentReads()
-    private var pending = PendingRequests()
-    private var responder: Responder
+    var pending = PendingRequests()
+    var responder: Responder
+    let lists: WaitingLists
     /// The requests whose `Sequel` goes on in the next turn.
-    private var resumed: [Ticket] = []
+    var resumed: [Ticket] = []
     /// The responses of this turn. They are counted together, under one lock.
-    private var responses: [RequestCounts.Sample] = []
+    var responses: [RequestCounts.Sample] = []
 
-    init(loop: EventLoop, context: GatewayContext) {
+    init(loop: EventLoop, context: GatewayContext, lists: WaitingLists) {
         self.loop = loop
         self.context = context
+        self.lists = lists
         counts = context.counts[loop.index]
         screening = Screening(loop: loop, context: context)
         audit = PendingAudit(context.audit)
@@ -304,95 +306,5 @@ final class Gateway {
             }
             batch.inputs.append(.requested(RequestID(ticket.rawValue), operation))
         }
-    }
-
-    // MARK: Exit
-
-    func clientLeft(_ ticket: Ticket) {
-        _ = pending.remove(ticket)
-        audit.end(ticket, .unknown)
-    }
-
-    /// Responds to a request of this loop, unless it is over.
-    func deliver(_ outcome: Outcome, to ticket: Ticket) {
-        guard let request = pending.remove(ticket) else { return }
-        guard let sequel = request.sequel else { return finish(request, with: outcome) }
-        finish(request, with: sequel.replacing(outcome))
-    }
-
-    /// Takes a response that `LargeResponses` has encoded.
-    func deliver(_ response: Response, to ticket: Ticket) {
-        if let request = pending.remove(ticket) { send(response, to: request) }
-    }
-
-    private func finish(_ request: PendingRequest, with outcome: Outcome) {
-        if !audit.isEmpty { audit.end(request.ticket, .finished(outcome)) }
-        if case .refused(.overloaded, let message) = outcome {
-            LoopLog.limitReached(message, by: request.source)
-        }
-        if request.logsRefusal, case .refused(.invalid, let message) = outcome {
-            context.audit.noteRefusal(
-                "a write refused: \(message) (from \(request.source))", .refusedWrites,
-                from: request.source)
-        }
-        switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
-        case .inBuffer(let own):
-            guard let head = head(endingWith: own, request) else { return }
-            let body = responder.buffer
-            loop.reply(request.ticket, head.http, body.span)
-            count(head, for: request)
-        case .shared(let response): send(response, to: request)
-        case .outOfMemory: finish(request, with: Responder.outOfMemory)
-        case .tooLargeForTurn: offload(outcome, for: request)
-        }
-    }
-
-    private func offload(_ outcome: Outcome, for request: PendingRequest) {
-        do throws(Rejection) {
-            try context.large.add(
-                outcome, with: request.encoder, gzip: request.acceptsGzip, for: request.ticket,
-                from: request.source,
-                percentMax: loop.sourcePercentMax)
-            var request = request
-            if request.waitStart == loop.monotonicNanoseconds { request.waitStart = nil }
-            pending.insert(request)
-        } catch {
-            // The lease is renewed already, so the client is told that, without its instance.
-            let isRenewed = if case .renewed = outcome { true } else { false }
-            finish(request, with: isRenewed ? .done : error.outcome)
-        }
-    }
-
-    private func send(_ response: Response, to request: PendingRequest) {
-        guard let head = head(endingWith: response.head, request) else { return }
-        loop.reply(request.ticket, head.http, response.body)
-        count(head, for: request)
-    }
-
-    /// Nil if the request goes on with another operation.
-    @inline(__always)
-    private func head(endingWith head: ResponseHead, _ request: PendingRequest) -> ResponseHead? {
-        guard let sequel = request.sequel else { return head }
-        let waited = Int64(clamping: loop.monotonicNanoseconds) - Int64(clamping: request.start)
-        if let last = sequel.end(after: head, waited: TimeSpan(nanoseconds: waited)) { return last }
-        if resumed.isEmpty { loop.handle.wake() }
-        resumed.append(request.ticket)
-        var request = request
-        if head.version != nil { request.waitStart = request.start }
-        pending.insert(request)
-        return nil
-    }
-
-    private func count(_ head: ResponseHead, for request: PendingRequest) {
-        let wasHeld = request.waitStart.map { $0 != loop.monotonicNanoseconds } ?? false
-        responses.append(
-            .init(row: request.row, code: head.code, start: wasHeld ? nil : request.start))
-    }
-
-    func turnEnded() {
-        responder.turnEnded()
-        if responses.isEmpty { return }
-        counts.record(responses, endingAt: Clocks.monotonic)
-        responses.removeAll(keepingCapacity: true)
     }
 }

@@ -25,6 +25,7 @@ final class StreamGateway {
     private let context: GatewayContext
     private var authorizer: Authorizer
     private var responder: Responder
+    private let lists: WaitingLists
     private var hold: TimeSpan
     private var reads = RecentReads()
     /// By the position of the listener.
@@ -44,7 +45,8 @@ final class StreamGateway {
     private var maybeRefused: [StreamClient] = []
     private var responses: [RequestCounts.Sample] = []
 
-    init(loop: EventLoop, context: GatewayContext) {
+    init(loop: EventLoop, context: GatewayContext, lists: WaitingLists) {
+        self.lists = lists
         (self.loop, self.context, hold) = (loop, context, context.protocolContext.wire.pollHold)
         authorizer = Authorizer(peers: context.peers, rights: context.rights, audit: context.audit)
         responder = Responder(memory: context.memory)
@@ -233,10 +235,18 @@ final class StreamGateway {
             return enqueue(wait)
         }
         switch responder.respond(to: outcome, with: encoder) {
-        case .shared(let response): deliver(response, to: wait)
+        case .shared(let response) where loop.sendsAtOnce(response.body):
+            deliver(response, to: wait, in: outcome.flow(of: response.body))
+        case .shared(let response):
+            (wait.number, active[number]) = (number, wait)
+            let encoded = EncodedResponse(
+                response, to: outcome, with: encoder, gzip: false,
+                for: Ticket(loop: loop.index, wait: number))
+            deliver(encoded, toWait: number)
         case .inBuffer(let head):
             let buffer = responder.buffer
-            deliver(Response(head, SharedBody(buffer.span.copied, in: loop.memory)), to: wait)
+            let body = SharedBody(buffer.span.copied, in: loop.memory)
+            deliver(Response(head, body), to: wait, in: outcome.flow(of: body))
         case .outOfMemory: refuse(wait, Rejection(MemoryShortage.message, refusal: .overloaded))
         case .tooLargeForTurn:
             do throws(Rejection) {
@@ -250,9 +260,11 @@ final class StreamGateway {
         }
     }
 
-    /// Takes a response that `LargeResponses` has encoded.
-    func deliver(_ response: Response, toWait number: UInt32) {
-        if let wait = take(number) { deliver(response, to: wait) }
+    /// Gives the response to its stream when the loop has room.
+    func deliver(_ encoded: EncodedResponse, toWait number: UInt32) {
+        lists.add(encoded, on: loop) { [self, flow = encoded.flow] response in
+            if let wait = take(number) { deliver(response, to: wait, in: flow) }
+        }
     }
 
     private func take(_ number: UInt32) -> StreamWait? {
@@ -261,7 +273,7 @@ final class StreamGateway {
         return wait?.client?.isOver == false ? wait : nil
     }
 
-    private func deliver(_ response: Response, to wait: StreamWait) {
+    private func deliver(_ response: Response, to wait: StreamWait, in flow: Flow?) {
         guard let client = wait.client else { return }
         wokenCount += 1
         if response.head.version?.isPartial == true {
@@ -269,7 +281,7 @@ final class StreamGateway {
                 "too many apps for one stream: some are left out", by: client.stream.source)
         }
         wait.noteDelivered(response.head.version)
-        if client.exchange.take(response, for: wait.name) { client.stream.resume() }
+        if client.exchange.take(response, for: wait.name) { client.stream.resume(in: flow) }
         enqueue(wait)
     }
 

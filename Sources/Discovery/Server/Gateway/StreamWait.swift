@@ -20,7 +20,7 @@ final class StreamWait {
     var overloadCount: Int32 = 0
     /// How many more pauses come before the next query.
     var pausesLeft: Int32 = 0
-    /// The number of the ticket that the node or `LargeResponses` has.
+    /// The number of the ticket that the node, `LargeResponses` or `WaitingLists` has.
     var number: UInt32?
 
     /// Indirect, so that only a refused wait has the memory for a reason.

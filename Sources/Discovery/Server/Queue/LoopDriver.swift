@@ -20,6 +20,7 @@ final class LoopDriver: LoopDelegate {
 
     let gateway: Gateway
     private let streams: StreamGateway
+    private let lists: WaitingLists
     let messages: MessageGateway?
     /// Only `callingLoop` has these three.
     let caller: PeerCaller?
@@ -38,8 +39,9 @@ final class LoopDriver: LoopDelegate {
     init(loop: EventLoop, context: Context) {
         self.loop = loop
         self.context = context
-        gateway = Gateway(loop: loop, context: context.gateway)
-        streams = StreamGateway(loop: loop, context: context.gateway)
+        lists = WaitingLists(loop: loop.index, context: context.gateway)
+        gateway = Gateway(loop: loop, context: context.gateway, lists: lists)
+        streams = StreamGateway(loop: loop, context: context.gateway, lists: lists)
         messages = loop.index == 0 ? MessageGateway(loop: loop, context: context.gateway) : nil
         caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
         prober = loop.index == Self.callingLoop ? Prober(loop: loop) : nil
@@ -129,7 +131,8 @@ final class LoopDriver: LoopDelegate {
     }
 
     /// Takes a response of `LargeResponses`; nil if the memory has run out.
-    func deliver(large response: Response?, to ticket: Ticket) {
+    func deliver(large response: EncodedResponse?, to ticket: Ticket) {
+        if ticket == Ticket(ownOf: loop.index) { return lists.refreshed(response, at: loop.now) }
         guard let response else { return deliver(Responder.outOfMemory, to: ticket) }
         guard let number = ticket.wait else { return gateway.deliver(response, to: ticket) }
         streams.deliver(response, toWait: number)

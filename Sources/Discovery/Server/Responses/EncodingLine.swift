@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
-internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
 
@@ -10,39 +9,7 @@ internal import Synchronization
 /// A job begins in the quick lane. If the line has a limit for that, a job that would pass it
 /// moves to the slow lane, which has a thread of its own.
 final class EncodingLine: Sendable {
-    /// Identifies the bytes that a job writes.
-    private struct Subject: Hashable {
-        enum Content: Hashable {
-            /// Whichever view is the latest when the job begins.
-            case latest(SharedView.Scope)
-            case apps([ListIdentity], missing: [MissingApp])
-            /// Clients that renew the same instance at once may get the same.
-            case instance(InstanceKey, version: RecordVersion, status: Int)
-            case unshared(Ticket)
-        }
-
-        let content: Content
-        let encoder: AnyEncoder
-        let gzip: Bool
-
-        /// `outcome`: without its shared view, if it has a `scope`.
-        init(
-            _ outcome: Outcome, _ scope: SharedView.Scope?, _ encoder: AnyEncoder, gzip: Bool,
-            _ ticket: Ticket
-        ) {
-            (self.encoder, self.gzip) = (encoder, gzip)
-            content =
-                switch outcome {
-                case .inspection, .consumers: .unshared(ticket)
-                case .apps(let views, let missing):
-                    .apps(views.map(ListIdentity.init), missing: missing)
-                case .renewed(let instance, _), .senderIsOlder(let instance, _),
-                    .senderIsNewer(let instance, _):
-                    .instance(instance.key, version: instance.version, status: outcome.httpStatus)
-                default: scope.map(Content.latest) ?? .unshared(ticket)
-                }
-        }
-    }
+    private typealias Subject = ResponseSubject
 
     private enum Lane: Int { case quick, slow }
 
@@ -57,7 +24,7 @@ final class EncodingLine: Sendable {
         let scope: SharedView.Scope?
         /// The job waits once for each, and is done in the first of their turns.
         var sources: Set<SourceAddress>
-        let place: WaitingRoom.Place
+        let place: WaitingRoom.Place?
         var tickets: [Ticket]
         var lane = Lane.quick
         var wasDeferred = false
@@ -94,15 +61,15 @@ final class EncodingLine: Sendable {
     }
 
     /// `enter` is called only if the response needs a job of its own.
-    func add(
+    func add<Failure>(
         _ outcome: Outcome, _ encoder: AnyEncoder, gzip: Bool, _ ticket: Ticket,
         from source: SourceAddress,
-        enter: () throws(Rejection) -> WaitingRoom.Place
-    ) throws(Rejection) {
+        enter: () throws(Failure) -> WaitingRoom.Place?
+    ) throws(Failure) {
         var rest = outcome
         let view = SharedView(takingFrom: &rest)
         let subject = Subject(rest, view?.scope, encoder, gzip: gzip, ticket)
-        try state.withLock { [rest] state throws(Rejection) in
+        try state.withLock { [rest] state throws(Failure) in
             if var job = state.jobs.removeValue(forKey: subject) {
                 if let view { keepLatest(view, forJobs: 0, in: &state) }
                 job.outcome.takeLaterLists(from: rest)
@@ -157,7 +124,11 @@ final class EncodingLine: Sendable {
                 response = nil
             }
             finish(job, of: subject)
-            for ticket in job.tickets { sink(response, ticket) }
+            let encoded = response.map {
+                EncodedResponse(
+                    $0, to: outcome, with: subject.encoder, gzip: subject.gzip, for: job.tickets[0])
+            }
+            for ticket in job.tickets { sink(encoded, ticket) }
         }
     }
 

@@ -10,10 +10,16 @@ internal import Dispatch
 /// one that asks for much waits, and nobody else does.
 final class LargeResponses: Sendable {
     /// Takes a response to the loop of its request, from any thread. Nil: the memory ran out.
-    typealias Sink = @Sendable (Response?, Ticket) -> Void
+    typealias Sink = @Sendable (EncodedResponse?, Ticket) -> Void
 
-    /// For all but snapshots of the registry. One app takes some hundred milliseconds at most.
-    private let apps: EncodingLine
+    /// For lists over `quickBytesMax`. One app takes some hundred milliseconds at most.
+    private let largeApps: EncodingLine
+    /// For smaller lists, and for the instance in the response to a heartbeat.
+    private let smallApps: EncodingLine
+    /// For the replication protocol, whose responses are compressed here.
+    private let peers: EncodingLine
+    /// For `status` and the other reads of operators, who need them most while a node is busy.
+    private let reports: EncodingLine
     /// For snapshots. A million instances take seconds.
     private let everything: EncodingLine
     /// For the dashboard, so that neither it nor the readers of everything wait for the other.
@@ -25,6 +31,8 @@ final class LargeResponses: Sendable {
     static let quickBytesMax = 256 * 1024
     /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
     private let heavyJobs: WaitingRoom
+    /// The same for reports, so that lists cannot crowd them out.
+    private let reportJobs: WaitingRoom
     /// For renewals of large instances, in bytes.
     private let renewalJobs: WaitingRoom
     /// For jobs that keep little. One change may give each of thousands of polls its own.
@@ -41,10 +49,14 @@ final class LargeResponses: Sendable {
     /// `target`: the queue that does the encoding; nil: one of the system.
     init(memory: MemoryBudget, target: DispatchQueue? = nil, sink: @escaping Sink) {
         heavyJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
+        reportJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         renewalJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         // Beside a busy thread, `background` gets a tenth of the core and `utility` four tenths.
         // Consumers route by lists and catalogs: while those wait, removed instances get calls.
-        apps = EncodingLine("discovery.applications", .utility, target, memory, sink)
+        largeApps = EncodingLine("discovery.large-apps", .utility, target, memory, sink)
+        smallApps = EncodingLine("discovery.small-apps", .utility, target, memory, sink)
+        peers = EncodingLine("discovery.peers", .utility, target, memory, sink)
+        reports = EncodingLine("discovery.reports", .utility, target, memory, sink)
         catalogs = EncodingLine(
             "discovery.catalogs", .utility, target, memory, sink, quickBytesMax: Self.quickBytesMax)
         everything = EncodingLine("discovery.everything", .background, target, memory, sink)
@@ -56,16 +68,29 @@ final class LargeResponses: Sendable {
         _ outcome: Outcome, with encoder: AnyEncoder, gzip: Bool = false, for ticket: Ticket,
         from source: SourceAddress, percentMax: Int
     ) throws(Rejection) {
-        let line =
-            switch outcome {
-            case .everything: everything
-            case .inspection, .consumers: inspections
-            case .catalog: catalogs
-            default: apps
-            }
+        let line = line(for: outcome)
         try line.add(outcome, encoder, gzip: gzip, ticket, from: source) { () throws(Rejection) in
             let (room, weight) = self.room(for: outcome)
             return try room.enter(from: source, percentMax: percentMax, weight: weight)
+        }
+    }
+
+    /// For `WaitingLists`. A loop has one such job at most, so the job takes no client's room.
+    func refresh(_ outcome: Outcome, of subject: ResponseSubject, for ticket: Ticket) {
+        let line = line(for: outcome)
+        line.add(outcome, subject.encoder, gzip: subject.gzip, ticket, from: .unspecified) { nil }
+    }
+
+    private func line(for outcome: Outcome) -> EncodingLine {
+        switch outcome {
+        case .apps: outcome.byteCount > Self.quickBytesMax ? largeApps : smallApps
+        case .renewed, .senderIsOlder, .senderIsNewer, .nodes: smallApps
+        case .done, .notFound, .unchanged, .refused: smallApps
+        case .exchanged: peers
+        case .status, .drains, .drained, .orders, .steered, .events, .feed: reports
+        case .everything: everything
+        case .inspection, .consumers: inspections
+        case .catalog: catalogs
         }
     }
 
@@ -76,7 +101,9 @@ final class LargeResponses: Sendable {
         case .everything: (registryJobs, 1)
         case .catalog where byteCount > ResponseBody.smallBytesMax: (catalogJobs, 1)
         case .inspection, .consumers: (inspectionJobs, 1)
-        default: byteCount > ResponseBody.smallBytesMax ? (heavyJobs, byteCount) : (lightJobs, 1)
+        case _ where byteCount <= ResponseBody.smallBytesMax: (lightJobs, 1)
+        case .apps: (heavyJobs, byteCount)
+        default: (reportJobs, byteCount)
         }
     }
 }

@@ -26,6 +26,13 @@ enum ListIdentity: Hashable {
     }
 }
 
+extension AppView {
+    /// `other` has the same `ListIdentity`.
+    func isEarlier(than other: AppView) -> Bool {
+        (cursor?.change ?? 0, latest) < (other.cursor?.change ?? 0, other.latest)
+    }
+}
+
 extension Outcome {
     /// Keeps the later version of each list. `other` has the same identities in the same order. Its
     /// versions may be the earlier ones, because loops overtake each other.
@@ -33,8 +40,7 @@ extension Outcome {
         guard case .apps(let views, let missing) = self, case .apps(let others, _) = other else {
             return
         }
-        func version(_ view: AppView) -> (UInt64, Int64) { (view.cursor?.change ?? 0, view.latest) }
-        let later = zip(views, others).map { version($1) < version($0) ? $0 : $1 }
+        let later = zip(views, others).map { $1.isEarlier(than: $0) ? $0 : $1 }
         self = .apps(later, missing: missing)
     }
 }
