@@ -8,6 +8,13 @@ struct Bench {
         launcher = Launcher(options: options)
     }
 
+    /// Starts the program of `--other`.
+    var otherLauncher: Launcher {
+        var other = launcher
+        other.options.server = options.other
+        return other
+    }
+
     /// The row that `measure` makes of its name, unless `--only` leaves it out.
     func selected(_ what: String, _ measure: (String) throws -> Row) rethrows -> [Row] {
         isSelected(what) ? [try measure(what)] : []

@@ -38,8 +38,8 @@ struct BenchLoad {
             for row in try bench.versus() { Console.result(row.markdown) }
             Console.result("\n" + machine.noise)
             return 0
-        case "drive":
-            try bench.drive()
+        case "pulse":
+            try bench.pulse()
             return 0
         case "spin":
             try bench.spin()
@@ -80,12 +80,12 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, splits, pods, visibility, paced, soak
+        streams, evacuation, splits, pods, visibility, paced, changes, crowd, soak
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
         .renew, .fetch, .register, .wake, .cluster, .store, .rights, .tls, .checks, .deploy, .dns,
-        .catalogs, .streams, .evacuation, .paced,
+        .catalogs, .streams, .evacuation, .paced, .crowd,
     ]
 }
 
@@ -109,6 +109,8 @@ extension Bench {
         case .crash: return try crash()
         case .checks: return try checks()
         case .deploy: return try deploy()
+        case .crowd: return try crowd()
+        case .changes: return try changes()
         case .floods: return try floods()
         case .queue: return try queue()
         case .consul: return try consul()

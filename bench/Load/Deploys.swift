@@ -17,7 +17,7 @@ extension Position {
 }
 
 /// Consumers of one app, each of which polls again as soon as it has a response.
-private final class Consumers {
+final class Consumers {
     enum Kind { case plain, gzip, deltas }
 
     private let kind: Kind

@@ -6,9 +6,8 @@ struct Driver {
     private let process: pid_t
     private let log: TemporaryFile
 
-    /// `command`: what it does, `drive` or `spin`.
-    init(_ bench: Bench, _ node: Server, _ command: String, seconds: Double, number: Int = 0) throws
-    {
+    /// `command`: what it does, `pulse` or `spin`.
+    init(_ bench: Bench, _ node: Server, _ command: String, seconds: Double) throws {
         log = try TemporaryFile()
         let options = bench.options
         let words = [
@@ -19,7 +18,7 @@ struct Driver {
         let arguments = (words.joined(separator: "\0") + "\0").utf8.map { CChar(bitPattern: $0) }
         // Behind the cores of the servers; not pinned where there are too few.
         let cores = bench.launcher.cores.usable
-        let core = cores.count > 2 + number ? cores[2 + number] : -1
+        let core = cores.count > 2 ? cores[2] : -1
         process = unsafe bench_spawn(
             arguments, arguments.count, log.descriptor, max(0, core), core < 0 ? 0 : 1, nil, nil)
         guard process > 0 else { throw BenchError("cannot start a driver: \(-process)") }

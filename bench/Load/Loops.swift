@@ -1,74 +1,79 @@
-import BenchSupport
 import Glibc
 
-/// Two loops against one. One generator could not keep two loops busy, so two processes of this
-/// program drive each node, on cores of their own.
+/// Two loops against one. The generator pipelines its requests, and so needs little enough CPU time
+/// to share a core with the second loop.
 extension Bench {
-    private static let generatorCount = 2
     private static let loopCount = 2
-    /// A driver's start, end and its last answers.
-    private static let driverMillisecondsMax: Int32 = 30_000
-    /// Long enough that it matters little which driver begins first.
-    private static let sliceSeconds = 0.2
+    /// Long enough that it matters little which loop ends its last requests first.
+    private static let sliceSeconds = 0.25
+    /// The requests of one write. A node reads 16 KB ahead.
+    private static let depth = 32
+    /// Lets responses gather, so that one read takes several.
+    private static let pauseMicroseconds: UInt32 = 2_000
     private static let fleet = Fleet(app: "loops", host: "host", perApp: 20)
 
-    /// Renewals of a node with two loops against a node with one.
     func loops() throws -> [Row] {
-        let what = "renew, \(Self.loopCount) loops against 1"
-        let reach = ">= 1.60"
-        let cores = launcher.cores.usable.count
-        let enough = launcher.cores.fit(servers: Self.loopCount + Self.generatorCount - 1)
-        guard enough || options.smoke else {
-            let needed = Self.loopCount + Self.generatorCount
-            return [
-                Row(
-                    what: what, reach: reach,
-                    measured: "needs \(needed) cores (2 loops, 2 generators), there are \(cores)",
-                    verdict: .notMeasured)
-            ]
+        let what = "pipelined renew, \(Self.loopCount) loops against 1"
+        guard launcher.cores.usable.count >= Self.loopCount || options.smoke else {
+            let reason = "needs \(Self.loopCount) cores"
+            return [Row(what: what, reach: "-", measured: reason, verdict: .notMeasured)]
         }
-        let one = try launcher.node(loops: 1)
-        let two = try launcher.node(loops: Self.loopCount)
-        for node in [one, two] { try fill(node, Self.fleet, count: options.instances) }
+        let one = try pipelining(loops: 1)
+        let two = try pipelining(loops: Self.loopCount)
         var comparison = Comparison()
         try comparison.alternate(
-            Side(server: two, load: { try drive(two, seconds: $0) }, cores: Self.loopCount),
-            Side(server: one) { try drive(one, seconds: $0) },
-            seconds: options.seconds, connections: options.connections,
+            two, one, seconds: 2 * options.seconds, connections: options.connections,
             slice: min(Self.sliceSeconds, options.seconds / 2))
-        try Server.stop([one, two])
+        try Server.stop([one.server, two.server])
         return [comparison.row(what, ("two loops", "one loop"), atLeast: 1.6)]
     }
 
-    /// The `drive` command: renews at the node of `--port` and prints what came of it.
-    func drive() throws {
+    private func pipelining(loops: Int) throws -> Side {
+        let node = try launcher.node(loops: loops)
+        try fill(node, Self.fleet, count: options.instances)
+        var request = Self.fleet.renew
+        let sample = try Control(port: node.port).succeed(request)
+        let numbers = Numbers(count: options.instances, stride: Numbers.scattered)
+        let batches = (0..<options.connections).map { index in
+            (0..<Self.depth).flatMap { request.bytes(for: numbers.number(index * Self.depth + $0)) }
+        }
         let connections = try Connections()
-        try connections.open(options.connections, port: options.port)
-        let generator = Generator(
-            connections, Numbers(count: options.instances, stride: Numbers.scattered))
-        let outcome = try generator.closedLoop(
-            Self.fleet.renew, until: .seconds(options.seconds))
-        let nanoseconds = Int(outcome.seconds * nanosecondsPerSecond)
-        let share = Int(outcome.generatorShare * 100)
-        Console.result("answers=\(outcome.answers) nanoseconds=\(nanoseconds) share=\(share) ")
+        try connections.open(batches.count, port: node.port)
+        let replyBytes = sample.head.count + sample.body.count
+        return Side(
+            server: node,
+            load: { try pipeline(batches, on: connections, replyBytes: replyBytes, seconds: $0) },
+            cores: loops)
     }
 
-    /// Runs the drivers against a node, all at once, and adds up what they did.
-    private func drive(_ node: Server, seconds: Double) throws -> Outcome {
-        let drivers = try (0..<Self.generatorCount).map {
-            try Driver(self, node, "drive", seconds: seconds, number: $0)
+    /// Each connection sends its batch again when it has all responses to the last one.
+    private func pipeline(
+        _ batches: [[UInt8]], on connections: Connections, replyBytes: Int, seconds: Double
+    ) throws -> Outcome {
+        let start = now()
+        let end = start + Int64(seconds * nanosecondsPerSecond)
+        var received: [[UInt8]] = batches.map { _ in [] }
+        var busyCount = batches.count
+        var outcome = Outcome()
+        for index in batches.indices { try connections.send(batches[index], on: index) }
+        while busyCount > 0 {
+            guard now() < end + Generator.stallNanosecondsMax else {
+                throw BenchError("pipelined renewals got too few bytes")
+            }
+            usleep(Self.pauseMicroseconds)
+            try connections.receiveBytes(waitingMilliseconds: 0) { index, bytes in
+                unsafe bytes.withUnsafeBufferPointer { unsafe received[index] += $0 }
+                guard received[index].count >= Self.depth * replyBytes else { return }
+                guard received[index].occurrences(of: #"{"code":0,"#) == Self.depth else {
+                    throw BenchError("a pipelined renewal was refused")
+                }
+                received[index].removeAll(keepingCapacity: true)
+                outcome.answers += Self.depth
+                if now() < end { return try connections.send(batches[index], on: index) }
+                busyCount -= 1
+            }
         }
-        var sum = Outcome()
-        for driver in drivers {
-            let output = try driver.output(waitingMilliseconds: Self.driverMillisecondsMax)
-            guard let answers = output.number(after: "answers="),
-                let nanoseconds = output.number(after: "nanoseconds="),
-                let share = output.number(after: "share=")
-            else { throw BenchError("a driver failed: \(String(decoding: output, as: UTF8.self))") }
-            sum.answers += answers
-            sum.seconds = max(sum.seconds, Double(nanoseconds) / nanosecondsPerSecond)
-            sum.generatorShare = max(sum.generatorShare, Double(share) / 100)
-        }
-        return sum
+        outcome.seconds = Double(now() - start) / nanosecondsPerSecond
+        return outcome
     }
 }

@@ -4,7 +4,7 @@ import Glibc
 struct Options {
     var command = "help"
     var server = ""
-    /// The other build in `versus` and `paced`.
+    /// The other build in `versus`, `paced`, `changes` and `crowd`.
     var other = ""
     var baseline = ""
     var callCount = ""
@@ -24,7 +24,7 @@ struct Options {
     var parked = 15_000
     /// Polls in `wake`, providers that crash at once, and checks.
     var waiters = 10_000
-    /// The node that `drive` sends to.
+    /// The node that a `Driver` sends to.
     var port: UInt16 = 0
     /// Instances of the large node in `scale`.
     var scale = 100_000
@@ -62,12 +62,14 @@ struct Options {
           park       memory and idle CPU of hanging polls; hanging up
           wake       one change, all waiters answered
           scale      memory and renew rate with many instances
-          loops      renew with two loops against one
+          loops      pipelined renewals with two loops against one
           mallocs    allocations per request
           cluster    three nodes: how fast a change shows, what replication costs, a start
           crash      how fast consumers know of killed providers, one and thousands
           checks     what HTTP checks and crash detection cost a node
           deploy     bytes and CPU while a large app changes: plain, gzip, deltas, and etcd
+          crowd      heartbeats and a small app while 5,000 consumers follow a deploy; --other PATH
+          changes    a small app's changes on an idle node, against --other PATH
           consul     heartbeats and reads against Consul, if it is in PATH
           dns        an app of 2,000 against one of 20; against CoreDNS, if it is in PATH
           catalogs   50 readers of everything, at 20,000 and 200,000 instances; and Consul
@@ -103,7 +105,7 @@ struct Options {
           --scale N           instances of scale and soak (100000)
           --full              a million of them, and three runs of each deploy
           --minutes N         of soak (30)
-          --port N            of drive, which loops starts by itself
+          --port N            of pulse, which crowd starts by itself
           --limit S           ends the run, whatever it does (2400)
         """
 

@@ -12,8 +12,7 @@ extension Bench {
     private var rate: Double { Double(clientCount) / Double(periodSeconds) }
 
     func paced() throws -> [Row] {
-        var other = launcher
-        other.options.server = options.other
+        let other = otherLauncher
         var rows: [Row] = []
         if Launcher.hasNginx {
             rows += try selected("paced heartbeats, one node against nginx") {

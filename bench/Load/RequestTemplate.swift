@@ -43,6 +43,16 @@ struct RequestTemplate {
     /// Writes the request for `index`. False when the socket did not take all of it: with one
     /// request under way per connection that means that it is broken.
     mutating func send(_ index: Int, to descriptor: Int32) -> Bool {
+        fill(index)
+        return unsafe write(descriptor, bytes, bytes.count) == bytes.count
+    }
+
+    mutating func bytes(for index: Int) -> [UInt8] {
+        fill(index)
+        return bytes
+    }
+
+    private mutating func fill(_ index: Int) {
         for slot in slots {
             var rest = index / slot.divisor
             var position = slot.offset + Self.digits
@@ -52,7 +62,6 @@ struct RequestTemplate {
                 rest /= 10
             }
         }
-        return unsafe write(descriptor, bytes, bytes.count) == bytes.count
     }
 }
 

@@ -120,9 +120,10 @@ struct Cores {
     }
 
     /// Whether `servers` cores and one more for the generator exist, side by side from the first.
-    func fit(servers: Int) -> Bool {
-        guard usable.count > servers, let first = usable.first else { return false }
-        return usable[servers - 1] == first + Int32(servers - 1)
+    func fit(servers: Int) -> Bool { usable.count > servers && areAdjacent(servers) }
+
+    private func areAdjacent(_ count: Int) -> Bool {
+        usable.count >= count && usable[count - 1] == usable[0] + Int32(count - 1)
     }
 
     /// Keeps this process off the servers' cores. Does nothing when there are too few.
@@ -133,7 +134,7 @@ struct Cores {
 
     /// First core and count for a server, count 0 when it cannot be pinned.
     func forServer(_ servers: Int) -> (first: Int32, count: Int32) {
-        guard fit(servers: servers), let first = usable.first else { return (0, 0) }
+        guard areAdjacent(servers), let first = usable.first else { return (0, 0) }
         return (first, Int32(servers))
     }
 }

@@ -45,8 +45,7 @@ extension Bench {
     /// This build against another one: what a change has cost or brought.
     func versus() throws -> [Row] {
         if options.other.isEmpty { throw BenchError("versus needs --other PATH") }
-        var other = launcher
-        other.options.server = options.other
+        let other = otherLauncher
         let fleet = Self.usual
         let loads: [(String, (Server) throws -> Side)] = [
             ("renew", { try side($0, fleet.renew) }), ("fetch", { try side($0, fleet.fetch) }),
