@@ -21,10 +21,11 @@ import Testing
         test.step(batch)
     }
 
-    @Test func `inspections leave a pause between snapshots, which a query ends`() {
+    @Test func `lists of consumers leave a pause between snapshots, which a query ends`() {
         let test = TestNode()
         _ = test.register("h1")
-        func inspect() -> RequestID { test.send { id, _ in .requested(id, .inspect(env: [])) } }
+        let query = ConsumerQuery(.consumers, of: appKey("a.b"))
+        func inspect() -> RequestID { test.send { id, _ in .requested(id, .consumers(query)) } }
         #expect(test.take(inspect()) != nil)
         let paused = inspect()
         #expect(test.take(paused) == nil)

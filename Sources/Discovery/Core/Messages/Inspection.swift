@@ -1,4 +1,4 @@
-/// What an operator is shown of a node besides its instances, all from one moment.
+/// What an operator is shown of a node besides the `EnvView`, all from one moment.
 package struct Inspection: Sendable {
     package let moment: Moment
     package let facts: NodeFacts
@@ -7,11 +7,13 @@ package struct Inspection: Sendable {
     package let drains: [DrainEntry]
     /// The traffic rules: those that concern the inspected app, or else all.
     package let orders: TrafficListing
-    package let census: AppCensus
+    /// Only for a request that lists apps.
+    package let census: AppCensus?
     /// The instances of the inspected app that take traffic, with its schedule.
     package let app: AppView?
-    /// Why the instances of the inspected app do not pass.
-    package let health: [InstanceKey: Health]
+    package let inspected: InspectedApp?
+    /// For each instance of `inspected`.
+    package let heartbeatAges: [TimeSpan]
     /// The addresses of the nodes whose events may be missing.
     package let unheard: [String]
     let ring: EventRing

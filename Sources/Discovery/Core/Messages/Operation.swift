@@ -23,8 +23,8 @@ package enum Operation: Sendable {
     /// What has happened in the cluster, in pages.
     indirect case events(FeedQuery)
     indirect case consumers(ConsumerQuery)
-    /// All instances and the state of the node, for an operator. `app`: one app in detail.
-    case inspect(env: [UInt8], app: AppKey? = nil)
+    /// The state of the node, for an operator. `app`: one app in detail. `listsApps`: all of `env`.
+    case inspect(env: [UInt8], app: AppKey? = nil, listsApps: Bool = false)
     /// A message from another node of this project. Go nodes never send one.
     indirect case exchange(Exchange, ExchangeVersion = .v1)
 
@@ -77,7 +77,7 @@ package enum Operation: Sendable {
         case .why(let query): return [query.app]
         case .events(let query): return query.filter.app.map { [$0] } ?? []
         case .consumers(let query): return [query.app]
-        case .inspect(_, let app), .orders(let app): return app.map { [$0] } ?? []
+        case .inspect(_, let app, _), .orders(let app): return app.map { [$0] } ?? []
         case .nodes, .drains, .status, .exchange: return []
         }
     }

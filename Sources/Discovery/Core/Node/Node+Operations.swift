@@ -36,9 +36,9 @@ extension Node {
         case .events(let query):
             if watches.isStopping { return step.respond(to: id, Self.stopping) }
             feed.add(query, for: id, of: batch, at: step.now)
-        case .inspect(let env, let app):
-            let inspection = inspect(env, app, in: &step)
-            watches.respond(to: id, permit: batch.places[id]) { .inspection(inspection, $0) }
+        case .inspect(let env, let app, let listsApps):
+            let outcome = inspect(env, app, listsApps: listsApps, in: &step)
+            step.respond(to: id, outcome)
             feed.requestRound()
         case .exchange(let exchange, let version):
             guard let reply = respond(to: exchange, id, version, batch, in: &step) else { return }

@@ -121,23 +121,6 @@ extension Node {
             apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now))
     }
 
-    mutating func inspect(_ env: [UInt8], _ key: AppKey?, in step: inout Step) -> Inspection {
-        let app = key.flatMap { registry.findApp($0.packed.span) }
-        var health: [InstanceKey: Health] = [:]
-        for zone in app.map({ registry.apps[Int($0)].zones }) ?? [] where hasHealthWork {
-            for member in zone.members {
-                health[member.instance.key] = member.instance.conditions.health
-            }
-        }
-        let (drains, now) = (listDrains(in: &step), step.now)
-        return Inspection(
-            moment: step.moment, facts: facts(step.journal.statistics, at: step.moment),
-            catalogLatest: watches.catalogLatest(of: env), drains: drains,
-            orders: trafficRules(of: key, at: step.moment), census: appCensus(at: now),
-            app: app.map { watches.view($0, nil, InstanceStatus.up.mask, nil, &registry, at: now) },
-            health: health, unheard: feed.unheard, ring: step.journal.events)
-    }
-
     mutating func respond(to survey: EventSurvey, in step: inout Step) {
         let rows = rows(of: survey.query, at: step.now)
         var report = survey.report(rows: rows, isSelfPreserving: leases.isSelfPreserving)

@@ -31,6 +31,10 @@ struct ZoneGroup: Sendable {
     /// The members that are up, and the healthy ones among them.
     private(set) var up = Serving()
     private(set) var healthy = Serving()
+    private(set) var states = StateCounts()
+    private(set) var warningCount: Int32 = 0
+    /// The members that do not have the node's lease.
+    private(set) var ownLeaseCount: Int32 = 0
     /// The members that have a `ShapedWeight`.
     private(set) var shapedCount: Int32 = 0
     /// The members that nothing but a traffic rule keeps out.
@@ -44,6 +48,15 @@ struct ZoneGroup: Sendable {
 
     var members: FlattenSequence<[[Member]]> { blocks.joined() }
     var count: Int { up.count + waitingCount }
+
+    /// In the order of the members.
+    var slots: [Slot] { blocks.flatMap { block in block.indices.map { block[$0].slot } } }
+
+    /// The key must be that of a member.
+    func instance(_ key: InstanceKey) -> Instance {
+        let (block, index) = position(of: key)
+        return blocks[block][index].instance
+    }
 
     func count(of statuses: UInt8) -> Int {
         (statuses & InstanceStatus.up.mask != 0 ? up.count : 0)
@@ -79,7 +92,9 @@ struct ZoneGroup: Sendable {
         count(member, by: 1)
     }
 
-    mutating func remove(_ instance: Instance) {
+    /// Returns the instance that the group had under this key.
+    @discardableResult
+    mutating func remove(_ instance: Instance) -> Instance {
         let (block, index) = position(of: instance.key)
         let member = blocks[block].remove(at: index)
         if blocks[block].isEmpty {
@@ -89,12 +104,16 @@ struct ZoneGroup: Sendable {
             blocks[block] = blocks[block].map { $0 }
         }
         count(member, by: -1)
+        return member.instance
     }
 
     private mutating func count(_ member: Member, by difference: Int) {
         let instance = member.instance
         content ^= instance.contentHash
         byteCount += difference * instance.byteCount
+        states.add(Int32(difference), to: instance.state)
+        if instance.hasWarning { warningCount += Int32(difference) }
+        if instance.declared.leaseLength != nil { ownLeaseCount += Int32(difference) }
         if instance.shapedWeight != nil { shapedCount += Int32(difference) }
         switch instance.status {
         case .up: serve(instance, by: difference)

@@ -6,20 +6,21 @@ internal import DiscoveryWire
 struct DashboardPages {
     private let query: PageQuery
     private let inspection: Inspection
-    private let registry: RegistryView
+    /// Only for the overview and the list of apps.
+    private let view: EnvView?
 
-    private static let rowsMax = 200
+    static let rowsMax = 200
     private static let eventsMax = 200
 
-    init(_ query: PageQuery, _ inspection: Inspection, _ registry: RegistryView) {
-        (self.query, self.inspection, self.registry) = (query, inspection, registry)
+    init(_ query: PageQuery, _ inspection: Inspection, _ view: EnvView?) {
+        (self.query, self.inspection, self.view) = (query, inspection, view)
     }
 
     var content: JSONTree {
         var members: [String: JSONTree] =
             switch query.page {
             case .overview: overview()
-            case .apps: query.app.map { app($0) } ?? apps()
+            case .apps: inspection.inspected.map { app($0) } ?? apps()
             case .nodes: nodes()
             case .events:
                 ["events": events(of: query.app), "unheard": .texts(inspection.unheard)]
@@ -40,22 +41,6 @@ struct DashboardPages {
 
     private var report: NodeReport { inspection.facts.report }
 
-    /// The instances of the env that the page shows. Of two rows of one instance the later counts.
-    private var rows: [InstanceRow] {
-        var seen: Set<InstanceKey> = []
-        return zip(registry.rows.reversed(), registry.silences.reversed()).compactMap {
-            row, silence in
-            let key = row.instance.key
-            guard key.packed[key.env.range].elementsEqual(query.env), seen.insert(key).inserted
-            else { return nil }
-            return InstanceRow(
-                row.instance, silence: silence, overdueAfter: query.node.overdueAfter)
-        }
-    }
-
-    /// Without the nodes of the registry, which have a page of their own.
-    private var programs: [InstanceRow] { rows.filter { !$0.isNode } }
-
     private var steering: JSONTree {
         TrafficWriter.tree(of: inspection.orders, countMax: Self.rowsMax)
     }
@@ -67,26 +52,22 @@ struct DashboardPages {
     private static let ages = 46
 
     private func overview() -> [String: JSONTree] {
-        var counts = MarkCounts()
-        var zones: [String: [Int]] = [:]
-        var apps: Set<String> = []
-        for row in programs {
-            counts.add(row)
-            apps.insert(row.appid)
-            if row.declared.lifetime == .permanent { continue }
-            let lease = row.declared.leaseLength ?? query.node.lease
-            let width = max(.nanosecond, lease / (Self.ages - 1))
-            let age = min(Int(max(.zero, row.silence) / width), Self.ages - 1)
-            zones[row.zone, default: Array(repeating: 0, count: Self.ages)][age] += 1
+        guard let view else { return [:] }
+        let counts = JSONTree.marks { mark in
+            view.apps.reduce(0) {
+                $0 + view.count(mark, in: $1, overdueAfter: query.node.overdueAfter)
+            }
         }
+        let zones = view.heartbeatAges(columns: Self.ages, lease: query.node.lease)
+            .map { (name: String(decoding: $0, as: UTF8.self), ages: $1) }
         let empty = AppConditions(inspection.facts.apps, env: query.env).apps(.empty)
         return [
             "status": status,
             "empty": .record(["names": .texts(empty.prefix(12)), "total": .count(empty.count)]),
-            "counts": counts.json, "apps": .count(apps.count),
+            "counts": counts, "apps": .count(view.apps.count),
             "polls": .count(report.waiters),
             "zones": .list(
-                zones.sorted { $0.key < $1.key }.map { name, ages in
+                zones.sorted { $0.name < $1.name }.map { name, ages in
                     .record(["name": .text(name), "ages": .list(ages.map { .count($0) })])
                 }),
             "events": events(of: nil, countMax: 12), "steering": steering,
@@ -97,84 +78,32 @@ struct DashboardPages {
 
     // MARK: Apps
 
-    private struct App {
-        var counts = MarkCounts()
-        var zones: [String: Int] = [:]
-        var versions: [String: Int] = [:]
-        /// The hostnames that the search has found.
-        var found: [String] = []
-        var isNamed = false
-    }
-
     private func apps() -> [String: JSONTree] {
-        let (search, only) = (query.search, query.only)
-        var apps: [String: App] = [:]
-        for row in programs {
-            let appid = row.appid
-            var app = apps.removeValue(forKey: appid) ?? App()
-            app.counts.add(row)
-            app.zones[row.zone, default: 0] += 1
-            let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
-            app.versions[version, default: 0] += 1
-            app.isNamed = app.isNamed || search.matches(appid)
-            if !search.isEmpty, app.found.count < 3, search.matches(row.searched) {
-                app.found.append(row.hostname)
-            }
-            apps[appid] = app
-        }
-        let conditions = AppConditions(inspection.census, env: query.env).all
-        for id in conditions.keys where apps[id] == nil {
-            apps[id] = App(isNamed: search.matches(id))
-        }
-        let fitting = apps.filter { _, app in
-            (app.isNamed || !app.found.isEmpty) && (only.map { app.counts[$0] > 0 } ?? true)
-        }.map { (id: $0, app: $1, condition: conditions[$0] ?? .well) }
-            .sorted { ($0.condition, $0.id) < ($1.condition, $1.id) }
-        return [
-            "total": .count(fitting.count),
-            "apps": .list(
-                fitting.prefix(Self.rowsMax).map { id, app, condition in
-                    .record([
-                        "id": .text(id), "counts": app.counts.json, "zones": Self.tally(app.zones),
-                        "versions": Self.tally(app.versions),
-                        "condition": .text(condition.name),
-                        "found": .list(app.isNamed ? [] : app.found.map { .text($0) }),
-                    ])
-                }),
-        ]
+        guard let view, let census = inspection.census else { return [:] }
+        return AppList(query: query, census: census, view: view).members
     }
 
-    /// Pairs of a name and a number, the largest first.
-    private static func tally(_ counts: [String: Int]) -> JSONTree {
-        let sorted = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
-        return .list(sorted.prefix(12).map { .list([.text($0.key), .count($0.value)]) })
-    }
-
-    // MARK: One app
-
-    private func app(_ key: AppKey) -> [String: JSONTree] {
+    private func app(_ app: InspectedApp) -> [String: JSONTree] {
+        let key = app.key
         let id = String(decoding: key.packed[key.appid.range], as: UTF8.self)
-        let all = rows.filter { $0.appid == id }
-        var (counts, zones, versions) = (MarkCounts(), [String: Int](), [String: Int]())
-        for row in all {
-            counts.add(row)
-            zones[row.zone, default: 0] += 1
-            let version = String(decoding: row.instance.content.unpacked.version, as: UTF8.self)
-            versions[version, default: 0] += 1
+        let all = zip(app.instances, inspection.heartbeatAges).map {
+            InstanceRow($0, silence: $1, overdueAfter: query.node.overdueAfter)
         }
-        let (search, only) = (query.search, query.only)
+        var search = TextSearch(query.search)
+        // The sort is stable, so the rows of a state stay in the order of zone and hostname.
         let fitting = all.filter { row in
-            (only.map(row.marks.contains) ?? true)
-                && (query.zone.map { $0 == row.zone } ?? true)
-                && (search.isEmpty || search.matches(row.searched))
-        }.sorted { ($0.state, $0.zone, $0.hostname) < ($1.state, $1.zone, $1.hostname) }
+            (query.only.map(row.has) ?? true) && (query.zone.map { $0 == row.zone } ?? true)
+                && search.matches(row.instance)
+        }.sorted { $0.state < $1.state }
         var drains: [InstanceKey: DrainEntry] = [:]
         for entry in inspection.drains { drains[entry.key] = entry }
-        let shares = RequestShares(inspection.app, zones: zones.keys)
+        let shares = RequestShares(
+            inspection.app, zones: app.zoneCounts.map { String(decoding: $0.name, as: UTF8.self) })
         return [
-            "id": .text(id), "counts": counts.json, "zones": Self.tally(zones),
-            "versions": Self.tally(versions), "total": .count(fitting.count),
-            "isFailingOpen": .boolean(counts.isFailingOpen),
+            "id": .text(id), "counts": .marks { mark in all.count { $0.has(mark) } },
+            "zones": .tally(app.zoneCounts), "versions": .tally(app.versionCounts),
+            "total": .count(fitting.count),
+            "isFailingOpen": .boolean(all.contains { $0.instance.isFailingOpen }),
             "instances": .list(
                 fitting.prefix(Self.rowsMax).map { row in
                     instance(row, drains[row.instance.key], shares)
@@ -197,14 +126,14 @@ struct DashboardPages {
             "state": .text(row.state.name), "liveness": .text(row.instance.liveness.name),
             "marks": .texts(row.marks.map(\.name)), "shares": shares.of(row.instance.key),
             "reasons": .texts(
-                row.reasons(health: inspection.health[row.instance.key], drain: drain)),
+                row.reasons(health: row.instance.conditions.health, drain: drain)),
             "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
             "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
             "silence": .milliseconds(row.silence),
             "registered": .integer(row.instance.registered.milliseconds),
             "isPermanent": .boolean(row.declared.lifetime == .permanent),
             "overdueAfter": .milliseconds(row.overdueAfter),
-            "health": inspection.health[row.instance.key].map { health in
+            "health": row.instance.conditions.health.map { health in
                 .record([
                     "state": .text(health.state.name), "reason": text(health.reason.text),
                     "node": text(health.observer),
@@ -223,8 +152,10 @@ struct DashboardPages {
     // MARK: Nodes
 
     private func nodes() -> [String: JSONTree] {
-        [
-            "instances": .count(registry.rows.count), "polls": .count(report.waiters),
+        let census = report.instances
+        let count = census.counts.values.reduce(census.unlisted) { $0 + $1.up + $1.waiting }
+        return [
+            "instances": .count(count), "polls": .count(report.waiters),
             "zone": .text(query.node.zone), "drains": .count(report.drains),
             "unsaved": .count(report.unsaved),
             "status": status,
@@ -237,7 +168,7 @@ struct DashboardPages {
     private func events(of app: AppKey?, countMax: Int = eventsMax) -> JSONTree {
         var filter = EventFilter(
             env: query.env, appid: app.map { Array($0.packed[$0.appid.range]) } ?? [])
-        let search = query.page == .events ? query.search : SearchText("")
+        var search = TextSearch(query.page == .events ? query.search : "")
         if query.page == .events {
             filter.kinds = query.kinds
             filter.since = query.age.map { inspection.moment.wall - $0 } ?? .min

@@ -37,7 +37,7 @@ package struct DashboardProtocol: RegistryProtocol {
                 let query = try PageQuery(
                     page, Parameters(queryOf: request), of: node,
                     needsToken: context.needsOperatorToken())
-                return .operation(.inspect(env: query.env, app: query.app), AnyEncoder(query))
+                return .operation(query.operation, AnyEncoder(query))
             }
         }
         routes.append(

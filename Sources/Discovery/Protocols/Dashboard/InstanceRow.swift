@@ -33,19 +33,24 @@ struct InstanceRow {
     let declared: Declarations
     let overdueAfter: TimeSpan
     let state: InstanceState
+    private let isOverdue: Bool
 
     init(_ instance: Instance, silence: TimeSpan, overdueAfter: TimeSpan) {
         (self.instance, self.silence) = (instance, silence)
         (declared, state) = (instance.declared, instance.state)
         self.overdueAfter = declared.overdueAfter(usual: overdueAfter)
+        isOverdue = instance.isOverdue(at: silence, usual: overdueAfter)
     }
 
-    var marks: [Mark] {
-        var marks = [Mark.state(state)]
-        if state <= .unreachable { return marks + [.critical] }
-        if silence >= overdueAfter { marks.append(.overdue) }
-        if instance.health == .warning { marks.append(.warning) }
-        return marks
+    var marks: [Mark] { Mark.all.filter(has) }
+
+    func has(_ mark: Mark) -> Bool {
+        switch mark {
+        case .state(let wanted): state == wanted
+        case .overdue: isOverdue
+        case .warning: instance.hasWarning
+        case .critical: state <= .unreachable
+        }
     }
 
     /// Why the instance is not serving, or why it has a warning.
@@ -71,62 +76,32 @@ struct InstanceRow {
 
     var hostname: String { text(\.hostname) }
     var zone: String { text(\.zone) }
-    var appid: String { text(\.appid) }
-    var isNode: Bool { appid == "infra.discovery" }
 }
 
-/// How many instances have each mark.
-struct MarkCounts {
-    private var counts: [InstanceRow.Mark: Int] = [:]
-    private(set) var isFailingOpen = false
-
-    subscript(mark: InstanceRow.Mark) -> Int { counts[mark] ?? 0 }
-
-    mutating func add(_ row: InstanceRow) {
-        for mark in row.marks { counts[mark, default: 0] += 1 }
-        if row.instance.isFailingOpen { isFailingOpen = true }
-    }
-
-    var json: JSONTree {
-        .object(
-            InstanceRow.Mark.all.map { JSONTree.Member(name: $0.name, value: .count(self[$0])) })
-    }
-}
-
-/// What somebody types to find instances: words that all have to match. `a|b` is either of them.
-struct SearchText: Hashable {
-    private let words: [[String]]
-
-    init(_ text: some StringProtocol) {
-        words = text.lowercased().split(separator: " ").map { word in
-            word.split(separator: "|").map(String.init)
+extension EnvView {
+    func count(_ mark: InstanceRow.Mark, in app: InspectedApp, overdueAfter: TimeSpan) -> Int {
+        switch mark {
+        case .state(let state): app.count(of: state)
+        case .overdue: overdueCount(of: app, after: overdueAfter)
+        case .warning: app.warningCount
+        case .critical: app.count(of: .failing) + app.count(of: .unreachable)
         }
-    }
-
-    var isEmpty: Bool { words.isEmpty }
-
-    func matches(_ text: String) -> Bool {
-        let text = text.lowercased()
-        return words.allSatisfy { $0.contains { text.firstRange(of: $0) != nil } }
-    }
-}
-
-extension InstanceRow {
-    /// Everything that a search looks at.
-    var searched: String {
-        let content = instance.content.unpacked
-        let metadata = content.metadata.map { entry in
-            String(decoding: entry.key + [UInt8(ascii: "=")] + entry.value, as: UTF8.self)
-        }
-        let version = content.version.isEmpty ? [] : "version=".utf8 + content.version
-        let texts = [version] + content.addrs
-        return
-            ([appid, hostname, zone] + texts.map { String(decoding: $0, as: UTF8.self) }
-            + metadata).joined(separator: " ")
     }
 }
 
 extension JSONTree {
+    /// How many instances have each mark.
+    static func marks(_ count: (InstanceRow.Mark) -> Int) -> JSONTree {
+        .object(InstanceRow.Mark.all.map { Member(name: $0.name, value: .count(count($0))) })
+    }
+
+    /// Pairs of a name and a number, the largest first.
+    static func tally(_ counts: [(name: [UInt8], count: Int)]) -> JSONTree {
+        let sorted = counts.map { (name: String(decoding: $0, as: UTF8.self), count: $1) }
+            .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
+        return .list(sorted.prefix(12).map { .list([.text($0.name), .count($0.count)]) })
+    }
+
     /// A time for a browser, whose numbers have no room for nanoseconds.
     static func milliseconds(_ duration: TimeSpan) -> JSONTree {
         .integer(duration / TimeSpan.millisecond)

@@ -45,10 +45,7 @@ struct PageQuery: ResponseEncoder {
     /// How far back events are shown; nil: all.
     let age: TimeSpan?
     let needsToken: Bool
-    let search: SearchText
-
-    /// The field on the page takes no longer text. Each word is looked for in each instance.
-    private static let searchLengthMax = 200
+    let search: String
 
     init(_ page: Page, _ parameters: Parameters, of node: DashboardNode, needsToken: Bool)
         throws(Rejection)
@@ -62,14 +59,18 @@ struct PageQuery: ResponseEncoder {
         only = parameters.text("only").flatMap(InstanceRow.Mark.init)
         kinds = try parameters.text("kind").map(Event.Kind.named) ?? []
         age = parameters.text("since").flatMap(DurationText.length)
-        search = SearchText((parameters.text("q") ?? "").prefix(Self.searchLengthMax))
+        search = String((parameters.text("q") ?? "").prefix(TextSearch.lengthMax))
+    }
+
+    var operation: Operation {
+        .inspect(env: env, app: app, listsApps: page == .overview || (page == .apps && app == nil))
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        guard case .inspection(let inspection, let registry) = outcome else {
+        guard case .inspection(let inspection, let view) = outcome else {
             return StatusEncoder().encode(outcome, into: &body)
         }
-        body.bytes.append(DashboardPages(self, inspection, registry).content.json)
+        body.bytes.append(DashboardPages(self, inspection, view).content.json)
         return DashboardProtocol.json
     }
 }

@@ -5,10 +5,12 @@ enum SharedView {
     enum Scope: Hashable {
         case registry
         case catalog(env: [UInt8]?, hasChanges: Bool)
+        case env([UInt8])
     }
 
     case registry(RegistryView)
     case catalog(CatalogView)
+    case env(EnvView)
 
     private static let noRegistry = RegistryView(rows: [])
 
@@ -17,8 +19,8 @@ enum SharedView {
         switch outcome {
         case .everything(let view): (self, outcome) = (.registry(view), .done)
         case .catalog(let view): (self, outcome) = (.catalog(view), .done)
-        case .inspection(let inspection, let view):
-            (self, outcome) = (.registry(view), .inspection(inspection, Self.noRegistry))
+        case .inspection(let inspection, let view?):
+            (self, outcome) = (.env(view), .inspection(inspection, nil))
         case .consumers(let report, let view):
             (self, outcome) = (.registry(view), .consumers(report, Self.noRegistry))
         default: return nil
@@ -27,7 +29,8 @@ enum SharedView {
 
     func outcome(from rest: Outcome) -> Outcome {
         switch (self, rest) {
-        case (.registry(let view), .inspection(let inspection, _)): .inspection(inspection, view)
+        case (.env(let view), .inspection(let inspection, _)): .inspection(inspection, view)
+        case (.env, _): rest
         case (.registry(let view), .consumers(let report, _)): .consumers(report, view)
         case (.registry(let view), _): .everything(view)
         case (.catalog(let view), _): .catalog(view)
@@ -38,6 +41,7 @@ enum SharedView {
         switch self {
         case .registry: .registry
         case .catalog(let view): .catalog(env: view.env, hasChanges: view.changes != nil)
+        case .env(let view): .env(view.env)
         }
     }
 
@@ -46,6 +50,7 @@ enum SharedView {
         switch self {
         case .registry(let view): view.number
         case .catalog(let view): view.number
+        case .env(let view): view.number
         }
     }
 }
