@@ -184,6 +184,8 @@ struct EvacuationTests {
         save()
         let before = node.saves.count
         _ = node.steering(.zone("x"), .forAnHour)
+        for _ in 0..<30 where node.node.report(at: node.now).traffic.evacuated == 0 { node.tick() }
+        #expect(node.node.held(appKey("a.b"))?.instances.count { $0.status == .up } == 3_000)
         #expect((1..<2_500).contains(node.node.report(at: node.now).traffic.evacuated))
         save()
         #expect(node.hostsInTraffic().count == 500)

@@ -159,18 +159,6 @@ struct SplitTests {
                 == [[("weight", "7")], [], [("weight", "5")]].map { content(metadata: $0) })
     }
 
-    @Test func `a large app is weighed in several steps, and not at each of its changes`() {
-        node.deploy("1", count: 5_000)
-        node.steer(subject, .split(["2": 0]))
-        #expect(node.fetch()?.view?.instances.allSatisfy { $0.weight == 1_000 } == true)
-        node.steer(subject, .split(["2": 5]), isForced: true)
-        _ = (node.register("stable"), node.register("canary", release: "2"))
-        #expect(node.held("stable")?.shapedWeight == ShapedWeight(value: 1_000, isOfBase: true))
-        #expect(node.held("canary")?.shapedWeight == ShapedWeight(value: 1, isOfBase: false))
-        node.wait(30 * TimeSpan.millisecond)
-        #expect(node.permille(of: "2") == 50)
-    }
-
     @Test func `stable weights stay, whatever the counts`() {
         _ = node.register("canary", release: "2", metadata: [("weight", "1")])
         node.steer(subject, .split(["2": 5]), isForced: true)

@@ -44,6 +44,27 @@ struct ZoneShapeTests {
         }
     }
 
+    @Test func `the coarse weights of a large app are accurate to half a point`() {
+        var random = SplitMix64(seed: 3)
+        for round in 0..<3_000 {
+            let percent = Int64.random(in: 1...50, using: &random)
+            let percents = round % 2 == 0 ? [percent, 100 - percent] : [33, 33, 34]
+            let stable = Int64.random(in: 100...20_000, using: &random)
+            let counts = percents.dropLast().map { _ in
+                Int64.random(in: 1...10 * stable, using: &random)
+            }
+            let all = (counts + [stable]).enumerated().map {
+                Member(weight: 10, subset: $0, count: $1)
+            }
+            let weights = ZoneShape(all, percents: percents, isOfLargeApp: true).weights(unit: 100)
+            let sums = zip(all, weights).map { $0.count * $1 }
+            let total = sums.reduce(0, +)
+            for (sum, percent) in zip(sums, percents) {
+                #expect(abs(200 * sum - 2 * percent * total) <= total, "\(counts) \(stable)")
+            }
+        }
+    }
+
     @Test func `a subset without a healthy member leaves its share to the others`() {
         let dead = [Member(weight: 10, subset: 0, role: .listed)]
         let all = dead + members(1, subset: 1) + members(1, subset: 2)

@@ -22,6 +22,8 @@ struct ZoneShape {
         /// From 0, which has an eighth of the weight, to `warm`. Each step doubles the weight.
         var step = ZoneShape.warm
         var role = Role.counted
+        /// How many instances the member stands for.
+        var count: Int64 = 1
 
         var isListed: Bool { role == .counted || role == .listed }
     }
@@ -62,13 +64,16 @@ struct ZoneShape {
     /// The sum of the subsets' shares. It is 0 if the zone has only subsets with 0 %, whose app is
     /// exempt: these subsets keep their weights.
     private let sharesSum: Int64
+    /// The subset that keeps its weights.
+    private let largest: Int
+    private let isOfLargeApp: Bool
 
     /// `percents`: by subset.
-    init(_ members: [Member], percents: [Int64]) {
+    init(_ members: [Member], percents: [Int64], isOfLargeApp: Bool = false) {
         let counting: Member.Role = members.contains { $0.role == .counted } ? .counted : .listed
         var subsets = percents.map { _ in Subset() }
         for member in members where member.role == counting {
-            subsets[member.subset].counted[member.step] += member.weight
+            subsets[member.subset].counted[member.step] += member.weight * member.count
         }
         for index in subsets.indices where subsets[index].counts {
             subsets[index].share = percents[index]
@@ -76,36 +81,57 @@ struct ZoneShape {
         }
         for member in members where member.isListed {
             subsets[member.subset].listed +=
-                subsets[member.subset].eighths(member.weight, at: member.step)
+                subsets[member.subset].eighths(member.weight, at: member.step) * member.count
         }
         (self.members, self.subsets) = (members, subsets)
         sharesSum = subsets.reduce(0) { $0 + $1.share }
+        largest = subsets.indices.reversed().max { subsets[$0].share < subsets[$1].share } ?? 0
+        self.isOfLargeApp = isOfLargeApp
     }
 
-    /// Returns a weight for each member, from 1 to `Balancing.weightMax`. A warm member of the
-    /// subset with the largest share gets `unit` times its own weight.
-    func weights(unit: Int64) -> [Int64] {
-        let largest = subsets.reversed().max { $0.share < $1.share } ?? Subset()
-        let factors = subsets.map { subset -> (times: Int128, over: Int128) in
-            if subset.share == 0 { return (sharesSum == 0 && subset.counts ? 1 : 0, 8) }
-            return (
-                Int128(largest.listed) * Int128(subset.share),
-                Int128(subset.listed) * Int128(8 * largest.share)
-            )
+    func weights(unit: Int64) -> [Int64] { members.map { weight(of: $0, unit: unit) } }
+
+    /// From 1 to `Balancing.weightMax`. A warm member of the subset with the largest share gets
+    /// `unit` times its own weight.
+    func weight(of member: Member, unit: Int64) -> Int64 {
+        let subset = subsets[member.subset]
+        guard member.isListed, subset.share > 0 || (sharesSum == 0 && subset.counts) else {
+            return 1
         }
-        // Most members of a subset have the same weight, and the division is most of the work.
-        var last = subsets.map { _ in (eighths: Int64(0), weight: Int64(0)) }
-        return members.map { member in
-            guard member.isListed else { return 1 }
-            let eighths = subsets[member.subset].eighths(member.weight, at: member.step)
-            if eighths != last[member.subset].eighths {
-                let (times, over) = factors[member.subset]
-                let rounded = (Int128(eighths * unit) * times + over / 2) / over
-                last[member.subset] = (
-                    eighths, Int64(min(max(1, rounded), Int128(Balancing.weightMax)))
-                )
-            }
-            return last[member.subset].weight
+        var times = Int128(subset.eighths(member.weight, at: member.step) * unit)
+        var over: Int128 = 8
+        if subset.share > 0 {
+            times *= Int128(subsets[largest].listed) * Int128(subset.share)
+            over *= Int128(subset.listed) * Int128(subsets[largest].share)
+        }
+        let limit = Int128(Balancing.weightMax)
+        let grain =
+            isCoarse(member.subset) ? Int128(Self.grain(of: Int64(min(times / over, limit)))) : 1
+        let rounded = (times + over * grain / 2) / (over * grain) * grain
+        return Int64(min(max(1, rounded), limit))
+    }
+
+    /// Whether the subset's weights are rounded to their `grain`, so that they stay the same while
+    /// a few instances come and go.
+    func isCoarse(_ subset: Int) -> Bool {
+        isOfLargeApp && subset != largest && subsets[subset].share > 0
+    }
+
+    /// The largest of 1, 2, 5, 10, 20 and so on that is at most 1/64 of the weight. Rounding to it
+    /// moves a share by at most 0.27 points.
+    static func grain(of weight: Int64) -> Int64 {
+        let most = weight / 64
+        var power: Int64 = 1
+        while 10 * power <= most { power *= 10 }
+        return power * (5 * power <= most ? 5 : 2 * power <= most ? 2 : 1)
+    }
+
+    /// Whether the weights of one shape move the shares of the other by at most a tenth of a point.
+    func isClose(to other: ZoneShape) -> Bool {
+        zip(subsets, other.subsets).allSatisfy { new, old in
+            new.share == old.share && new.floor == old.floor
+                && (new.counted .== 0) == (old.counted .== 0)
+                && abs(new.listed - old.listed) <= old.listed / 512
         }
     }
 
@@ -129,7 +155,9 @@ struct ZoneShape {
     /// The own weights of the members that count.
     var countedWeight: Int64 { subsets.reduce(0) { $0 + $1.counted.wrappedSum() } }
     /// The own weights of the healthy members that have 0 %.
-    var excludedWeight: Int64 { members.reduce(0) { $0 + ($1.role == .excluded ? $1.weight : 0) } }
+    var excludedWeight: Int64 {
+        members.reduce(0) { $0 + ($1.role == .excluded ? $1.weight * $1.count : 0) }
+    }
 
     /// The largest share of any member, in percent of its share without the split. `taken`: the
     /// weight whose requests the zone takes over from other zones.

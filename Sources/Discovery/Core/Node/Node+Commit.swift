@@ -13,9 +13,8 @@ extension Node {
         case machine(MachineRecords?, news: Health?)
         /// An observation has changed that is no condition.
         case liveness
-        /// The key of the rule.
+        /// The key of the rule. A review publishes the exclusions and weights of an app together.
         case exclusion(InstanceKey?)
-        /// The caller publishes the weights of an app together.
         case weight(ShapedWeight?)
         /// Another `Instance.servingSince`.
         case start(WallTime)
@@ -25,6 +24,13 @@ extension Node {
         case redated(Redating)
         /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
         case reissue(for: Gaps)
+
+        var isOfReview: Bool {
+            switch self {
+            case .exclusion, .weight: true
+            default: false
+            }
+        }
     }
 
     mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
@@ -90,9 +96,12 @@ extension Node {
                 (new.version != old.version || new.servingSince != old.servingSince, true)
             default: (true, true)
             }
-        registry.replace(slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown)
+        registry.replace(
+            slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown,
+            isOfReview: change.isOfReview)
+        if !change.isOfReview { reviews.noteChange(of: slot, in: app, at: step.now) }
         step.journal.retiredBytes += old.byteCount
-        watches.dropCatalog(of: app)
+        if !change.isOfReview { watches.dropCatalog(of: app) }
         step.record(change, from: old, to: new)
 
         switch change {
@@ -100,7 +109,9 @@ extension Node {
             publish(app, version: record.version, in: &step)
             step.log(.replaced(new))
             step.logSlips(of: new)
-        case .drain, .exclusion:
+        case .exclusion: cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
+        case .weight: break
+        case .drain:
             cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
             publish(app, version: step.version, in: &step)
         case .crash, .check:
@@ -110,7 +121,9 @@ extension Node {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }
                 // Reviews pass hidden instances by.
-                if old.isHidden, registry.traffic.rules.hasTrafficRules || new.exclusion != nil {
+                if old.isHidden, !new.isHidden,
+                    new.exclusion != registry.exclusion(of: new.key, new.content, in: app)
+                {
                     reviews.addUrgent(app)
                 }
             }
@@ -125,7 +138,7 @@ extension Node {
         case .machine where new.contentHash != old.contentHash,
             .write where new.contentHash != old.contentHash:
             publish(app, version: step.version, in: &step)
-        case .write, .version, .redated, .machine, .liveness, .weight, .start:
+        case .write, .version, .redated, .machine, .liveness, .start:
             registry.dropViews(app)
         }
         if new.liveness != old.liveness {
@@ -158,6 +171,7 @@ extension Node {
         legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.silence)
+        reviews.noteChange(of: slot, in: app, at: step.now)
         if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
@@ -180,6 +194,7 @@ extension Node {
         if leases[slot].exemption == nil { successors.noteDeparture(of: old.key, at: step.moment) }
         registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
+        reviews.noteChange(of: slot, in: app, at: step.now)
         if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
             emptiedApps.insert(old.key.app, at: step.now)
         }

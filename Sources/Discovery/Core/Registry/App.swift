@@ -12,12 +12,15 @@ struct App {
     private(set) var timestamp: LatestTimestamp
     /// Sorted by name. An empty zone stays until its waiters have been woken.
     private(set) var zones: [ZoneGroup] = []
+    /// While a review commits over several steps: the zones with its commits, as the slots have
+    /// them. `zones` gets only the other changes meanwhile, so no reader sees half of a rule.
+    private(set) var staged: [ZoneGroup]?
     private(set) var instanceCount = 0
     /// Hidden instances are in no zone, and count only here.
     var hiddenCount = 0
     /// The states of all instances, unlisted instances included.
     var states = StateCounts()
-    /// The exclusive or of the `contentHash` of every instance.
+    /// The exclusive or of the `contentHash` of every instance in `zones`.
     private(set) var content: UInt64 = 0
     /// What consumers see beside the instances. `Traffic` sets this, and the next four.
     var schedule: ZoneSchedule?
@@ -25,13 +28,16 @@ struct App {
     var shaping: Shaping?
     /// The keys of the evacuations and the split that the app is exempt from.
     var exemptions: [InstanceKey] = []
-    /// The factor for own weights that the last review has chosen; see `AppShape.units`.
-    var weightUnit = UInt8(AppShape.units[0])
-    /// The scale that the last review has chosen; see `ShapedWeight.reduced`.
-    var weightScale: WeightScale?
+    /// What the weights in `zones` follow. It lags behind `shaping` until a review has ended.
+    private(set) var weighting: Weighting?
     /// Whether the zones add up their weights, which only a spill-over needs.
     var weighsZones = false {
-        didSet { for index in zones.indices { zones[index].weigh(weighsZones) } }
+        didSet {
+            for index in zones.indices {
+                zones[index].weigh(weighsZones)
+                staged?[index].weigh(weighsZones)
+            }
+        }
     }
     /// The views that readers asked for since the last write, one per kind of query.
     var views: [AppView] = []
@@ -50,7 +56,10 @@ struct App {
 
     var historyCount: Int { history?.count ?? 0 }
 
-    func hasHistory(since change: UInt64) -> Bool { change >= history?.oldest ?? .max }
+    /// A delta reads the slots, so it would show staged commits.
+    func hasHistory(since change: UInt64) -> Bool {
+        change >= history?.oldest ?? .max && staged == nil
+    }
 
     func zoneIndex(_ name: Span<UInt8>) -> Int? {
         // A handful of zones, and at most `NodeSettings.zonesPerAppMax`: a walk beats a search.
@@ -92,16 +101,12 @@ struct App {
         }
     }
 
-    /// Whether the app has a split or a warm-up, or something of one is left.
-    var needsWeighing: Bool {
-        shaping != nil
-            || zones.contains { $0.shapedCount > 0 || $0.capacity != ZoneShape.fullCapacity }
-    }
-
-    /// `capacities`: one for each zone; nil restores the full ones.
-    mutating func setCapacities(_ capacities: [Int64]?) {
+    mutating func take(_ weighting: Weighting?) {
+        self.weighting = weighting
         for index in zones.indices {
-            let capacity = Int32(capacities?[index] ?? ZoneShape.fullCapacity)
+            let position = weighting?.shape.names.firstIndex(of: zones[index].name)
+            let shape = position.flatMap { weighting?.shape.zones[$0] }
+            let capacity = Int32(shape?.capacity ?? ZoneShape.fullCapacity)
             if zones[index].capacity != capacity { zones[index].capacity = capacity }
         }
     }
@@ -158,6 +163,8 @@ struct App {
         zones[index].insert(instance, slot: slot)
         let isFirst = zones[index].count == 1
         if isFirst { zones[index].isListed = census.hasRoom(for: instance.key) }
+        staged?[index].insert(instance, slot: slot)
+        staged?[index].isListed = zones[index].isListed
         census.count(instance, of: zones[index], by: 1, apps: isFirst ? 1 : 0)
     }
 
@@ -166,20 +173,46 @@ struct App {
             preconditionFailure("removed an instance from a zone its application is not in")
         }
         instanceCount -= 1
-        content ^= instance.contentHash
-        zones[index].remove(instance)
+        content ^= zones[index].remove(instance).contentHash
+        staged?[index].remove(instance)
         census.count(instance, of: zones[index], by: -1, apps: zones[index].count == 0 ? -1 : 0)
     }
 
     mutating func replace(
-        _ old: Instance, by new: Instance, zone: Span<UInt8>, in census: inout Census
+        _ old: Instance, by new: Instance, zone: Span<UInt8>, isOfReview: Bool,
+        in census: inout Census
     ) {
         guard let index = zoneIndex(zone) else { return }
-        content ^= old.contentHash ^ new.contentHash
-        zones[index].replace(old, by: new)
+        staged?[index].replace(old, by: new)
+        if staged == nil || !isOfReview {
+            let before = staged == nil ? old : zones[index].instance(old.key)
+            let after = before === old ? new : Self.carry(from: old, to: new, onto: before)
+            content ^= before.contentHash ^ after.contentHash
+            zones[index].replace(before, by: after)
+        }
         if old.status == new.status { return }
         census.count(old, of: zones[index], by: -1)
         census.count(new, of: zones[index], by: 1)
+    }
+
+    /// What readers see of a change to an instance that has a staged weight or exclusion.
+    private static func carry(from old: Instance, to new: Instance, onto shown: Instance)
+        -> Instance
+    {
+        var draft = new.draft
+        if new.shapedWeight == old.shapedWeight { draft.conditions.weight = shown.shapedWeight }
+        if new.exclusion == old.exclusion { draft.conditions.exclusion = shown.exclusion }
+        return Instance(draft)
+    }
+
+    mutating func beginStaging() { if staged == nil { staged = zones } }
+
+    /// Returns whether anything was staged.
+    mutating func endStaging() -> Bool {
+        guard let groups = staged.take() else { return false }
+        zones = groups
+        content = groups.reduce(0) { $0 ^ $1.content }
+        return true
     }
 
     /// Gives the application a new timestamp, because consumers are to see a change. `version`:
@@ -207,13 +240,17 @@ struct App {
         history?.append(key, change: change, countMax: instanceCount / 2 + 16)
     }
 
-    mutating func dropEmptyZones() { zones.removeAll { $0.count == 0 } }
+    mutating func dropEmptyZones() {
+        zones.removeAll { $0.count == 0 }
+        staged?.removeAll { $0.count == 0 }
+    }
 
     private mutating func insertZone(_ name: Span<UInt8>) -> Int {
         let bytes = name.copied
         let index = zones.firstIndex { bytes.precedes($0.name) } ?? zones.count
         zones.insert(ZoneGroup(name: bytes), at: index)
         zones[index].weigh(weighsZones)
+        staged?.insert(zones[index], at: index)
         return index
     }
 }

@@ -5,14 +5,16 @@
 /// rules would do so together, the earlier one holds. The split counts as the earliest: a version
 /// that was rolled back is known to be bad, and an evacuated instance still works.
 struct Exclusions {
-    private typealias Exclusion = Evacuations.Evacuation
+    typealias Exclusion = Evacuations.Evacuation
 
     private var evacuations = Evacuations()
     private var split: (exclusion: Exclusion, rule: Split)?
     /// The keys of the rules that the app is exempt from.
     private(set) var exemptions: [InstanceKey]
 
-    init(of app: AppKey, _ evacuations: Evacuations, _ split: Split?, exemptions: [InstanceKey]) {
+    init(
+        of app: AppKey, _ evacuations: Evacuations, _ split: Split?, exemptions: [InstanceKey] = []
+    ) {
         self.exemptions = exemptions
         if Evacuations.isInternal(app.packed.span) { return }
         self.evacuations = evacuations
@@ -21,20 +23,15 @@ struct Exclusions {
         self.split = (Exclusion(key: key, since: .min, zone: [], coversAllZones: true), split)
     }
 
-    /// Derives the exemptions from the app's instances.
-    init(of app: AppKey, _ evacuations: Evacuations, _ split: Split?, in groups: [ZoneGroup]) {
-        self.init(of: app, evacuations, split, exemptions: [])
-        if self.evacuations.isEmpty, self.split == nil { return }
-        let counts = groups.countsForTraffic
+    mutating func deriveExemptions(from zones: [ZoneCohorts]) {
+        exemptions = []
+        if evacuations.isEmpty, split == nil { return }
+        let counts = zones.countsForTraffic
         // For the instances that could take traffic: which rules cover them.
         var left: Set<[Exclusion]> = []
-        for group in groups {
-            for member in group.members where counts(member.instance) {
-                let all = covering(member.instance.key, member.instance.content, in: group.name)
-                if all.isEmpty { return }
-                left.insert(all)
-                if isByZone { break }
-            }
+        for (cohort, _) in zones.lazy.flatMap(\.members) where counts(cohort) {
+            if cohort.covering.isEmpty { return }
+            left.insert(cohort.covering)
         }
         for exclusion in Set(left.joined()).sorted() {
             let rest = left.filter { !$0.contains(exclusion) }
@@ -42,13 +39,8 @@ struct Exclusions {
         }
     }
 
-    /// Whether all instances of a zone are covered by the same rules.
-    private var isByZone: Bool { split == nil && !evacuations.hasMachines }
-
     /// The earliest first.
-    private func covering(_ key: InstanceKey, _ content: InstanceContent, in zone: [UInt8])
-        -> [Exclusion]
-    {
+    func covering(_ key: InstanceKey, _ content: InstanceContent, in zone: [UInt8]) -> [Exclusion] {
         let all = evacuations.isEmpty ? [] : evacuations.covering(key, content, in: zone)
         guard let (exclusion, rule) = split, rule.percents[rule.subset(of: content)] == 0 else {
             return all
@@ -63,19 +55,9 @@ struct Exclusions {
         covering(key, content, in: zone).first { !exemptions.contains($0.key) }?.key
     }
 
-    /// Returns `rule(excluding:)` for the instances of one zone.
-    func finder(in zone: [UInt8]) -> (Instance) -> InstanceKey? {
-        guard isByZone else { return { rule(excluding: $0.key, $0.content, in: zone) } }
-        let key = evacuations.of(zone: zone).flatMap { exemptions.contains($0.key) ? nil : $0.key }
-        return { _ in key }
+    func rule(excluding cohort: Cohort) -> InstanceKey? {
+        cohort.covering.first { !exemptions.contains($0.key) }?.key
     }
-}
 
-extension [ZoneGroup] {
-    /// Which instances of this app could take traffic and count for traffic decisions: the healthy
-    /// ones, or all if none of them is healthy.
-    var countsForTraffic: (Instance) -> Bool {
-        let hasHealthy = contains { $0.members.contains { $0.instance.standing == .healthy } }
-        return { hasHealthy ? $0.standing == .healthy : $0.standing.isUp }
-    }
+    func lists(_ cohort: Cohort) -> Bool { cohort.standing.isUp && rule(excluding: cohort) == nil }
 }

@@ -96,15 +96,18 @@ extension Node {
         return true
     }
 
-    /// A rule about one app is compared and given in the same step, so no other comes in between.
+    /// Called in each step of the preview, so an update builds on a split that comes in between.
     private mutating func settleUpdate(of preview: inout TrafficPreview) throws(TrafficRejection) {
         guard case .update(let key) = preview.request.change, let app = preview.request.subject.app,
-            let changes = preview.request.rule.split
+            let changes = preview.typed
         else { return }
         if isCopying {
             throw TrafficRejection(
                 outcome: .refused(.notReady, "this node may lack the app's split yet: try again"))
         }
+        let present = registry.traffic.rules.split(of: app)?.rule.split
+        if present != nil, present == preview.updated { return }
+        preview.updated = present
         preview.request.rule.split = try registry.split(of: app, updatedWith: changes, by: key)
     }
 

@@ -1,5 +1,17 @@
 /// The split and the warm-up that hold for an app. At least one of them is there.
 final class Shaping: Sendable {
+    /// Where an instance stands under both rules.
+    struct Place: Equatable {
+        /// The own weight.
+        var weight = Balancing.weightUsual
+        var subset = 0
+        var step = ZoneShape.warm
+        /// Whether a later tick changes the step.
+        var isWarming = false
+        /// See `ShapedWeight.isOfBase`.
+        var isOfBase = true
+    }
+
     let split: Split?
     let warmUp: WarmUp?
 
@@ -11,26 +23,21 @@ final class Shaping: Sendable {
         if split == nil, warmUp == nil { return nil }
     }
 
-    /// See `ShapedWeight.isOfBase`.
-    func isOfBase(subset: Int, servingSince: WallTime, at wall: WallTime) -> Bool {
-        subset == split?.shares.count ?? 0
-            && warmUp?.applies(toStart: servingSince, at: wall) != true
-    }
+    /// By subset.
+    var percents: [Int64] { split?.percents ?? [100] }
 
-    /// The weight of an instance until the next review of its app. It is final for most instances
-    /// of the subset with the largest share. Other subsets need the sums of the zone, and get 1.
-    func provisionalWeight(
-        of draft: Instance.Draft, unit: Int64, scale: WeightScale?, at wall: WallTime
-    ) -> ShapedWeight {
-        let (content, start) = (draft.spec.content, draft.servingSince)
-        let (subset, percents) = (split?.subset(of: content) ?? 0, split?.percents ?? [100])
-        let step = warmUp?.step(ofStart: start, at: wall).step ?? ZoneShape.warm
-        let whole = min(content.weight, Balancing.weightMax) * unit
-        let isLargest = percents.lastIndex(of: percents.max() ?? 0) == subset
-        let value = isLargest ? min(whole >> (ZoneShape.warm - step), Balancing.weightMax) : 1
-        return ShapedWeight(
-            value: value, isOfBase: isOfBase(subset: subset, servingSince: start, at: wall),
-            reduced: scale?.scaled(value))
+    func place(
+        of content: InstanceContent, servingSince: WallTime, awaitsTraffic: Bool, at wall: WallTime
+    ) -> Place {
+        var place = Place(weight: min(content.weight, Balancing.weightMax))
+        place.subset = split?.subset(of: content) ?? 0
+        if let ramp = warmUp?.step(ofStart: awaitsTraffic ? wall : servingSince, at: wall) {
+            (place.step, place.isWarming) = (ramp.step, ramp.changes)
+        }
+        place.isOfBase =
+            place.subset == split?.shares.count ?? 0
+            && warmUp?.applies(toStart: servingSince, at: wall) != true
+        return place
     }
 }
 
@@ -43,46 +50,40 @@ struct AppShape {
     /// Another factor changes all weights, so only an overflow at clients leads to a smaller
     /// factor.
     static let units: [Int64] = [100, 10]
+    /// A larger app gets coarse weights; see `ZoneShape.isCoarse`.
+    static let exactInstancesMax = 1_024
 
-    /// A shape for each zone of the app, with one member for each instance.
-    private(set) var zones: [ZoneShape] = []
+    /// A shape for each zone of the app, with one member for each cohort.
+    let zones: [ZoneShape]
     /// Whether the next tick of the warm-up changes the step of an instance.
-    private(set) var isWarming = false
+    let isWarming: Bool
 
-    let groups: [ZoneGroup]
+    /// The names of `zones`.
+    let names: [[UInt8]]
     let shaping: Shaping
-    private let wall: WallTime
 
     /// The instances are taken as `exclusions` will leave them.
-    init(_ groups: [ZoneGroup], _ shaping: Shaping, _ exclusions: Exclusions, at wall: WallTime) {
-        (self.groups, self.shaping, self.wall) = (groups, shaping, wall)
-        let finders = groups.map { exclusions.finder(in: $0.name) }
-        let failsOpen = zip(groups, finders).contains { group, exclusion in
-            group.members.contains {
-                $0.instance.standing == .failingOpen && exclusion($0.instance) == nil
-            }
-        }
-        var percents = shaping.split?.percents ?? [100]
+    init(_ cohorts: [ZoneCohorts], _ shaping: Shaping, _ exclusions: Exclusions) {
+        (names, self.shaping) = (cohorts.map(\.name), shaping)
+        let all = cohorts.flatMap(\.members)
+        let isLarge = all.reduce(0) { $0 + $1.count } > Self.exactInstancesMax
+        let listed = all.map(\.cohort).filter(exclusions.lists)
+        let failsOpen = listed.contains { $0.standing == .failingOpen }
+        isWarming = listed.contains(where: \.place.isWarming)
+        var percents = shaping.percents
         // The healthy instances have 0 %, and the others may be dead, so none is preferred.
         if failsOpen, exclusions.exemptions.contains(where: \.isOfSplit) {
             percents = percents.map { _ in 0 }
         }
-        for (group, exclusion) in zip(groups, finders) {
-            var members: [ZoneShape.Member] = []
-            members.reserveCapacity(group.count)
-            for instance in group.members.lazy.map(\.instance) {
-                var member = ZoneShape.Member(weight: instance.boundedWeight)
-                member.subset = shaping.split?.subset(of: instance.content) ?? 0
-                member.role = Self.role(
-                    instance.standing, exclusion(instance), failsOpen: failsOpen)
-                let start = instance.conditions.awaitsTraffic ? wall : instance.servingSince
-                if member.isListed, let ramp = shaping.warmUp?.step(ofStart: start, at: wall) {
-                    member.step = ramp.step
-                    if ramp.changes { isWarming = true }
-                }
-                members.append(member)
+        zones = cohorts.map { zone in
+            let members = zone.members.map { cohort, count in
+                let (place, exclusion) = (cohort.place, exclusions.rule(excluding: cohort))
+                return ZoneShape.Member(
+                    weight: place.weight, subset: place.subset, step: place.step,
+                    role: Self.role(cohort.standing, exclusion, failsOpen: failsOpen),
+                    count: Int64(count))
             }
-            zones.append(ZoneShape(members, percents: percents))
+            return ZoneShape(members, percents: percents, isOfLargeApp: isLarge)
         }
     }
 
@@ -110,56 +111,31 @@ struct AppShape {
     /// `load` as if no zone took the requests of another.
     var localLoad: Int64 { zones.map { $0.load() }.max() ?? 100 }
 
-    /// The weights by zone, in the largest unit with which clients can still calculate, or else 1.
-    func weights(under schedule: ZoneSchedule?) -> (unit: Int64, weights: [[Int64]]) {
+    /// The weights in the largest unit with which clients can still calculate, or else 1.
+    func weighting(under schedule: ZoneSchedule?) -> Weighting {
         for unit in Self.units {
             let weights = zones.map { $0.weights(unit: unit) }
-            let sums = weights.map { $0.reduce(0, +) }
+            let sums = zip(zones, weights).map { zone, weights in
+                zip(zone.members, weights).reduce(Int64(0)) { $0 + $1.0.count * $1.1 }
+            }
             if !weights.joined().contains(Balancing.weightMax),
                 schedule?.rules.allSatisfy({ fitsGoSDK($0, sums) }) ?? true
             {
-                return (unit, weights)
+                return Weighting(self, unit: unit, weights: weights)
             }
         }
-        return (1, zones.map { $0.weights(unit: 1) })
+        return Weighting(self, unit: 1, weights: zones.map { $0.weights(unit: 1) })
     }
 
     /// The Go SDK multiplies the shares by the sums of all zones of the rule, in 64 bits.
     private func fitsGoSDK(_ rule: ZoneSchedule.Rule, _ sums: [Int64]) -> Bool {
         var product = rule.shares.reduce(Int64(0)) { $0.addingSaturated($1.weight) }
-        for (group, sum) in zip(groups, sums)
-        where rule.shares.contains(where: { $0.zone == group.name && $0.weight > 0 }) {
+        for (name, sum) in zip(names, sums)
+        where rule.shares.contains(where: { $0.zone == name && $0.weight > 0 }) {
             let (next, overflows) = product.multipliedReportingOverflow(by: max(1, sum))
             if overflows { return false }
             product = next
         }
         return true
-    }
-
-    /// Nil if every listed instance has `unit` times its own weight.
-    func scale(of weights: [[Int64]], unit: Int64) -> WeightScale? {
-        let listed = zip(zones.lazy.flatMap(\.members), weights.joined()).filter(\.0.isListed)
-        if listed.allSatisfy({ $0.weight * unit == $1 }) { return nil }
-        // The weight 1 stands for no share, and must not keep the other weights large.
-        let least = listed.lazy.map(\.1).filter { $0 > 1 }.min() ?? 1
-        return WeightScale(reducing: listed.map { $1 > 1 ? $1 : max(1, least / 100) })
-    }
-
-    /// The instances that have another weight than the one that `weights` gives them.
-    func changes(to weights: [[Int64]], _ scale: WeightScale?) -> [(
-        slot: Slot, weight: ShapedWeight?
-    )] {
-        var changes: [(slot: Slot, weight: ShapedWeight?)] = []
-        for (group, (zone, weights)) in zip(groups, zip(zones, weights)) {
-            for (held, (member, value)) in zip(group.members, zip(zone.members, weights)) {
-                let isOfBase = shaping.isOfBase(
-                    subset: member.subset, servingSince: held.instance.servingSince, at: wall)
-                let weight = ShapedWeight(
-                    value: value, isOfBase: isOfBase,
-                    reduced: member.isListed ? scale?.scaled(value) : nil)
-                if held.instance.shapedWeight != weight { changes.append((held.slot, weight)) }
-            }
-        }
-        return changes
     }
 }

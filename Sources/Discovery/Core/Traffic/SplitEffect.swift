@@ -16,7 +16,7 @@ package struct SplitEffect: Sendable {
     struct State {
         let split: Split?
         let shape: AppShape?
-        /// The weight with which each instance takes traffic, by zone; 0 if it takes none.
+        /// The weight of all instances of each kind in the sample, by zone; 0 without traffic.
         let weights: [[Int64]]
 
         var load: Int64 { shape?.load ?? 100 }
@@ -50,7 +50,7 @@ package struct SplitEffect: Sendable {
     /// `typed`: the percentages of the request. Nil if there is no split before and none after.
     init?(
         from before: State, to after: State, typed: [Split.Share], isUpdate: Bool,
-        in groups: [ZoneGroup]
+        in groups: [AppSample.Zone]
     ) {
         guard let split = after.split ?? before.split else { return nil }
         key = split.key
@@ -85,13 +85,13 @@ package struct SplitEffect: Sendable {
     }
 
     private static func sums(
-        _ group: ZoneGroup, by split: Split, _ before: [Int64], _ after: [Int64]
+        _ group: AppSample.Zone, by split: Split, _ before: [Int64], _ after: [Int64]
     ) -> Sums {
         var sums = Sums()
         for (member, (before, after)) in zip(group.members, zip(before, after))
         where member.instance.standing.isUp {
             sums[split.value(of: member.instance.content), default: Sum()]
-                .add(Sum(count: 1, before: before, after: after))
+                .add(Sum(count: member.count, before: before, after: after))
         }
         return sums
     }
@@ -147,7 +147,7 @@ package struct SplitEffect: Sendable {
     /// A value without an instance may be a typing mistake. With 0 % it is also the first step of a
     /// release, so that needs no `force`. Nor does a percentage that an update has left.
     private mutating func noteMissingSubsets(
-        of split: Split, typed: [Split.Share], in groups: [ZoneGroup]
+        of split: Split, typed: [Split.Share], in groups: [AppSample.Zone]
     ) {
         var seen: Set<ArraySlice<UInt8>> = []
         for member in groups.lazy.flatMap(\.members) where seen.count < Self.namesShownMax {

@@ -61,7 +61,7 @@ extension AppShape {
 
     var excesses: [SplitProblem] {
         (shaping.split?.percents.indices ?? 0..<0).compactMap { subset in
-            let names = zip(groups, zones).filter { $1.exceedsPercentage(of: subset) }.map(\.0.name)
+            let names = zip(self.names, zones).filter { $1.exceedsPercentage(of: subset) }.map(\.0)
             return names.isEmpty
                 ? nil : .excess(subset: subset, zones: names.sorted { $0.precedes($1) })
         }

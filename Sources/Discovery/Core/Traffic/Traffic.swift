@@ -46,6 +46,12 @@ struct Traffic {
         return steering.file == nil || isWhole ? nil : steering
     }
 
+    /// The rules of the schedule that the app would have with these zones.
+    func schedule(of app: AppKey, _ zones: [ZoneWeight]) -> ZoneSchedule? {
+        steering(of: app, hasWeightlessZone: zones.contains { $0.weight == 0 })
+            .map { $0.schedule(for: zones, ScheduleFormat()) } ?? files[app]
+    }
+
     /// Called when a file or a rule has changed. Returns whether the app shows another schedule.
     mutating func steer(_ app: inout App) -> Bool {
         if !rules.hasTrafficRules, files.isEmpty, app.schedule == nil, app.steered == nil,
@@ -87,11 +93,11 @@ struct Traffic {
         for key in rules { exemptCounts.add(1, to: key) }
     }
 
-    /// `shape`: nil for an app without a split and a warm-up.
-    mutating func take(_ shape: AppShape?, for app: inout App) {
-        app.setCapacities(shape?.zones.map(\.capacity))
+    /// `weighting`: nil for an app without a split and a warm-up.
+    mutating func take(_ weighting: Weighting?, for app: inout App) {
+        app.take(weighting)
         let isExempt = app.exemptions.contains(where: \.isOfSplit)
-        let problems = shape.flatMap { SplitProblems(of: $0, isExempt: isExempt) }
+        let problems = weighting.flatMap { SplitProblems(of: $0.shape, isExempt: isExempt) }
         if problems != splitProblems[app.key] { splitProblems[app.key] = problems }
     }
 

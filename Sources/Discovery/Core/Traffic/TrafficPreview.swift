@@ -1,47 +1,55 @@
 /// Works out what a traffic rule would change, some apps in each step.
 struct TrafficPreview {
+    /// The rules of one app, before or after the change.
+    private struct Rules {
+        let traffic: Traffic
+        let shaping: Shaping?
+        let exclusions: Exclusions
+        let wall: WallTime
+
+        init(of app: AppKey, _ traffic: Traffic, at wall: WallTime) {
+            (self.traffic, self.wall) = (traffic, wall)
+            shaping = Shaping(of: app, traffic.rules)
+            exclusions = Exclusions(of: app, traffic.rules.evacuations, shaping?.split)
+        }
+
+        func cohort(of instance: Instance, in zone: [UInt8]) -> Cohort {
+            Cohort(of: instance, in: zone, shaping, exclusions, at: wall)
+        }
+    }
+
     /// What a caller in each zone would do.
     private struct Outlook {
         let exemptions: [InstanceKey]
-        var excludedCount = 0
-        var zones: [ZoneWeight] = []
+        let excludedCount: Int
+        let zones: [ZoneWeight]
         let schedule: ZoneSchedule?
         let state: SplitEffect.State
 
-        init(_ app: App, under traffic: Traffic, at wall: WallTime) {
-            let shaping = Shaping(of: app.key, traffic.rules)
-            let split = shaping?.split
-            let exclusions = Exclusions(
-                of: app.key, traffic.rules.evacuations, split, in: app.zones)
-            let shape = shaping.map { AppShape(app.zones, $0, exclusions, at: wall) }
-            exemptions = exclusions.exemptions
-            let counts = app.zones.countsForTraffic
-            var (steered, weights): ([ZoneWeight], [[Int64]]) = ([], [])
-            for (index, group) in app.zones.enumerated() {
-                let exclusion = exclusions.finder(in: group.name)
-                var (own, living) = ([Int64](), Int64(0))
-                for instance in group.members.lazy.map(\.instance) {
-                    let isOut = exclusion(instance) != nil
-                    if isOut { excludedCount += 1 }
-                    own.append(!isOut && instance.standing.isUp ? instance.boundedWeight : 0)
-                    if counts(instance) { living += own[own.count - 1] }
+        init(_ sample: AppSample, under rules: Rules) {
+            let cohorts = sample.zones.map { zone in
+                ZoneCohorts(
+                    name: zone.name,
+                    members: zone.members.map { (rules.cohort(of: $0, in: zone.name), $1) })
+            }
+            let plan = AppPlan(cohorts, rules.shaping, rules.exclusions) {
+                rules.traffic.schedule(of: sample.app, $0)
+            }
+            (exemptions, schedule) = (plan.exclusions.exemptions, plan.schedule)
+            excludedCount = cohorts.flatMap(\.members).reduce(0) {
+                $0 + (plan.exclusions.rule(excluding: $1.cohort) == nil ? 0 : $1.count)
+            }
+            let weights = cohorts.map { zone in
+                zone.members.map { cohort, count -> Int64 in
+                    guard plan.exclusions.lists(cohort) else { return 0 }
+                    let shaped = plan.weight(of: cohort, in: zone.name)
+                    return (shaped?.value ?? cohort.place.weight) * Int64(count)
                 }
-                weights.append(own)
-                guard own.contains(where: { $0 > 0 }) else { continue }
-                let capacity = shape?.zones[index].capacity ?? ZoneShape.fullCapacity
-                steered.append(ZoneWeight(name: group.name, weight: living, capacity: capacity))
             }
-            let steering = traffic.steering(
-                of: app.key, hasWeightlessZone: steered.contains { $0.weight == 0 })
-            schedule =
-                steering.map { $0.schedule(for: steered, ScheduleFormat()) }
-                ?? traffic.files[app.key]
-            if let shaped = shape?.weights(under: schedule).weights {
-                weights = zip(weights, shaped).map { zip($0, $1).map { $0.signum() * $1 } }
-            }
-            zones = zip(app.zones, weights)
+            zones = zip(cohorts, weights)
                 .map { ZoneWeight(name: $0.name, weight: $1.reduce(0, +)) }.filter { $0.weight > 0 }
-            state = SplitEffect.State(split: split, shape: shape, weights: weights)
+            state = SplitEffect.State(
+                split: rules.shaping?.split, shape: plan.shape, weights: weights)
         }
 
         /// In thousandths.
@@ -69,16 +77,20 @@ struct TrafficPreview {
     /// The zones in which the machine has instances; nil once that is settled.
     private(set) var machineZones: Set<[UInt8]>?
     private var nextApp = 0
+    /// Of the app that is under way.
+    private var sample: AppSample?
     /// The percentages that the operator has typed.
-    private let typed: [Split.Share]
+    let typed: Split?
+    /// The split in force from which the result of an update was derived.
+    var updated: Split?
     private let isUpdate: Bool
 
-    /// The work for one instance, in the unit of `TrafficReviews`. It reads addresses and weights.
-    private static let instanceWork = 8
+    /// The work for one instance, in the unit of `TrafficReviews`.
+    private static let instanceWork = TrafficReviews.workPerStep / AppSample.instancesPerStep
 
     init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?) {
         (self.request, self.id, self.permit) = (request, id, permit)
-        typed = request.rule.split?.shares ?? []
+        typed = request.rule.split
         isUpdate = request.change != .replacement
         if request.subject.kind == .machine, !request.rule.isEnd { machineZones = [] }
     }
@@ -98,6 +110,7 @@ struct TrafficPreview {
                 }
                 if isThere { found.insert(zone.name) }
             }
+            return true
         }
     }
 
@@ -114,20 +127,19 @@ struct TrafficPreview {
             record, subject, record.rule ?? request.rule, from: Beginning(instant: now),
             at: now)
         if let key = subject.app {
-            if let app = registry.findApp(key.packed.span) {
-                add(registry.apps[Int(app)], registry.traffic, after, at: moment.wall)
-            }
-            return true
+            guard let app = registry.findApp(key.packed.span) else { return true }
+            return add(registry.apps[Int(app)], registry.traffic, after, at: moment.wall)
         }
         return walk(registry) { preview, app in
             let isConcerned =
                 subject.evacuatedZone.map { subject.kind == .machine || app.isPresent(in: $0) }
                 ?? (subject.env == app.key.packed.copy(app.key.env))
-            if isConcerned { preview.add(app, registry.traffic, after, at: moment.wall) }
+            return !isConcerned || preview.add(app, registry.traffic, after, at: moment.wall)
         }
     }
 
-    private mutating func walk(_ registry: Registry, _ visit: (inout Self, App) -> Void) -> Bool {
+    /// `visit` returns false if it needs another step for the app.
+    private mutating func walk(_ registry: Registry, _ visit: (inout Self, App) -> Bool) -> Bool {
         var work = 0
         while nextApp < registry.apps.count, work < TrafficReviews.workPerStep {
             let app = registry.apps[nextApp]
@@ -136,30 +148,52 @@ struct TrafficPreview {
             if app.instanceCount == 0 || Evacuations.isInternal(app.key.packed.span) { continue }
             work += app.instanceCount * Self.instanceWork
             work += app.zones.count * app.zones.count * TrafficReviews.appWork
-            visit(&self, app)
+            guard visit(&self, app) else {
+                nextApp -= 1
+                return false
+            }
         }
         return nextApp >= registry.apps.count
     }
 
+    /// Returns whether the app is done.
     private mutating func add(_ app: App, _ present: Traffic, _ planned: Traffic, at wall: WallTime)
+        -> Bool
     {
-        let before = Outlook(app, under: present, at: wall)
-        let after = Outlook(app, under: planned, at: wall)
+        let old = Rules(of: app.key, present, at: wall)
+        let new = Rules(of: app.key, planned, at: wall)
+        let split = new.shaping?.split ?? old.shaping?.split
+        if sample?.app != app.key { sample = AppSample(of: app.key, app.zones) }
+        let isComplete = sample?.advance {
+            AppSample.Kind(
+                before: old.cohort(of: $0, in: $1), after: new.cohort(of: $0, in: $1),
+                value: split?.value(of: $0.content))
+        }
+        guard isComplete == true, let whole = sample.take() else { return false }
+        add(whole, from: Outlook(whole, under: old), to: Outlook(whole, under: new))
+        return true
+    }
+
+    private mutating func add(_ sample: AppSample, from before: Outlook, to after: Outlook) {
         if request.subject.kind == .split {
             effect.split = SplitEffect(
-                from: before.state, to: after.state, typed: typed, isUpdate: isUpdate, in: app.zones
+                from: before.state, to: after.state, typed: typed?.shares ?? [], isUpdate: isUpdate,
+                in: sample.zones
             )
         }
         effect.excludedDifference += after.excludedCount - before.excludedCount
         if after.exemptions.contains(request.subject.key) {
             effect.exemptCount += 1
             if effect.exempt.count < TrafficEffect.exemptMax {
+                let usable = sample.zones.count {
+                    $0.members.contains { $0.instance.standing.isUp }
+                }
                 effect.exempt.append(
-                    .init(app: app.key, isPartlyEvacuated: after.zones.count < app.usableZoneCount))
+                    .init(app: sample.app, isPartlyEvacuated: after.zones.count < usable))
             }
         }
         let ruled = [before, after].flatMap { $0.schedule?.rules.map(\.caller) ?? [] }
-        let callers = Set(app.zones.map(\.name) + ruled).sorted { $0.precedes($1) }.map {
+        let callers = Set(sample.zones.map(\.name) + ruled).sorted { $0.precedes($1) }.map {
             TrafficEffect.Caller(
                 zone: $0, before: before.shares(from: $0), after: after.shares(from: $0))
         }
@@ -167,33 +201,12 @@ struct TrafficPreview {
         if isChanged { effect.changedCount += 1 }
         if isChanged || request.subject.app != nil, effect.apps.count < TrafficEffect.appsMax {
             let used = Set(callers.flatMap { $0.after.map(\.zone) })
-            let lacking = app.zones.filter { zone in
-                !zone.members.contains {
-                    $0.instance.standing.isUp && $0.instance.content.hasIPAddress
-                }
-            }.map(\.name)
+            let lacking = sample.zones.filter { !$0.hasIPAddress }.map(\.name)
             effect.apps.append(
                 .init(
-                    key: app.key, callers: callers,
-                    zonesWithoutIP: lacking.count < app.zones.count
+                    key: sample.app, callers: callers,
+                    zonesWithoutIP: lacking.count < sample.zones.count
                         ? lacking.filter(used.contains) : []))
-        }
-    }
-}
-
-extension App {
-    /// The zones that would take traffic without any evacuation.
-    fileprivate var usableZoneCount: Int {
-        zones.count { $0.members.contains { $0.instance.standing.isUp } }
-    }
-}
-
-extension InstanceContent {
-    /// A host name has a letter, and no colon.
-    fileprivate var hasIPAddress: Bool {
-        unpacked.addrs.contains { address in
-            guard let host = URLParts(address)?.host, !host.isEmpty else { return false }
-            return host.contains(UInt8(ascii: ":")) || host.allSatisfy { $0 <= UInt8(ascii: "9") }
         }
     }
 }

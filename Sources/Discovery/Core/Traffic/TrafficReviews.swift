@@ -4,17 +4,21 @@ struct TrafficReviews {
     /// The work of a step: some milliseconds.
     static let workPerStep = 40_000
     /// The work of an app, of an instance that is looked at, and of one that changes.
-    static let (appWork, instanceWork, commitWork) = (40, 3, 40)
-    /// So many instances of an urgent app change in any case, so that no reader finds it empty.
-    static let urgentCommitsMin = 16
-    static let weightWork = 10
-    /// One review changes so many weights, so that readers see all of them at once. The number is
-    /// also the size up to which an app is reviewed in the step that has changed it.
-    static let weightsPerReviewMax = 4_096
-    /// A larger app waits so long for each of its instances, so that its changes cannot keep the
-    /// node busy with reviews.
-    private static let delayPerInstance = 2_000 * TimeSpan.nanosecond
+    static let (appWork, instanceWork, commitWork) = (40, 8, 30)
+    /// An app with more cohorts, such as one whose own weights all differ, waits so long for each
+    /// cohort, so that its changes cannot keep the node busy with plans.
+    private static let promptCohortsMax = 1_024
+    private static let delayPerCohort = 20_000 * TimeSpan.nanosecond
 
+    /// How many instances a review files or commits before the next app has its turn. Tests lower
+    /// the number, so that a small app behaves as a large app does.
+    var sliceSize = 256
+    /// The reviews that are under way, and those that large apps keep. Never walked.
+    var states: [AppIndex: AppReview] = [:]
+    /// Grows when the cohort of any instance may have changed.
+    private(set) var generation = 0
+    /// The work of all reviews so far.
+    var workDone = 0
     /// The next app of a pass through all.
     private var sweep: Int?
     private var due = Queue<AppIndex>()
@@ -26,20 +30,33 @@ struct TrafficReviews {
     /// Nil until a review is planned.
     private var timers: TimerWheel?
 
+    /// A smaller app is filed anew for each review, which saves the memory of its index.
+    var keptInstancesMin: Int { sliceSize / 4 }
+    var sliceWork: Int { sliceSize * (Self.instanceWork + Self.commitWork) }
+
     @inline(__always)
     var nextDue: Instant? { planned.isEmpty ? nil : timers?.nextDue }
 
     @inline(__always)
     var isEmpty: Bool { sweep == nil && due.isEmpty && urgent.isEmpty }
 
-    mutating func addAll() { sweep = 0 }
+    mutating func addAll() {
+        sweep = 0
+        generation += 1
+    }
 
     mutating func add(_ app: AppIndex) { if queued.insert(app).inserted { due.append(app) } }
 
-    /// Called when an app with a split or a warm-up has changed.
-    mutating func add(_ app: AppIndex, instanceCount: Int, at now: Instant) {
-        guard instanceCount > Self.weightsPerReviewMax else { return add(app) }
-        plan(app, in: instanceCount * Self.delayPerInstance, from: now)
+    mutating func addChanged(_ app: AppIndex, at now: Instant) {
+        let count = states[app]?.index.groupCount ?? 0
+        guard count > Self.promptCohortsMax else { return add(app) }
+        plan(app, in: count * Self.delayPerCohort, from: now)
+    }
+
+    /// Called when an instance has come, changed or gone.
+    @inline(__always)
+    mutating func noteChange(of slot: Slot, in app: AppIndex, at now: Instant) {
+        if !states.isEmpty, states[app]?.noteChange(of: slot) != nil { addChanged(app, at: now) }
     }
 
     /// An earlier plan for the app stays. That review makes the later plan again.
@@ -62,7 +79,7 @@ struct TrafficReviews {
         }
     }
 
-    /// The app is reviewed before the next reader comes.
+    /// The app is reviewed before the next reader comes, whatever that costs.
     mutating func addUrgent(_ app: AppIndex) {
         if queuedAsUrgent.insert(app).inserted { urgent.append(app) }
     }

@@ -4,7 +4,7 @@
 /// Steps begin only at the app's *ticks*, which are a third of the window apart on the wall clock.
 /// So all nodes take the same steps without a message, and any number of new instances wake the
 /// app's consumers once for each tick.
-struct WarmUp {
+struct WarmUp: Equatable {
     private let tickLength: TimeSpan
     /// The time of tick 0. It differs from app to app, so that not all apps change at once.
     private let origin: WallTime
@@ -38,6 +38,13 @@ struct WarmUp {
 
     func timeToNextTick(from wall: WallTime) -> TimeSpan {
         min(origin + tickLength * tick(at: wall) + tickLength - wall, tickLength)
+    }
+
+    /// Nil if an instance that was warm may not be so any more, which takes a wrong clock.
+    func ticks(from old: WallTime, to new: WallTime) -> Int64? {
+        let count = tick(at: new) - tick(at: old)
+        let isSteady = count >= 0 && Self.isAhead(since, of: old) == Self.isAhead(since, of: new)
+        return isSteady ? count : nil
     }
 
     private func tick(at wall: WallTime) -> Int64 { max(.zero, wall - origin) / tickLength }

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// A split gives each version its percentage in each zone, and a warm-up ends. Without either rule,
-/// every instance has its own weight.
+/// every instance has its own weight. Even during a review, no list has both kinds of weights.
 ///
 /// The checker reads only the rules and what consumers get. All providers have the same own weight.
 final class ShapingChecker: Checker {
@@ -18,10 +18,10 @@ final class ShapingChecker: Checker {
         switch observation {
         case .steering(let request): isShaping = isShaping || request.subject.kind.isShaping
         case .stepped(let host) where isShaping && world.now >= nextLooks[host.index] ?? .zero:
-            guard host.own?.read({ $0.isTrafficSettled }) == true else { break }
-            nextLooks[host.index] = world.now + TimeSpan.second
+            guard let isSettled = host.own?.read({ $0.isTrafficSettled }) else { break }
+            if isSettled { nextLooks[host.index] = world.now + TimeSpan.second }
             for app in (0..<world.options.apps).map(Names.app) {
-                if let what = judge(app, at: host, world) {
+                if let what = isSettled ? judge(app, at: host, world) : halfRule(app, at: host) {
                     return "\(host.name) \(what) in \(Names.text(app))"
                 }
             }
@@ -34,6 +34,12 @@ final class ShapingChecker: Checker {
     static func mayWarmUp(_ instance: Instance, at host: Host, _ world: World) -> Bool {
         !world.options.faults.isDisjoint(with: [.wallSteps, .wildClocks, .correctedClock])
             || host.clock.moment(at: world.now).wall - instance.servingSince < 2 * window
+    }
+
+    private func halfRule(_ app: AppKey, at host: Host) -> String? {
+        let instances = host.own?.read { $0.held(app)?.instances ?? [] } ?? []
+        let kinds = Set(instances.map { $0.shapedWeight == nil })
+        return kinds.count > 1 ? "mixes own and computed weights" : nil
     }
 
     private func judge(_ app: AppKey, at host: Host, _ world: World) -> String? {
