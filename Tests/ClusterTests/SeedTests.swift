@@ -112,6 +112,12 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    @Test(arguments: [156, 229, 339] as [UInt64])
+    func `a node that reads a time-out in a log shows the reason of its zone`(seed: UInt64) {
+        let result = Runner.run(Options(seed: seed))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `the same seed gives the same trace in two processes`() async throws {
         var digests: Set<String> = []
         for _ in 0..<2 {

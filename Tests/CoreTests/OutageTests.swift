@@ -168,7 +168,7 @@ import Testing
         rig.cluster.kill("d2")
         rig.start("d2", stored: Transaction(time: rig.cluster.now.wall, rows: rows))
         run(seconds: 15)
-        #expect(rig["d2"].node.openPorts.slots.count == 10)
+        #expect(rig["d2"].node.registry.allSlots.filter(rig["d2"].node.openPorts.holds).count == 10)
     }
 
     @Test func `nodes count for no threshold, and are forgotten after a lease`() {

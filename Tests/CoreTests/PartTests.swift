@@ -131,7 +131,7 @@ private func leases(slots: UInt32) -> Leases {
         detector.allow { _ in .always }
         func probe(_ result: Probe.Result, at seconds: Int64) -> Reason? {
             var now = step(at: seconds)
-            detector.advance(registry, leases, in: &now)
+            detector.advance(registry, leases, work: 1_024, in: &now)
             guard case .probe(let probe)? = now.effects.first else { return .some(.none) }
             let found = detector.probed(probe.id, [result], leases, in: &now)
             if case .crashed(_, let reason) = found { return reason } else { return nil }
@@ -191,8 +191,8 @@ private func leases(slots: UInt32) -> Leases {
     private func records(_ registry: Registry) -> RecordSource {
         let leases = leases(slots: 2)
         let stored = StoredRecords(
-            registry, leases.heartbeats, CheckTable(hashSeed: 1), OpenPorts(),
-            Removals(settings: NodeSettings(), hashSeed: 1))
+            registry, leases.heartbeats, CheckTable(id: NodeID(1), zone: "sh001", hashSeed: 1),
+            OpenPorts(), Removals(settings: NodeSettings(), hashSeed: 1))
         return RecordSource(
             registry: registry, leases: leases, verdicts: Verdicts(), stored: stored)
     }
@@ -208,7 +208,7 @@ private func leases(slots: UInt32) -> Leases {
         #expect(outcome == nil && watches.waiterCount == 1 && registry.appCount == 1)
         let slot = registry.insert(CoreTests.registry("a")[0], app: AppIndex(0), renewed: now.wall)
         watches.publish(AppIndex(0), version: 5, &registry, at: now.now)
-        watches.flush(&registry, Heartbeats(lease: 90 * second, now: now.now), in: &now)
+        watches.flush(&registry, in: &now)
         guard case .answer(RequestID(1), .apps(let views, _))? = now.effects.first else {
             Issue.record("the poll is not woken")
             return

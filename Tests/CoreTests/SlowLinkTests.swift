@@ -108,10 +108,45 @@ struct SlowLinkTests {
         slowDown(to: 600 * TimeSpan.millisecond)
         for _ in 0..<20 {
             run(seconds: 30, renewing: Array(hosts.dropFirst()))
-            #expect(hosts.dropFirst().allSatisfy { far.held($0)?.liveness == .healthy })
+            #expect(hosts.dropFirst().allSatisfy { far.held($0)?.status == .up })
         }
         #expect(far.node.overdueCount > 100, "the link is too thin")
         #expect(far.held("h0") == nil)
+    }
+
+    @Test func `a link that only trickles keeps no dead instance healthy`() {
+        let hosts = register(0..<300)
+        run(seconds: 30, renewing: hosts)
+        cluster.wait(3 * TimeSpan.second)
+        slowDown(to: 2 * TimeSpan.second)
+        run(seconds: 150, renewing: Array(hosts.dropLast()))
+        #expect(near.held("h299") == nil)
+        #expect(far.held("h299")?.liveness == .unknown)
+        #expect(far.node.peerReports(at: far.now)[0].heartbeatLag > 10 * TimeSpan.second)
+    }
+
+    @Test func `writes on their way make no comparison fetch all digests`() {
+        slowDown(to: .zero)
+        let start = cluster.replies.count
+        for number in 0..<150 {
+            register(number..<number + 1)
+            cluster.wait(200 * TimeSpan.millisecond)
+        }
+        let sizes = cluster.replies[start...].compactMap { reply -> Int? in
+            if case .digests(let all, _) = reply { return all.count }
+            if case .groups(let groups, _) = reply { return groups.digests.count }
+            return nil
+        }
+        #expect(!sizes.isEmpty && sizes.allSatisfy { $0 <= 128 }, "\(sizes)")
+    }
+
+    @Test func `instances that are overdue at both nodes are not asked about again`() {
+        run(seconds: 30, renewing: register(0..<100))
+        run(seconds: 100, renewing: [])
+        let start = cluster.traffic.count
+        run(seconds: 60, renewing: [])
+        #expect(near.node.leases.overdue.count == 100)
+        #expect(batches(since: start).flatMap(\.renewals).count <= 3, "those of the node itself")
     }
 
     @Test func `a thin link keeps no dead instance of another zone, and a cut evicts none`() {

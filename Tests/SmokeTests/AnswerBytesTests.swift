@@ -128,7 +128,7 @@ extension SmokeTests {
             nodes.head.removeSubrange(mark.range)
             let capabilities = try #require(
                 nodes.head.firstRange(
-                    of: "\r\nDiscovery-Capabilities: witness, traffic, shaping, compact"))
+                    of: "\r\nDiscovery-Capabilities: witness, traffic, shaping, compact, summary"))
             nodes.head.removeSubrange(capabilities)
             try expect(
                 nodes, code: "0",

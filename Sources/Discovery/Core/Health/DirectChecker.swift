@@ -50,7 +50,7 @@ struct DirectChecker {
     private static let probation = 10 * TimeSpan.second
     /// The least time between two runs that are slowed down.
     private static let slowInterval = TimeSpan.minute
-    /// How much longer the other nodes of the zone wait between runs for an instance that stays out.
+    /// For an instance that stays out, all but the checking node add this to the interval.
     private static let rest = 15 * TimeSpan.second
 
     /// One for each check of an entry that this node runs; otherwise empty.

@@ -217,11 +217,14 @@ extension HealthMonitor {
             return indirect.announceNews(of: index, entry, roster, at: now)
         }
         table.hideIfDue(index, in: &step)
-        guard let agreement = indirect[index]?.agreement, agreement.isConfirmed else { return }
-        if entry.isOut {
+        guard let agreement = indirect[index]?.agreement else { return }
+        // All nodes show the same reason, also those that read it in a log and confirm nothing.
+        if entry.isOut, agreement.isConfirmed || follower(of: entry)?.isDown(entry) == true {
             decide(.init(index, .out, began: timeout.began, isOfMass: timeout.isOfMass), in: &step)
         }
-        guard entry.isOwned, let majority = roster.majoritySince(in: entry.zone) else { return }
+        guard agreement.isConfirmed, entry.isOwned,
+            let majority = roster.majoritySince(in: entry.zone)
+        else { return }
         // A registration from the machine's address shows that the path of heartbeats works, but
         // not that of probes. So a probe that is kept stays, unless some node has it out.
         let check = entry.checks[timeout.check]

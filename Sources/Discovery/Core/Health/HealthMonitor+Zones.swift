@@ -130,7 +130,8 @@ extension HealthMonitor {
         else { return false }
         if entry.isDown, entry.timeout?.listing != .rechecking {
             if follower.isCatchingUp { return true }
-            return follower.isDown(entry) && (agreement != nil || entry.timeout == nil)
+            let isAgreed = indirect[index]?.findings.contains(.silent) == true
+            return follower.isDown(entry) && (isAgreed || entry.timeout == nil)
         }
         guard let agreement else { return false }
         return follower.isDown(entry) ? agreement.isConfirmed : entry.port?.hasLeaseEnded == false

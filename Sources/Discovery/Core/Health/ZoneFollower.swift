@@ -73,9 +73,11 @@ struct ZoneFollower {
         for one in page.conclusions {
             down[one.key] = one.isDown && down.count < countMax ? one.signature : nil
         }
-        if page.panel == panel { trustedUntil = now + Self.patience }
+        // Recoveries are at the end of the log, so a reader that stays behind has to ask.
+        if page.panel == panel, !page.hasMore { trustedUntil = now + Self.patience }
         if !page.conclusions.isEmpty { notBefore = asked + Self.pause }
-        if page.hasMore { isReady = true }
+        // Inquiries to the source get their turn in between.
+        if page.hasMore { nextDue = now + 10 * TimeSpan.millisecond }
         return !page.hasMore && exchange(&isCatchingUp, with: false)
     }
 }

@@ -344,7 +344,8 @@ struct Leases {
         if lateness(of: slot, at: horizon(of: slot, at: now)) < lateness(of: slot, at: now),
             age < settings.protectionCeiling
         {
-            return wheel.schedule(slot.index, at: now + Leases.recheck)
+            // Evictions wait until no lease is due, so at most 20,000 a second come again.
+            return wheel.schedule(slot.index, at: now + (1 + lateCount / 20_000) * Leases.recheck)
         }
         let start =
             lengths[slot] == nil || age < length(of: slot) ? renewed : stability.listeningSince

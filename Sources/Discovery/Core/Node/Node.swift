@@ -135,7 +135,7 @@ package struct Node {
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
         if !feed.isIdle { feed.advance(&cluster, registry, in: &step) }
-        watches.flush(&registry, leases.heartbeats, in: &step)
+        watches.flush(&registry, in: &step)
         if store.isOn { save(in: &step) }
     }
 

@@ -12,18 +12,12 @@ package final class RegistryView: Sendable {
 
     /// In no particular order. An instance that registered anew during the copy may be there twice.
     package let rows: [Row]
-    /// For each row, how long ago its client was last heard of.
-    package let silences: [TimeSpan]
     /// Each snapshot has a greater number than the one before.
     package let number: Int
     package let attachment: (any ViewAttachment)?
 
-    package init(
-        rows: [Row], silences: [TimeSpan]? = nil, number: Int = 0,
-        attachment: (any ViewAttachment)? = nil
-    ) {
+    package init(rows: [Row], number: Int = 0, attachment: (any ViewAttachment)? = nil) {
         self.rows = rows
-        self.silences = silences ?? Array(repeating: .zero, count: rows.count)
         self.number = number
         self.attachment = attachment
     }

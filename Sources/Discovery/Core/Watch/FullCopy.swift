@@ -21,7 +21,6 @@ struct FullCopy {
     private var waiting: [Request] = []
     private var served: [Request] = []
     private var rows: [RegistryView.Row] = []
-    private var ages: [TimeSpan] = []
     /// The first slot of the registry that has not been copied yet.
     private var next = 0
     /// How many copies have been made.
@@ -41,39 +40,34 @@ struct FullCopy {
     mutating func request(_ request: Request) { waiting.append(request) }
 
     /// Copies the next instances, and responds once all have been copied.
-    mutating func advance(_ registry: inout Registry, _ heartbeats: Heartbeats, in step: inout Step)
-    {
+    mutating func advance(_ registry: inout Registry, in step: inout Step) {
         guard let due = nextDue, due <= step.now else { return }
         if served.isEmpty {
             served = exchange(&waiting, with: [])
             rows.reserveCapacity(registry.instanceCount)
-            ages.reserveCapacity(registry.instanceCount)
             registry.beginCopy()
         }
         let end = min(next + Self.slotsPerStepMax, registry.slots.count)
         for slot in next..<end {
-            copy(Slot(UInt32(slot)), registry.slots, heartbeats, at: step.now)
+            copy(Slot(UInt32(slot)), registry.slots)
         }
         next = end
         if end < registry.slots.count { return }
         // Some may be in the copy already. Readers of the copy keep one row for each instance.
-        for slot in registry.endCopy() { copy(slot, registry.slots, heartbeats, at: step.now) }
+        for slot in registry.endCopy() { copy(slot, registry.slots) }
         let view = RegistryView(
-            rows: rows, silences: ages, number: number,
+            rows: rows, number: number,
             attachment: registry.makeAttachment?(rows.count))
         for request in served {
             step.respond(to: request.id, request.outcome?(view) ?? .everything(view))
         }
-        (served, rows, ages, next, number) = ([], [], [], 0, number + 1)
+        (served, rows, next, number) = ([], [], 0, number + 1)
         pausedUntil = step.now + view.rows.count * Self.pausePerRow
     }
 
-    private mutating func copy(
-        _ slot: Slot, _ slots: [Registry.Entry], _ heartbeats: Heartbeats, at now: Instant
-    ) {
+    private mutating func copy(_ slot: Slot, _ slots: [Registry.Entry]) {
         let held = slots[Int(slot)]
         guard let instance = held.instance, !instance.isHidden else { return }
         rows.append(RegistryView.Row(instance: instance, renewed: held.renewed))
-        ages.append(heartbeats.age(of: slot, at: now))
     }
 }

@@ -77,10 +77,10 @@ struct Watches {
 
     /// The end of a step: responds to the waiters whose topics have changed.
     @inline(__always)
-    mutating func flush(_ registry: inout Registry, _ heartbeats: Heartbeats, in step: inout Step) {
+    mutating func flush(_ registry: inout Registry, in step: inout Step) {
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
         if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
-        if !fullCopy.isIdle { fullCopy.advance(&registry, heartbeats, in: &step) }
+        if !fullCopy.isIdle { fullCopy.advance(&registry, in: &step) }
     }
 
     mutating func clientLeft(_ id: RequestID, in step: inout Step) {

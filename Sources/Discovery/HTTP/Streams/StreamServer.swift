@@ -192,7 +192,10 @@ internal import Glibc
         next = min(next, writeDeadline ?? .max)
         let open = streams.entries
         for (_, stream) in open { next = min(next, stream.outputDeadline ?? .max) }
-        if next <= now {
+        // A client that has made room waits for the server, unless the server needs the memory.
+        if next <= now, nextFlush == .queued, !loop.memory.isTight {
+            next = deadline(after: \.writeSecondsMax)
+        } else if next <= now {
             loop.statistics.slowReadersClosed &+= 1
             return refuse("a reply is read too slowly")
         }

@@ -39,7 +39,7 @@ struct Responder {
     {
         let cache = outcome.cache
         let result = respond(to: outcome, with: encoder, cache, gzip: gzip)
-        guard gzip, case .shared(let plain) = result, plain.body.count >= Response.gzipBytesMin
+        guard gzip, case .shared(let plain) = result, plain.body.count >= outcome.gzipBytesMin
         else {
             return result
         }
@@ -66,7 +66,7 @@ struct Responder {
         body.reset(outcome.allowance(cost: cost))
         do throws(MemoryShortage) {
             let head = try encoder.base.encode(outcome, into: &body)
-            let isToCompress = gzip && body.bytes.count >= Response.gzipBytesMin
+            let isToCompress = gzip && body.bytes.count >= outcome.gzipBytesMin
             if cache == nil, body.isSmallAndPlain, !isToCompress { return .inBuffer(head) }
             return .shared(try body.finish(with: head, for: encoder, in: cache))
         } catch {
@@ -118,7 +118,7 @@ struct Responder {
             if body.isDeferred { return nil }
             plain = try body.finish(with: head, for: encoder, in: cache)
         }
-        guard gzip, plain.body.count >= Response.gzipBytesMin else { return plain }
+        guard gzip, plain.body.count >= outcome.gzipBytesMin else { return plain }
         if let response = cache?.gzipped(encoder) { return response }
         if let changedBytesMax, plain.body.gzipCost / gzipSpeed > changedBytesMax { return nil }
         return Self.gzip(plain, of: encoder, cache, in: memory)
@@ -142,5 +142,12 @@ extension ResponseBody {
     {
         let response = Response(head, try finish())
         return cache?.insert(response, for: encoder) ?? response
+    }
+}
+
+extension Outcome {
+    /// A peer asks for gzip only from another zone, where bytes are dearer than time.
+    fileprivate var gzipBytesMin: Int {
+        if case .exchanged = self { 1_024 } else { Response.gzipBytesMin }
     }
 }

@@ -6,11 +6,6 @@ final class BoundChecker: Checker {
     let name = "bounds"
     let seesSteps = true
 
-    /// A full window, and three batches of urgent records.
-    private static let batchesMax = 11
-    /// The step that handles a failed call can leave a few writes more than the limit.
-    private static let spareBatches = 2
-
     func see(_ observation: Observation, _ world: World) -> String? {
         guard case .stepped(let host) = observation, let own = host.own else { return nil }
         let settings = own.settings
@@ -27,22 +22,24 @@ final class BoundChecker: Checker {
         return nil
     }
 
-    /// Checks the outboxes, but only if their limit is below the number of instances: an outbox has
-    /// at most one entry per instance.
+    /// Checks all that a node holds for each peer.
     private func tooMuch(_ host: Host, _ own: OwnNode, _ world: World) -> String? {
         let cluster = own.settings.cluster
-        let instances = world.providers.count + world.hosts.count
-        guard cluster.outboxMax < instances else { return nil }
-        let now = host.clock.moment(at: world.now)
-        for peer in own.node.peerReports(at: now) {
-            // `writesQueued` includes the batches that are under way, and each batch has a call.
-            // An allowance for a full window would exceed the instances of nearly every world.
-            let calls = host.calls.values.count { $0.address == peer.address }
-            let batches = min(calls + Self.spareBatches, Self.batchesMax)
-            let writesMax = cluster.outboxMax + batches * cluster.batchCountMax
-            if peer.writesQueued > writesMax {
-                return "\(host.name) has \(peer.writesQueued) writes for \(peer.address), "
-                    + "\(writesMax) are allowed"
+        // Reports are slow, and only a tight outbox can be over its limit for a single step.
+        guard world.options.outboxMax != nil || world.stepCount.isMultiple(of: 16) else {
+            return nil
+        }
+        for peer in own.node.peerReports(at: host.clock.moment(at: world.now)) {
+            if case let waiting = peer.writesQueued - peer.writesUnderWay,
+                waiting > cluster.outboxMax
+            {
+                return "\(host.name) has \(waiting) writes for \(peer.address), "
+                    + "\(cluster.outboxMax) are allowed"
+            }
+            // An instance may wait with its record and with a verdict.
+            if peer.resendsQueued > 2 * own.node.instanceCount {
+                return "\(host.name) has \(peer.resendsQueued) resends for \(peer.address) of "
+                    + "\(own.node.instanceCount) instances"
             }
             // An instance may be queued as urgent, as a heartbeat and as a query.
             if peer.renewalsQueued > 3 * own.node.instanceCount {

@@ -18,7 +18,7 @@ enum MessageSize {
         guard case .exchanged(let reply) = answer.outcome else { return headerBytes }
         var body: [UInt8] = []
         ExchangeWriter.append(reply, in: call.version, to: &body)
-        return size(of: body, compressedFrom: call.isCompressed ? 16_384 : .max)
+        return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 
     private static func size(of body: [UInt8], compressedFrom bytesMin: Int) -> Int {

@@ -19,7 +19,7 @@ extension World {
         if faults.contains(.kills) {
             return [
                 CrashChecker(), LeaseChecker(), ResurrectionChecker(), TimestampChecker(),
-                WatcherChecker(), ReplacementChecker(),
+                WatcherChecker(), ReplacementChecker(), BoundChecker(),
             ]
         }
         if faults.contains(.wildClocks) { return [LiveChecker()] }

@@ -1,0 +1,87 @@
+import Testing
+
+@testable import DiscoveryCore
+
+/// The instances are in the zone of d1 and d2, and e1 is in another. All share one machine, so no
+/// time-out is a mass time-out.
+struct OutageCostTests {
+    private let rig = CheckRig(["sh001": ["d1", "d2"], "sh002": ["e1"]])
+
+    private func register(_ count: Int, at rig: CheckRig) {
+        for number in 0..<count {
+            rig.register("h\(number)", "/ interval=2s", address: "http://box:\(1_000 + number)")
+        }
+    }
+
+    private func hang() {
+        register(20, at: rig)
+        rig.run(seconds: 30)
+        rig.results["box"] = .silent("does not answer")
+        rig.run(seconds: 10)
+    }
+
+    @Test func `another zone gets a time-out and its end without any inquiry`() {
+        hang()
+        #expect(rig.nodes.allSatisfy { $0.listed.isEmpty })
+        rig.run(seconds: 40)
+        rig.results = [:]
+        rig.run(seconds: 5)
+        #expect(rig.nodes.allSatisfy { $0.listed.count == 20 })
+        let crossing = rig.cluster.traffic.filter { $0.from == "e1" || $0.to == "e1" }
+        #expect(crossing.count { if case .inquiries = $0.exchange { true } else { false } } == 0)
+    }
+
+    @Test(arguments: ["d1", "d2"])
+    func `no node speaks for a peer that it cannot reach`(node: String) {
+        hang()
+        rig.cluster.cut("d1", "d2")
+        rig.answer = { asking, _ in asking == node ? .status(200) : .silent("does not answer") }
+        rig.run(seconds: 32)
+        #expect(rig["e1"].listed.count == 20)
+    }
+
+    @Test func `runs that wait borrow spare files`() {
+        let rig = CheckRig { $0.checkSocketsMax = 8 }
+        var borrowing = 0
+        rig.answer = { _, run in
+            if run.borrowsFile { borrowing += 1 }
+            return nil
+        }
+        register(100, at: rig)
+        rig.run(seconds: 1)
+        #expect(rig.runs.count == 8 && borrowing == 0)
+        rig["d1"].send { _, _ in .spareFiles(150) }
+        rig.run(seconds: 1)
+        #expect(rig.runs.count == 58 && borrowing == 50)
+    }
+
+    @Test func `what waits for a peer that is down goes with its instance`() {
+        func resends() -> Int {
+            rig["d1"].node.peerReports(at: rig["d1"].now).reduce(0) { $0 + $1.resendsQueued }
+        }
+        rig.allowsProbes = true
+        rig.cluster.kill("d2")
+        for number in 0..<10 { rig.register("h\(number)", lease: "90s") }
+        rig.run(seconds: 2)
+        #expect(resends() == 10)
+        for number in 0..<10 { _ = rig["d1"].cancelling("h\(number)") }
+        #expect(resends() == 0)
+    }
+
+    @Test func `a sweep that is begun again and again reaches every position`() {
+        var sweep = Sweep()
+        let reached = (0..<5).map { _ in
+            sweep.begin(count: 5)
+            return sweep.next()
+        }
+        #expect(reached == [0, 1, 2, 3, 4])
+    }
+
+    @Test func `the log of conclusions forgets only instances that are not down`() {
+        var log = ConclusionLog(id: NodeID(1))
+        let epoch = log.end.epoch
+        log.append(key("down"), isDown: true)
+        for number in 0..<3_000 { log.append(key("h\(number)"), isDown: false) }
+        #expect(log.end.count < 1_100 && log.end.epoch != epoch && log[0] == key("down"))
+    }
+}
