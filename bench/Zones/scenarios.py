@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.connection import Connection
 from pathlib import Path
 
+from dashboard import dashboard
 from fleet import HEARTBEAT_SECONDS, Fleet
 from slow_link import FORK, Quality
 from testbed import PERFECT, Testbed, seconds_until
@@ -46,6 +47,17 @@ def rate(counter: Callable[[], float], seconds: float) -> float:
 def rest(bed: Testbed) -> Figures:
     populate(bed, 20_000, Quality(200, 2, 10))
     return {"kB/s at rest, 20,000 instances, 200/2/10": rate(bed.link.byte_count, 30) / 1000}
+
+
+def writes(bed: Testbed) -> Figures:
+    populate(bed, 20_000, Quality(200, 0, 10))
+    calm, deploy = rate(bed.link.byte_count, 30), Fleet(bed.near, 300, seed=1)
+    first, begin = bed.link.byte_count(), time.monotonic()
+    for number, form in enumerate(deploy.registrations):
+        time.sleep(max(0, begin + number / 10 - time.monotonic()))
+        deploy.post("register", [form])
+    busy = (bed.link.byte_count() - first) / (time.monotonic() - begin)
+    return {"kB/s more at 10 writes a second, 3 + 3 nodes, 200/0/10": (busy - calm) / 1000}
 
 
 def burst(bed: Testbed) -> Figures:
@@ -114,8 +126,9 @@ def starved(bed: Testbed) -> Figures:
     spent = time.monotonic() - begin + seconds_until(
         lambda: key["hostname"] in str(far.call("GET", "drains")), 30)
     return {"seconds for a drain, 20,000 instances, 300/0/0.032": spent,
-            "healthy instances that are evicted or unknown there":
-            far.metric("evicted_total") + far.metric("instances_by_liveness", "unknown")}
+            "healthy instances that are evicted there": far.metric("evicted_total"),
+            "healthy instances that are unknown there":
+            far.metric("instances_by_liveness", "unknown")}
 
 
 def status(bed: Testbed) -> Figures:
@@ -146,7 +159,8 @@ def status(bed: Testbed) -> Figures:
 
 
 SCENARIOS = {
-    each.__name__: each for each in (rest, burst, copy, heartbeats, cut, starved, status)}
+    each.__name__: each
+    for each in (rest, writes, burst, copy, heartbeats, cut, starved, status, dashboard)}
 
 
 def abort(failure: threading.ExceptHookArgs) -> None:
@@ -158,7 +172,8 @@ def abort(failure: threading.ExceptHookArgs) -> None:
 def play(name: str, program: str, pipe: Connection) -> None:
     threading.excepthook = abort
     with tempfile.TemporaryDirectory(prefix="zones-") as folder:
-        pipe.send(SCENARIOS[name](Testbed(program, Path(folder), 3 if name == "cut" else 1)))
+        bed = Testbed(program, Path(folder), 3 if name in ("cut", "writes") else 1)
+        pipe.send(SCENARIOS[name](bed))
 
 
 def measure(name: str, programs: list[str]) -> list[Figures]:
