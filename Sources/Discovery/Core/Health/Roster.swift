@@ -28,7 +28,7 @@ struct Roster {
 
     /// The nodes of one zone, or all.
     private struct Group {
-        /// The reachable witnesses.
+        /// The reachable nodes that run indirect checks.
         var witnesses: [Member] = []
         var changed: Instant
         var majoritySince: Instant?

@@ -20,7 +20,7 @@ package struct PeerReport: Equatable, Sendable {
     /// Whether the node is sent writes made here: it is in this zone, or the relay of its own.
     package var isTarget = false
     package var writesQueued = 0
-    /// Those of `writesQueued` that have been sent.
+    /// The writes in `writesQueued` that have been sent.
     package var writesUnderWay = 0
     package var renewalsQueued = 0
     /// Results of checks and probes that wait to be sent again.

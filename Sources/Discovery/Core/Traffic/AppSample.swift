@@ -4,7 +4,7 @@ struct AppSample {
     struct Kind: Hashable {
         let before: Cohort
         let after: Cohort
-        /// Of the split's key.
+        /// The value of the split's key.
         let value: ArraySlice<UInt8>?
     }
 

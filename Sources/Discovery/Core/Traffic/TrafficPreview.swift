@@ -77,7 +77,7 @@ struct TrafficPreview {
     /// The zones in which the machine has instances; nil once that is settled.
     private(set) var machineZones: Set<[UInt8]>?
     private var nextApp = 0
-    /// Of the app that is under way.
+    /// The sample of the app that is under way.
     private var sample: AppSample?
     /// The percentages that the operator has typed.
     let typed: Split?

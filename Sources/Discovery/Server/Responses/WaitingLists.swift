@@ -69,7 +69,7 @@ final class WaitingLists {
         update(entry, with: encoded, at: now)
     }
 
-    /// Of two equal versions, the second may have later times of heartbeats.
+    /// A list replaces an equal version too, because it may have later times of heartbeats.
     private func update(_ entry: Entry, with encoded: EncodedResponse, at now: Instant) {
         if encoded.isEarlier(than: entry.encoded) { return }
         if entry.encoded.isEarlier(than: encoded) { entry.checked = now }
