@@ -386,13 +386,13 @@ import Testing
 
     @Test func `changes without an end are heard of some times a second`() async throws {
         let count = Mutex(0)
-        let time = try await time(of: 20) { _ in
+        let time = try await time(of: 36) { _ in
             let number = count.withLock {
                 $0 += 1; return $0
             }
             return .body(newsJSON([("a", number, ["h\(number)"])]))
         }
-        // The first ten at once.
-        #expect(time >= .milliseconds(8 * 50))
+        // Of any eleven polls in a row, one has taken 50 ms or is followed by a pause of 50 ms.
+        #expect(time >= .milliseconds(3 * 50))
     }
 }

@@ -80,6 +80,20 @@ import Testing
         #expect(list.all.count == NodeList.groupMax + 1 && list.all.last == "s:1")
     }
 
+    @Test func `after ten quick changes each poll pauses, until a response is slow`() {
+        var (pace, random) = (PollPace(), SystemRandomNumberGenerator())
+        func pauses(_ count: Int, taking time: Duration) -> [Duration?] {
+            (0..<count).map { _ in
+                pace.pause(after: .news, in: time, of: .seconds(30), using: &random)
+            }
+        }
+        let burst: [Duration?] =
+            Array(repeating: nil, count: 10) + Array(repeating: .milliseconds(50), count: 5)
+        #expect(pauses(15, taking: .milliseconds(49)) == burst)
+        #expect(pauses(1, taking: .milliseconds(50)) == [nil])
+        #expect(pauses(15, taking: .zero) == burst)
+    }
+
     @Test func `pauses double up to a limit, and are half random`() {
         var backoff = Backoff()
         var random = SystemRandomNumberGenerator()
