@@ -85,6 +85,20 @@ struct LargeAppRuleTests {
         #expect(Set(weights.values) == [1_000])
     }
 
+    @Test func `fetch/all shows all of a rule's exclusions, or none`() {
+        node.node.reviews.sliceSize = 2
+        fill("1", count: 1)
+        fill("2", count: 100)
+        node.steering(split, .split(["2": 0]), isForced: true)
+        var counts: Set<Int> = []
+        for _ in 0..<200 {
+            let id = node.send { id, _ in .requested(id, .query(Query(.everything))) }
+            guard case .everything(let view)? = node.take(id) else { continue }
+            counts.insert(view.rows.count { $0.instance.status == .waiting })
+        }
+        #expect(counts == [0, 100])
+    }
+
     @Test func `a preview takes several steps, and counts every instance`() {
         fill("1", count: 2_000)
         fill("2", count: 500)

@@ -1,5 +1,5 @@
 /// Makes the snapshot of all instances. Each step copies some thousand instances, and renewals are
-/// served in between.
+/// served in between. Each app is copied as it was at one moment, so no rule shows in part.
 ///
 /// A request that arrives while a copy is being made waits for the next one. So a response holds
 /// every write that was acknowledged before the request arrived, and many cost as much as one.
@@ -15,14 +15,15 @@ struct FullCopy {
     /// Some twenty times as long as copying takes.
     private static let pausePerRow = TimeSpan.millisecond / 1_000
     /// Copying this many takes less than a millisecond.
-    private static let slotsPerStepMax = 16_384
+    private static let rowsPerStepMax = 8_192
 
     /// Requests that wait for the next copy, and for the present one.
     private var waiting: [Request] = []
     private var served: [Request] = []
     private var rows: [RegistryView.Row] = []
-    /// The first slot of the registry that has not been copied yet.
-    private var next = 0
+    /// The first app whose copy has not begun, and what is left of the app before it.
+    private var nextApp = 0
+    private var blocks: [[ZoneGroup.Member]] = []
     /// How many copies have been made.
     private var number = 0
     /// Until when operators alone begin no copy. Browsers ask all the time.
@@ -40,34 +41,45 @@ struct FullCopy {
     mutating func request(_ request: Request) { waiting.append(request) }
 
     /// Copies the next instances, and responds once all have been copied.
-    mutating func advance(_ registry: inout Registry, in step: inout Step) {
+    mutating func advance(_ registry: Registry, in step: inout Step) {
         guard let due = nextDue, due <= step.now else { return }
         if served.isEmpty {
             served = exchange(&waiting, with: [])
             rows.reserveCapacity(registry.instanceCount)
-            registry.beginCopy()
         }
-        let end = min(next + Self.slotsPerStepMax, registry.slots.count)
-        for slot in next..<end {
-            copy(Slot(UInt32(slot)), registry.slots)
-        }
-        next = end
-        if end < registry.slots.count { return }
-        // Some may be in the copy already. Readers of the copy keep one row for each instance.
-        for slot in registry.endCopy() { copy(slot, registry.slots) }
+        guard copyNextRows(of: registry) else { return }
         let view = RegistryView(
             rows: rows, number: number,
             attachment: registry.makeAttachment?(rows.count))
         for request in served {
             step.respond(to: request.id, request.outcome?(view) ?? .everything(view))
         }
-        (served, rows, next, number) = ([], [], 0, number + 1)
+        (served, rows, nextApp, number) = ([], [], 0, number + 1)
         pausedUntil = step.now + view.rows.count * Self.pausePerRow
     }
 
-    private mutating func copy(_ slot: Slot, _ slots: [Registry.Entry]) {
-        let held = slots[Int(slot)]
-        guard let instance = held.instance, !instance.isHidden else { return }
-        rows.append(RegistryView.Row(instance: instance, renewed: held.renewed))
+    /// Returns whether all apps are copied.
+    private mutating func copyNextRows(of registry: Registry) -> Bool {
+        var work = Self.rowsPerStepMax
+        while work > 0 {
+            if let block = blocks.popLast() {
+                for member in block { copy(member, registry.slots[Int(member.slot)]) }
+                work -= block.count
+            } else if nextApp < registry.apps.count {
+                for zone in registry.apps[nextApp].zones { blocks += zone.blocks }
+                (nextApp, work) = (nextApp + 1, work - 1)
+            } else {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// The member's slot may have gone to another instance since the app's copy began.
+    private mutating func copy(_ member: ZoneGroup.Member, _ held: Registry.Entry) {
+        let instance = member.instance
+        let isThere = held.instance === instance || held.instance?.key == instance.key
+        let renewed = isThere ? held.renewed : instance.registered
+        rows.append(RegistryView.Row(instance: instance, renewed: renewed))
     }
 }

@@ -80,7 +80,7 @@ struct Watches {
     mutating func flush(_ registry: inout Registry, in step: inout Step) {
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
         if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
-        if !fullCopy.isIdle { fullCopy.advance(&registry, in: &step) }
+        if !fullCopy.isIdle { fullCopy.advance(registry, in: &step) }
     }
 
     mutating func clientLeft(_ id: RequestID, in step: inout Step) {
