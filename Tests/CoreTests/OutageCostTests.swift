@@ -40,6 +40,20 @@ struct OutageCostTests {
         #expect(rig["e1"].listed.count == 20)
     }
 
+    @Test func `the instances of one app go out in slices`() {
+        let rig = CheckRig { $0.reviewsPerStepMax = 2 }
+        rig.allowsProbes = true
+        for number in 0..<100 { rig.register("h\(number)") }
+        rig.run(seconds: 40)
+        for number in 0..<40 { rig.results["h\(number)"] = .silent("does not answer") }
+        var counts = [100]
+        rig["d1"].afterStep = { node in
+            counts.append(node.held(appKey("a.b"))?.instances.count { $0.status == .up } ?? 0)
+        }
+        rig.run(seconds: 90)
+        #expect(counts.last == 60 && zip(counts, counts.dropFirst()).map(-).max() ?? 0 <= 2)
+    }
+
     @Test func `runs that wait borrow spare files`() {
         let rig = CheckRig { $0.checkSocketsMax = 8 }
         var borrowing = 0
@@ -75,6 +89,18 @@ struct OutageCostTests {
             return sweep.next()
         }
         #expect(reached == [0, 1, 2, 3, 4])
+    }
+
+    @Test(arguments: [false, true])
+    func `a follower trusts a log only while it reaches the log's end`(hasMore: Bool) {
+        let start = rig.cluster.now.monotonic
+        var follower = rig["e1"].node.checks.followers[0]
+        var page = ConclusionPage()
+        page.hasMore = hasMore
+        for second in 0..<30 {
+            _ = follower.take(page, panel: 0, countMax: 100, at: start + second * TimeSpan.second)
+        }
+        #expect(follower.isTrusted(at: start + 30 * TimeSpan.second) == !hasMore)
     }
 
     @Test func `the log of conclusions forgets only instances that are not down`() {

@@ -20,6 +20,7 @@ final class TestNode {
     var probes: [Probe] = []
     var checks: [CheckRun] = []
     private var hasJoined = false
+    var afterStep: ((Node) -> Void)?
     /// What the node has handed to its store.
     private(set) var saves: [Transaction] = []
 
@@ -52,6 +53,7 @@ final class TestNode {
     func step(_ batch: Batch) {
         var effects: [Effect] = []
         node.step(batch, at: now, effects: &effects)
+        afterStep?(node)
         for effect in effects {
             switch effect {
             case .answer(let id, let answer):

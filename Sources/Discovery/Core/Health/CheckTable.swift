@@ -38,6 +38,8 @@ struct CheckTable {
     private var hidden: [UInt64: [Int]] = [:]
     /// The time-outs that failing open lists, or still may.
     private(set) var undecided = BitSet()
+    /// The instances that are out, or whose last report is not a pass.
+    private(set) var unwell = BitSet()
     private var actions = Queue<Action>()
     /// The instances that have just failed the checks of this node.
     private var newlyFailed: [Slot] = []
@@ -187,6 +189,7 @@ struct CheckTable {
         headerBytes += sign * entry.headers.byteCount
         if entry.state == .warning { warningCount += sign }
         if entry.state == .critical { criticalCount += sign }
+        unwell[index] = sign > 0 && (entry.latestState != .passing || entry.isOut)
         guard let timeout = entry.timeout else { return }
         undecided[index] = sign > 0 && (!entry.isOut || entry.isImplicit || timeout.isOfMass)
         if !entry.isOut, !entry.isImplicit { keptByZone.add(sign, to: entry.zone) }

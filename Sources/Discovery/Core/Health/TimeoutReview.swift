@@ -2,7 +2,7 @@
 /// a mass time-out. The time-outs of a moment are decided together, after one count.
 ///
 /// A review counts the machines, sorts the time-outs, and then decides app by app. It takes as many
-/// steps as it needs, and only the instances of one app are decided in the same step.
+/// steps as it needs. An app is weighed in one step, and its instances then follow in slices.
 struct TimeoutReview {
     struct Decision {
         let index: Int
@@ -29,6 +29,13 @@ struct TimeoutReview {
         let isWaiting: Bool
     }
 
+    /// A change that the weighing of an app demands.
+    private struct Ruling {
+        let index: Int
+        let key: InstanceKey
+        let isListed: Bool
+    }
+
     /// The confirmed time-outs of listed instances, for the next review.
     private struct Proposals {
         var indices = BitSet()
@@ -48,6 +55,7 @@ struct TimeoutReview {
         /// The time-outs that their apps may list, and the order of these apps.
         var candidates: [AppIndex: [Int]] = [:]
         var apps = Queue<AppIndex>()
+        var rulings = Queue<Ruling>()
         var steps = 0
     }
 
@@ -125,7 +133,19 @@ struct TimeoutReview {
                 work -= Self.decisionWork
             }
         }
-        while work > 0, let app = pass.apps.popFirst() {
+        while work > 0 {
+            if let ruling = pass.rulings.popFirst() {
+                work -= Self.decisionWork
+                guard let entry = table.entries[ruling.index], entry.key == ruling.key,
+                    let one = makeCase(
+                        ruling.index, entry, pass.proposed, direct, indirect, leases, at: now),
+                    let decision = decide(
+                        one, isListed: ruling.isListed, mayHurry: !entry.key.isOfMachine, at: now)
+                else { continue }
+                decisions.append(decision)
+                continue
+            }
+            guard let app = pass.apps.popFirst() else { break }
             let cases = (pass.candidates[app] ?? []).compactMap { index -> Case? in
                 // While the node copies the registry, healthy instances may be yet to come.
                 guard let entry = table.entries[index], registry.app(of: entry.slot) == app,
@@ -134,10 +154,14 @@ struct TimeoutReview {
                 return makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now)
             }.filter { mayFailOpen($0, leases, at: now) }
             if cases.isEmpty { continue }
-            let made = review(
+            let listed = weigh(
                 registry.apps[Int(app)], cases, table, &indirect, leases.heartbeats, at: now)
-            decisions += made
-            work -= registry.apps[Int(app)].instanceCount + made.count * Self.decisionWork
+            for (one, isListed) in zip(cases, listed)
+            where decide(one, isListed: isListed, mayHurry: false, at: now) != nil {
+                pass.rulings.append(
+                    Ruling(index: one.index, key: one.entry.key, isListed: isListed))
+            }
+            work -= registry.apps[Int(app)].instanceCount
         }
         endStep(of: pass, at: now)
         return decisions
@@ -154,7 +178,7 @@ struct TimeoutReview {
     }
 
     private mutating func endStep(of pass: Pass, at now: Instant) {
-        if pass.count == nil, pass.unsorted.isEmpty, pass.apps.isEmpty {
+        if pass.count == nil, pass.unsorted.isEmpty, pass.apps.isEmpty, pass.rulings.isEmpty {
             return reviewed = now + min(pass.steps * Self.pausePerStep, Self.pauseMax)
         }
         (self.pass, reviewed, isActive) = (pass, .min, true)
@@ -249,15 +273,14 @@ struct TimeoutReview {
         }
     }
 
-    private func review(
+    /// Returns for each case whether the app lists the instance.
+    private func weigh(
         _ app: App, _ cases: [Case], _ table: CheckTable, _ indirect: inout IndirectChecker,
         _ heartbeats: Heartbeats, at now: Instant
-    ) -> [Decision] {
+    ) -> [Bool] {
         // The records of machines are no app, and the services of a kept one are unknown.
         if MachineRecords.isRecord(app.key.packed.span) {
-            return cases.compactMap {
-                decide($0, isListed: percent > 0 && !$0.entry.isOut, mayHurry: false, at: now)
-            }
+            return cases.map { percent > 0 && !$0.entry.isOut }
         }
         let isMember = Dictionary(
             uniqueKeysWithValues: cases.map { ($0.entry.slot, !$0.isSettled) })
@@ -285,21 +308,16 @@ struct TimeoutReview {
             members.append(.init(weight: instance.boundedWeight, heard: heard))
         }
         let failOpen = FailOpen(members, percent: percent)
-        var (decisions, earliest): ([Decision], Instant?) = ([], nil)
-        for one in cases {
-            let isListed = failOpen.lists(
-                .init(began: one.began, isOut: one.entry.isOut, isSettled: one.isSettled))
-            if isListed { earliest = earlier(earliest, one.began) }
-            if let decision = decide(one, isListed: isListed, mayHurry: true, at: now) {
-                decisions.append(decision)
-            }
+        let listed = cases.map {
+            failOpen.lists(.init(began: $0.began, isOut: $0.entry.isOut, isSettled: $0.isSettled))
         }
+        let earliest = zip(cases, listed).filter(\.1).map(\.0.began).min()
         if let earliest, !failOpen.isCertain {
             for (index, answered) in probed where answered < earliest {
                 indirect.requireAnswer(of: index, since: earliest, at: now)
             }
         }
-        return decisions
+        return listed
     }
 
     /// Nil if nothing changes. `mayHurry`: the app itself has turned out to be healthy enough.

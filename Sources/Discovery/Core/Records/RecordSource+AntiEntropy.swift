@@ -131,13 +131,16 @@ extension RecordSource {
     /// each response begins at another place.
     private func unwellRecords(bytesMax: Int, at now: Instant) -> [Record] {
         var (records, size) = ([Record](), 0)
-        let start = Int(ByteHash.join(UInt64(bitPattern: now.nanoseconds), 1) >> 33)
-        for position in checks.entries.indices where size < bytesMax {
-            guard let entry = checks.entries[(start + position) % checks.entries.count],
-                entry.latestState != .passing || entry.isOut
-            else { continue }
-            records.append(record(at: entry.slot, now))
-            size += records[records.count - 1].sizeEstimate
+        let count = max(1, checks.entries.count)
+        let start = Int(ByteHash.join(UInt64(bitPattern: now.nanoseconds), 1) >> 33) % count
+        for var range in [start..<count, 0..<start] {
+            while size < bytesMax, let index = checks.unwell.first(from: range.lowerBound),
+                range.contains(index)
+            {
+                records.append(record(at: checks[index].slot, now))
+                size += records[records.count - 1].sizeEstimate
+                range = index + 1..<range.upperBound
+            }
         }
         for slot in verdicts.slots where size < bytesMax {
             guard let record = record(of: registry[slot].key.health, at: now) else { continue }
