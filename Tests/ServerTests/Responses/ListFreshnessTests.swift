@@ -223,6 +223,42 @@ import Testing
         #expect(lists.leave(entries[0], at: now).body.bytes == [3])
     }
 
+    @Test(arguments: [1_000, 900_000])
+    func `a later consumer's list replaces a waiting list of any size`(byteCount: Int) throws {
+        let lists = WaitingLists(newest: { views, _ in views }, encode: { _, _ in })
+        let entries = try [view(1), view(2, byteCount: byteCount)].map {
+            lists.join(try encoded(.apps([$0])), at: Instant(0))
+        }
+        #expect(entries.map { lists.leave($0, at: Instant(0)).body.bytes } == [[2], [2]])
+    }
+
+    /// The body for the second of two consumers, if the first consumer has started a refresh.
+    private func body(waitingFor waiting: [AppView], present: [AppView]) throws -> [UInt8] {
+        var jobs: [Outcome] = []
+        let lists = WaitingLists(
+            newest: { _, _ in present }, encode: { outcome, _ in jobs.append(outcome) })
+        let entries = try (0..<2).map { _ in
+            lists.join(try encoded(.apps(waiting)), at: Instant(0))
+        }
+        let now = Instant(0) + WaitingLists.refreshInterval
+        _ = lists.leave(entries[0], at: now)
+        for job in jobs { lists.refreshed(try encoded(job), at: now) }
+        return lists.leave(entries[1], at: now).body.bytes
+    }
+
+    @Test(arguments: [1_000, 900_000])
+    func `a waiting list that has shrunk or grown is refreshed`(byteCount: Int) throws {
+        #expect(try body(waitingFor: [view(1)], present: [view(2, byteCount: byteCount)]) == [2])
+    }
+
+    @Test func `a list that has become empty keeps no other list from being refreshed`() throws {
+        let waiting = [view(1), view(1, list: 2), view(1, list: 3)]
+        let present = [
+            view(2, byteCount: 0), view(3, list: 2, showing: .waiting), view(4, list: 3),
+        ]
+        #expect(try body(waitingFor: waiting, present: present) == [1, 1, 4])
+    }
+
     /// At a nice value of 10, a thread gets a tenth of the time of a busy neighbour.
     @Test func `lists and catalogs keep their share of a busy core`() throws {
         let catalog = CatalogView([], env: [], number: 1, latest: 1, attachment: nil)

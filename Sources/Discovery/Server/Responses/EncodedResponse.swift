@@ -22,7 +22,7 @@ final class EncodedResponse: Sendable {
         self.response = response
         subject = ResponseSubject(rest, view?.scope, encoder, gzip: gzip, ticket)
         flow = outcome.flow(of: response.body)
-        lists = if case .apps(let views, _) = outcome { views } else { [] }
+        lists = outcome.lists
         number = view?.number ?? 0
     }
 
@@ -33,6 +33,8 @@ final class EncodedResponse: Sendable {
 }
 
 extension Outcome {
+    var lists: [AppView] { if case .apps(let views, _) = self { views } else { [] } }
+
     /// A response with several lists counts for its largest app. Nil: it counts for its client.
     func flow(of body: SharedBody) -> Flow? {
         switch self {

@@ -9,7 +9,11 @@ internal import Synchronization
 /// A job begins in the quick lane. If the line has a limit for that, a job that would pass it
 /// moves to the slow lane, which has a thread of its own.
 final class EncodingLine: Sendable {
-    private typealias Subject = ResponseSubject
+    /// A job is admitted by its size, so a list that has doubled gets a job of its own.
+    private struct Subject: Hashable {
+        let response: ResponseSubject
+        let sizeClasses: [Int]
+    }
 
     private enum Lane: Int { case quick, slow }
 
@@ -68,7 +72,9 @@ final class EncodingLine: Sendable {
     ) throws(Failure) {
         var rest = outcome
         let view = SharedView(takingFrom: &rest)
-        let subject = Subject(rest, view?.scope, encoder, gzip: gzip, ticket)
+        let subject = Subject(
+            response: ResponseSubject(rest, view?.scope, encoder, gzip: gzip, ticket),
+            sizeClasses: rest.lists.map(\.byteCount.leadingZeroBitCount))
         try state.withLock { [rest] state throws(Failure) in
             if var job = state.jobs.removeValue(forKey: subject) {
                 if let view { keepLatest(view, forJobs: 0, in: &state) }
@@ -111,10 +117,11 @@ final class EncodingLine: Sendable {
 
     private func work(in lane: Lane) {
         while let (subject, job, outcome) = next(in: lane) {
+            let (encoder, gzip) = (subject.response.encoder, subject.response.gzip)
             var response: Response?
             do {
                 response = try Responder.encode(
-                    outcome, with: subject.encoder, gzip: subject.gzip, in: memory,
+                    outcome, with: encoder, gzip: gzip, in: memory,
                     changedBytesMax: lane == .quick ? quickBytesMax : nil)
                 if response == nil {
                     moveToSlowLane(job, of: subject)
@@ -125,8 +132,7 @@ final class EncodingLine: Sendable {
             }
             finish(job, of: subject)
             let encoded = response.map {
-                EncodedResponse(
-                    $0, to: outcome, with: subject.encoder, gzip: subject.gzip, for: job.tickets[0])
+                EncodedResponse($0, to: outcome, with: encoder, gzip: gzip, for: job.tickets[0])
             }
             for ticket in job.tickets { sink(encoded, ticket) }
         }

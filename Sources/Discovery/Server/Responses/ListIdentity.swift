@@ -5,9 +5,8 @@ internal import DiscoveryCore
 /// An app may change faster than its list is encoded. With a job for each version, consumers would
 /// wait behind lists that are out of date already.
 enum ListIdentity: Hashable {
-    /// A whole list with instances. A job is admitted by its size, so a list that has doubled has
-    /// another `sizeClass`.
-    case anyVersion(AppKey, list: UInt64, env: [UInt8]?, sizeClass: Int)
+    /// A whole list with instances, of any size.
+    case anyVersion(AppKey, list: UInt64, env: [UInt8]?)
     /// A delta, or a list that its filter leaves empty: Core decides for each client whether it may
     /// have those. The job keeps the view alive, so no other object can have its identity.
     case view(ObjectIdentifier)
@@ -18,8 +17,7 @@ enum ListIdentity: Hashable {
         if view.byteCount == 0 {
             self = .empty(view.app, latest: view.latest)
         } else if let cursor = view.cursor, view.delta == nil, view.instanceCount > 0 {
-            let sizeClass = view.byteCount.leadingZeroBitCount
-            self = .anyVersion(view.app, list: cursor.list, env: view.env, sizeClass: sizeClass)
+            self = .anyVersion(view.app, list: cursor.list, env: view.env)
         } else {
             self = .view(ObjectIdentifier(view))
         }

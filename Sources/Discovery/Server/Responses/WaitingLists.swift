@@ -76,15 +76,16 @@ final class WaitingLists {
         entry.encoded = encoded
     }
 
+    /// A list that has become empty stays as it is, because only Core may take a consumer's last
+    /// instances away. Each list has its own timestamp, so the other lists are still refreshed.
     private func refresh(_ entry: Entry, at now: Instant) {
         entry.checked = now
-        guard case .apps(let identities, let missing) = entry.encoded.subject.content else {
-            return
+        guard case .apps(_, let missing) = entry.encoded.subject.content else { return }
+        let waiting = entry.encoded.lists
+        let lists = zip(waiting, newest(waiting, now)).map { old, new in
+            ListIdentity(of: old) == ListIdentity(of: new) && old.isEarlier(than: new) ? new : old
         }
-        let lists = newest(entry.encoded.lists, now)
-        guard lists.map(ListIdentity.init) == identities,
-            zip(entry.encoded.lists, lists).contains(where: { $0.isEarlier(than: $1) })
-        else { return }
+        if lists.elementsEqual(waiting, by: ===) { return }
         isRefreshing = true
         encode(.apps(lists, missing: missing), entry.encoded.subject)
     }
